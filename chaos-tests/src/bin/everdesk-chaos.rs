@@ -1,4 +1,4 @@
-//! The program `everdesk-chaos`: causes faults on real nodes, chosen by a seed, for some minutes. See `chaos_tests::chaos`.
+//! The `everdesk-chaos` program injects seeded faults into real nodes for several minutes. See `chaos_tests::chaos`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Abilities, Ended, Settings, ZONES, run, sum};
+use chaos_tests::chaos::{Abilities, RunOutcome, Settings, ZONES, run, sum};
 use clap::Parser;
 
-/// A run of at least this length is invalid unless it had each group of faults that is possible here.
+/// A run of at least this length is invalid unless it includes every fault group that the machine supports.
 const ALL_GROUPS_FROM: Duration = Duration::from_secs(5 * 60);
 /// A shorter run has a `slow-copy` only if `--only` names it.
 const SLOW_COPY_FROM: Duration = Duration::from_secs(20 * 60);
@@ -70,16 +70,16 @@ fn main() -> anyhow::Result<ExitCode> {
         println!("{}", sum(&args.sum)?);
         return Ok(ExitCode::SUCCESS);
     }
-    let ended = run(settings(args)?)?;
-    Ok(match ended {
-        Ended::Passed => ExitCode::SUCCESS,
-        Ended::Failed => ExitCode::from(1),
-        Ended::Invalid => ExitCode::from(2),
+    let outcome = run(settings(args)?)?;
+    Ok(match outcome {
+        RunOutcome::Passed => ExitCode::SUCCESS,
+        RunOutcome::Failed => ExitCode::from(1),
+        RunOutcome::Invalid => ExitCode::from(2),
     })
 }
 
 fn list() {
-    let abilities = Abilities::look();
+    let abilities = Abilities::detect();
     for kind in Kind::ALL {
         let possible = kind.possible(&abilities).err().unwrap_or_else(|| "possible here".to_owned());
         println!("{:<20} {:<8} {possible}", kind.name(), kind.group());
@@ -103,7 +103,7 @@ fn settings(args: Args) -> anyhow::Result<Settings> {
     if kinds.is_empty() {
         kinds = Kind::ALL.to_vec();
         if faults_for >= ALL_GROUPS_FROM && args.require.is_empty() {
-            let abilities = Abilities::look();
+            let abilities = Abilities::detect();
             let possible = kinds.iter().filter(|kind| kind.possible(&abilities).is_ok());
             let groups: std::collections::BTreeSet<&str> = possible.map(|kind| kind.group()).collect();
             required.extend(groups.into_iter().map(|group| (group.to_owned(), 1)));

@@ -1,4 +1,5 @@
-//! The program that delays packets. `lab::delay` starts it in a network namespace. Invariant: it ends when its standard input ends.
+//! The program that delays packets. `lab::delay` starts it in a network namespace.
+//! Invariant: it exits when its standard input is closed.
 
 fn main() -> anyhow::Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();

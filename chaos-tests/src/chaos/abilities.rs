@@ -1,4 +1,5 @@
-//! Finds out which faults this machine supports. Invariant: each missing one comes with a reason and a way to get it.
+//! Detects which faults this machine supports.
+//! Invariant: each unsupported fault has a reason and instructions for enabling it.
 
 use std::path::PathBuf;
 
@@ -7,7 +8,7 @@ use crate::lab::disk::PowerDisk;
 use crate::lab::net::Network;
 use crate::lab::preload::DiskFaults;
 
-/// What this machine supports. Each error says what is missing.
+/// The faults that this machine supports. Each error describes what is missing.
 #[derive(Debug, Clone)]
 pub struct Abilities {
     /// Network namespaces, cuts and packet loss.
@@ -15,7 +16,7 @@ pub struct Abilities {
     pub delay: Result<(), String>,
     pub bandwidth: Result<(), String>,
     pub power: Result<(), String>,
-    /// Disks that fail, by a preloaded library.
+    /// Disk errors, which a preloaded library injects.
     pub disk: Result<(), String>,
     pub clock: Result<(), String>,
     pub upgrade: Result<(), String>,
@@ -24,12 +25,12 @@ pub struct Abilities {
 }
 
 impl Abilities {
-    /// Tries out what this machine supports.
-    pub fn look() -> Abilities {
+    /// Probes the machine for each kind of fault.
+    pub fn detect() -> Abilities {
         let next = std::env::var_os("EVERDESK_NEXT_BIN").map(PathBuf::from).filter(|next| next.is_file());
         let upgrade = match next {
             Some(_) => Ok(()),
-            None => Err("EVERDESK_NEXT_BIN names no other build; `make upgrade-test` makes one".to_owned()),
+            None => Err("EVERDESK_NEXT_BIN is not set to another build; `make upgrade-test` creates one".to_owned()),
         };
         Abilities {
             network: Network::available(),

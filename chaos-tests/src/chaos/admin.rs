@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::cluster::Status;
 use crate::http::Connection;
 
-const WITHIN: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A client of the admin API, with a token that every node accepts.
 #[derive(Debug, Clone)]
@@ -23,8 +23,8 @@ impl Admin {
 
     /// Sends a request to the node at `addr`. Returns the status and the body.
     /// # Errors
-    /// There is no answer. The request may have been carried out.
-    pub async fn ask(
+    /// There is no response. The request may have been executed.
+    pub async fn request(
         &self,
         addr: &str,
         method: &str,
@@ -34,52 +34,58 @@ impl Admin {
         let bearer = format!("Bearer {}", self.token);
         let headers =
             [("Connection", "close"), ("Authorization", bearer.as_str()), ("Content-Type", "application/json")];
-        let asked = async {
+        let exchange = async {
             let mut connection = Connection::open(addr).await?;
             let body = body.map(Value::to_string).unwrap_or_default();
             let answer = connection.request(method, path, &headers, body.as_bytes()).await?;
             anyhow::Ok((answer.status, serde_json::from_slice(&answer.body).unwrap_or(Value::Null)))
         };
-        tokio::time::timeout(WITHIN, asked).await.with_context(|| format!("{addr}: no answer in time"))?
+        tokio::time::timeout(TIMEOUT, exchange).await.with_context(|| format!("{addr}: the request timed out"))?
     }
 
     /// Sends a request that must succeed.
     /// # Errors
-    /// There is no answer, or its status is not 2xx. The text contains the answer.
-    pub async fn done(&self, addr: &str, method: &str, path: &str, body: Option<&Value>) -> anyhow::Result<Value> {
-        let (status, said) = self.ask(addr, method, path, body).await?;
-        ensure!((200..300).contains(&status), "{method} {path}: {status} {said}");
-        Ok(said)
+    /// There is no response, or its status is not 2xx. The error includes the response.
+    pub async fn request_ok(
+        &self,
+        addr: &str,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> anyhow::Result<Value> {
+        let (status, response) = self.request(addr, method, path, body).await?;
+        ensure!((200..300).contains(&status), "{method} {path}: {status} {response}");
+        Ok(response)
     }
 
-    /// A node's status of the cluster.
+    /// Returns the cluster status as one node sees it.
     /// # Errors
-    /// As `done`.
+    /// Same as `request_ok`.
     pub async fn status(&self, addr: &str) -> anyhow::Result<Status> {
-        Status::read(self.done(addr, "GET", "/admin/v1/cluster", None).await?)
+        Status::read(self.request_ok(addr, "GET", "/admin/v1/cluster", None).await?)
     }
 
     /// Creates a token with which one node may join.
     /// # Errors
-    /// As `done`.
+    /// Same as `request_ok`.
     pub async fn join_token(&self, addr: &str) -> anyhow::Result<String> {
-        let said = self.done(addr, "POST", "/admin/v1/join-tokens", None).await?;
-        Ok(said["token"].as_str().context("no token in the answer")?.to_owned())
+        let response = self.request_ok(addr, "POST", "/admin/v1/join-tokens", None).await?;
+        Ok(response["token"].as_str().context("no token in the response")?.to_owned())
     }
 
     /// Sets the state of the node `n{id}`: `active`, `draining` or `leaving`.
     /// # Errors
-    /// As `done`.
+    /// Same as `request_ok`.
     pub async fn set_state(&self, addr: &str, id: u64, state: &str) -> anyhow::Result<()> {
         let path = format!("/admin/v1/nodes/n{id}/state");
-        self.done(addr, "PUT", &path, Some(&json!({ "state": state }))).await.map(drop)
+        self.request_ok(addr, "PUT", &path, Some(&json!({ "state": state }))).await.map(drop)
     }
 
     /// Makes `n{id}` the leader of a shard.
     /// # Errors
-    /// As `done`.
+    /// Same as `request_ok`.
     pub async fn lead(&self, addr: &str, shard: u64, id: u64) -> anyhow::Result<()> {
         let path = format!("/admin/v1/shards/g{shard}/leader");
-        self.done(addr, "POST", &path, Some(&json!({ "to": format!("n{id}") }))).await.map(drop)
+        self.request_ok(addr, "POST", &path, Some(&json!({ "to": format!("n{id}") }))).await.map(drop)
     }
 }

@@ -1,4 +1,5 @@
-//! The kinds of faults, with their names, groups and needs. Invariant: the history and the command line use the same names.
+//! The kinds of faults, with their names, groups and requirements.
+//! Invariant: the history and the command line use the same names.
 
 use super::Abilities;
 
@@ -45,12 +46,13 @@ pub enum Kind {
 /// Which faults may be active at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultOverlap {
-    /// Makes links, disks or clocks worse. Other faults may begin in the meantime.
+    /// Degrades links, disks or clocks. Other faults may begin in the meantime.
     Soft,
-    /// Takes machines or links away. Only one of these is active at a time.
+    /// Takes down machines or links. Only one of these is active at a time.
     Hard,
-    /// Destroys data or changes the members. It begins and ends with a whole cluster. Soft faults may be active in the meantime.
-    Whole,
+    /// Destroys data or changes the membership. It begins and ends with a settled cluster. Soft faults may be active in
+    /// the meantime.
+    Structural,
 }
 
 impl Kind {
@@ -149,12 +151,12 @@ impl Kind {
         }
     }
 
-    pub fn manner(self) -> FaultOverlap {
+    pub fn overlap(self) -> FaultOverlap {
         match self {
             Kind::Loss | Kind::Delay | Kind::Bandwidth => FaultOverlap::Soft,
             Kind::ClockJump | Kind::ClockStrobe | Kind::FsyncSlow => FaultOverlap::Soft,
-            Kind::Corrupt | Kind::Wipe | Kind::Join | Kind::Upgrade => FaultOverlap::Whole,
-            Kind::PartsLost | Kind::SlowCopy | Kind::ZoneLost => FaultOverlap::Whole,
+            Kind::Corrupt | Kind::Wipe | Kind::Join | Kind::Upgrade => FaultOverlap::Structural,
+            Kind::PartsLost | Kind::SlowCopy | Kind::ZoneLost => FaultOverlap::Structural,
             _ => FaultOverlap::Hard,
         }
     }
@@ -171,7 +173,7 @@ impl Kind {
 
     /// Whether this machine supports the fault.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn possible(self, abilities: &Abilities) -> Result<(), String> {
         let needs = match self {
             Kind::Delay => &abilities.delay,
@@ -193,7 +195,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_kind_has_a_name_of_its_own_that_is_no_group() {
+    fn kind_names_are_unique_and_differ_from_group_names() {
         let names: BTreeSet<&str> = Kind::ALL.iter().map(|kind| kind.name()).collect();
         let groups: BTreeSet<&str> = Kind::ALL.iter().map(|kind| kind.group()).collect();
         assert_eq!(names.len(), Kind::ALL.len());

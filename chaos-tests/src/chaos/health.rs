@@ -1,5 +1,6 @@
-//! Compares the health that nodes report with the outages that the run has caused, and with each replica's applied index.
-//! Invariant: when a cluster of three or more is reported healthy, every group keeps a majority of current voters without any one node.
+//! Compares the health that nodes report with the injected outages and with each replica's applied index.
+//! Invariant: if a cluster of three or more nodes is reported healthy, every group keeps a majority of current voters
+//! after losing any one node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -10,12 +11,13 @@ use crate::cluster::{ShardStatus, Status};
 
 /// A failure may take this long to show in the health.
 const DETECTION_DELAY: Duration = Duration::from_secs(5);
-/// A run never rotates its token, so this warning stays once the founder is replaced. It must not switch the checker off.
+/// A run never rotates its token, so this warning stays once the founder is replaced. It must not switch the checker
+/// off.
 const FOUNDER_TOKEN: &str = "founder_token";
 /// The warnings that a busy or full test machine causes.
 const ENVIRONMENT: [&str; 5] = ["slow_disk", "disk_space", "slow_link", "lossy_link", "silent_clients"];
 
-/// What the checker needs of one status response.
+/// The parts of a status response that the checker needs.
 #[derive(Debug, Clone)]
 pub struct Report {
     node: u64,
@@ -35,13 +37,13 @@ pub struct Outages {
 
 #[derive(Default)]
 pub struct HealthChecker {
-    /// The number of healthy answers that were checked.
+    /// The number of healthy reports that were checked.
     pub checked: u64,
     /// The number of those that were wrong.
     pub wrong: u64,
     /// The index that each replica's own node reported last.
     applied: BTreeMap<u64, u64>,
-    /// For each group, when its highest applied index rose, and to what.
+    /// For each group, the times at which its highest applied index rose, and the new values.
     progress: BTreeMap<u64, Vec<(Instant, u64)>>,
 }
 
@@ -55,7 +57,8 @@ impl Report {
 }
 
 impl HealthChecker {
-    /// Records the replicas' progress, and returns why the report is wrong, if it is. Pass reports in the order of their arrival.
+    /// Records the replicas' progress, and returns why the report is wrong, if it is. Pass reports in the order of
+    /// their arrival.
     pub fn check(&mut self, report: &Report, outages: &Outages) -> Option<String> {
         report.shards.iter().for_each(|shard| self.record(shard, report.answered));
         if !report.is_healthy {
@@ -77,7 +80,8 @@ impl HealthChecker {
         }
     }
 
-    /// Explains why a group could not lose some node. Only failures that began a detection delay before `asked` count.
+    /// Explains why a group would not survive the loss of some node.
+    /// Only failures that began at least `DETECTION_DELAY` before `asked` count.
     fn find_weakness(&self, shard: &ShardStatus, asked: Instant, outages: &Outages) -> Option<String> {
         let is_old = |since: &Instant| *since + DETECTION_DELAY <= asked;
         let due = self.progress[&shard.shard].iter().rfind(|(at, _)| is_old(at)).map_or(0, |(_, index)| *index);
@@ -166,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_disk_is_ignored_but_no_warning_beside_it() {
+    fn a_slow_disk_warning_is_ignored_but_other_warnings_are_not() {
         let is_healthy = |causes: Value| {
             let health = json!({ "state": "degraded", "warnings": causes, "causes": causes });
             is_healthy_on_busy_machine(&status(health, &[]))

@@ -1,19 +1,19 @@
-//! One machine of a chaos run: its addresses, disk, clock, and how its node is started. The supervisor starts it.
-//! Invariant: its addresses stay the same, whatever fault hits it.
+//! One machine of a chaos run: its addresses, disk, clock and command line. The supervisor starts its node.
+//! Invariant: its addresses stay the same across all faults.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
 
-use super::supervisor::Line;
+use super::supervisor::CommandLine;
 use crate::cluster::free_port;
 use crate::lab::clock::NodeClock;
 use crate::lab::disk::PowerDisk;
-use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};
+use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
 use crate::lab::preload::{DiskFaults, Vars};
 
-/// The size of a disk. The image only takes what is written, and no run writes this much.
+/// The size of a disk. The image is sparse, and no run writes this much.
 const DISK_MIB: u64 = 4_096;
 
 /// The zone of each machine in a cluster of this size. Smaller clusters have no zones.
@@ -24,7 +24,7 @@ pub fn zone_of(machine: u64) -> &'static str {
     ZONES[(machine as usize).min(ZONES.len()) - 1]
 }
 
-/// A machine.
+/// A machine that runs one node.
 pub struct Machine {
     pub number: u64,
     pub client: String,
@@ -36,17 +36,17 @@ pub struct Machine {
     pub disk: Option<PowerDisk>,
     pub faults: Option<DiskFaults>,
     pub clock: Option<Arc<NodeClock>>,
-    /// Its files were damaged and it has not been wiped since, so errors may still show up.
+    /// Whether its files were damaged since the last wipe, so that errors may still appear.
     pub is_damaged: bool,
-    /// Address and token with which it joins. A node that already belongs to a cluster ignores them.
+    /// The address and token with which it joins. A node that already belongs to a cluster ignores them.
     pub joins: Option<(String, String)>,
     namespace: Vec<String>,
-    /// Further arguments of `everdesk start`.
+    /// Additional arguments for `everdesk start`.
     args: Vec<String>,
 }
 
-/// What machines are created with.
-pub struct Parts<'a> {
+/// The settings for creating machines.
+pub struct MachineConfig<'a> {
     pub network: Option<&'a Network>,
     pub has_power: bool,
     pub has_disk_faults: bool,
@@ -54,46 +54,47 @@ pub struct Parts<'a> {
     pub has_zones: bool,
     pub binary: &'a Path,
     pub args: &'a [String],
-    /// The directory for small files of the run: control files of clocks and disks, and data directories without a disk of their own.
+    /// The directory for the run's small files: clock and disk control files, and the data directories of machines
+    /// without their own disk.
     pub dir: &'a Path,
     pub logs: &'a Path,
 }
 
 impl Machine {
     /// # Errors
-    /// There is no free port, no disk, or no library.
-    pub fn new(number: u64, parts: &Parts<'_>) -> anyhow::Result<Machine> {
-        let addr = |port: u16| match parts.network {
+    /// No port is free, the disk cannot be created, or a preload library is unavailable.
+    pub fn new(number: u64, config: &MachineConfig<'_>) -> anyhow::Result<Machine> {
+        let addr = |port: u16| match config.network {
             Some(network) => Ok(network.host_port(number, port)),
             None => free_port().map(|port| format!("127.0.0.1:{port}")),
         };
-        let disk = parts.has_power.then(|| PowerDisk::new(DISK_MIB)).transpose()?;
-        let parent = disk.as_ref().map_or(parts.dir, PowerDisk::path);
+        let disk = config.has_power.then(|| PowerDisk::new(DISK_MIB)).transpose()?;
+        let parent = disk.as_ref().map_or(config.dir, PowerDisk::path);
         let data_dir = parent.join(format!("data-{number}"));
         std::fs::create_dir_all(&data_dir)?;
-        let faults = parts.has_disk_faults.then(|| DiskFaults::new(parts.dir, &data_dir)).transpose()?;
-        let clock = parts.has_clock.then(|| NodeClock::new(parts.dir, &number.to_string(), 0)).transpose()?;
-        let zone = parts.has_zones.then(|| format!("--zone={}", zone_of(number)));
+        let faults = config.has_disk_faults.then(|| DiskFaults::new(config.dir, &data_dir)).transpose()?;
+        let clock = config.has_clock.then(|| NodeClock::new(config.dir, &number.to_string(), 0)).transpose()?;
+        let zone = config.has_zones.then(|| format!("--zone={}", zone_of(number)));
         Ok(Machine {
             number,
             client: addr(CLIENT_PORT)?,
             peer: addr(PEER_PORT)?,
             admin: addr(ADMIN_PORT)?,
             data_dir,
-            log: parts.logs.join(format!("{number}.log")),
-            binary: parts.binary.to_owned(),
+            log: config.logs.join(format!("{number}.log")),
+            binary: config.binary.to_owned(),
             disk,
             faults,
             clock: clock.map(Arc::new),
             is_damaged: false,
             joins: None,
-            namespace: parts.network.map(|network| network.exec_in(End::Node(number))).unwrap_or_default(),
-            args: parts.args.iter().cloned().chain(zone).collect(),
+            namespace: config.network.map(|network| network.exec_in(Endpoint::Node(number))).unwrap_or_default(),
+            args: config.args.iter().cloned().chain(zone).collect(),
         })
     }
 
-    /// The command that starts its node now.
-    pub fn line(&self) -> Line {
+    /// Returns the current command line for starting its node.
+    pub fn command_line(&self) -> CommandLine {
         let mut args = vec!["start".to_owned(), "--data-dir".to_owned(), self.data_dir.display().to_string()];
         for (flag, value) in
             [("--listen", &self.client), ("--peer-listen", &self.peer), ("--admin-listen", &self.admin)]
@@ -110,7 +111,7 @@ impl Machine {
         if vars != Vars::default() {
             prefix.extend(vars.prefix());
         }
-        Line { prefix, binary: self.binary.clone(), args, log: self.log.clone() }
+        CommandLine { prefix, binary: self.binary.clone(), args, log: self.log.clone() }
     }
 
     /// Empties the data directory.
@@ -123,12 +124,12 @@ impl Machine {
         Ok(())
     }
 
-    /// The last line of the log that tells why a process ended or did not start.
-    pub fn last_words(&self) -> String {
+    /// Returns the last log line that explains why the process exited or failed to start.
+    pub fn last_error(&self) -> String {
         let text = std::fs::read(&self.log).unwrap_or_default();
         let text = String::from_utf8_lossy(&text[text.len().saturating_sub(16_384)..]).into_owned();
-        let telling = |line: &&str| ["fatal", "ERROR", "panicked", "rror:"].iter().any(|word| line.contains(word));
-        let line = text.lines().rev().take(30).find(telling).or_else(|| text.lines().last());
+        let is_error = |line: &&str| ["fatal", "ERROR", "panicked", "rror:"].iter().any(|word| line.contains(word));
+        let line = text.lines().rev().take(30).find(is_error).or_else(|| text.lines().last());
         line.unwrap_or_default().chars().take(300).collect()
     }
 }

@@ -1,5 +1,6 @@
-//! Chaos runs with real nodes: sets up machines, causes faults by a seed while people talk, and reports the result. `checkers` judges the history.
-//! Invariant: however a run ends, it leaves no process, namespace, mount or loop device.
+//! Chaos runs with real nodes: sets up machines, injects seeded faults under a workload, and reports the result.
+//! `checkers` verifies the history.
+//! Invariant: however a run ends, it leaves no process, namespace, mount or loop device behind.
 
 pub mod settings;
 
@@ -15,13 +16,13 @@ mod machine;
 
 mod admin;
 
-mod ways;
+mod access;
 
 mod observer;
 
 mod health;
 
-mod stage;
+mod testbed;
 
 mod plan;
 
@@ -38,5 +39,5 @@ mod summary;
 pub use abilities::Abilities;
 pub use machine::ZONES;
 pub use run::run;
-pub use settings::{Ended, Settings};
+pub use settings::{RunOutcome, Settings};
 pub use silences::sum;

@@ -1,4 +1,5 @@
-//! Polls all nodes for their leaders and states, as an administrator would see them. Invariant: an old answer counts as no answer.
+//! Polls all nodes for their leaders and states, as an administrator would see them.
+//! Invariant: a stale response counts as no response.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,22 +8,22 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use serde_json::Value;
 
+use super::access::{Address, Ids};
 use super::admin::Admin;
 use super::health::Report;
-use super::ways::{Address, Ids};
 use crate::cluster::{ShardStatus, Status};
 use crate::history::{Body, Epoch, NodeId, Recorder, ShardId};
 use crate::{http, wait};
 
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const ANSWERS_WITHIN: Duration = Duration::from_millis(1_500);
-/// An older answer says nothing about the present.
+/// A response that is older than this is stale.
 const FRESH_FOR: Duration = Duration::from_millis(2_500);
 
-/// The last answers.
+/// The latest responses.
 #[derive(Debug, Clone, Default)]
 struct Seen {
-    /// By machine.
+    /// The latest status of each machine, with its arrival time.
     views: BTreeMap<u64, (Instant, Status)>,
     /// The responses that the health checker has not taken yet.
     reports: Vec<Report>,
@@ -35,9 +36,9 @@ pub struct Observer {
     pub ids: Ids,
 }
 
-/// The leader of a shard, according to itself.
+/// The machine that reports itself as a shard's leader.
 #[derive(Debug, Clone)]
-pub struct Led {
+pub struct ShardLeader {
     pub machine: u64,
     pub view: ShardStatus,
 }
@@ -48,17 +49,17 @@ impl Observer {
     }
 
     /// Polls until dropped, and records changes of leaders.
-    pub async fn watch(self, machines: Vec<Address>, admin: Admin, book: Recorder) {
+    pub async fn watch(self, machines: Vec<Address>, admin: Admin, recorder: Recorder) {
         let mut leaders = BTreeMap::<u64, (Option<u64>, u64)>::new();
         loop {
-            let looks = machines.iter().map(|machine| self.look(machine, &admin));
-            futures_util::future::join_all(looks).await;
-            self.note_leaders(&mut leaders, &book);
-            wait::pause(LOOK_EVERY).await;
+            let polls = machines.iter().map(|machine| self.poll(machine, &admin));
+            futures_util::future::join_all(polls).await;
+            self.record_leaders(&mut leaders, &recorder);
+            wait::pause(POLL_INTERVAL).await;
         }
     }
 
-    async fn look(&self, machine: &Address, admin: &Admin) {
+    async fn poll(&self, machine: &Address, admin: &Admin) {
         let asked = Instant::now();
         let answer = tokio::time::timeout(ANSWERS_WITHIN, admin.status(&machine.admin)).await;
         let Ok(Ok(status)) = answer else { return };
@@ -73,7 +74,7 @@ impl Observer {
         std::mem::take(&mut self.seen.lock().reports)
     }
 
-    fn note_leaders(&self, leaders: &mut BTreeMap<u64, (Option<u64>, u64)>, book: &Recorder) {
+    fn record_leaders(&self, leaders: &mut BTreeMap<u64, (Option<u64>, u64)>, recorder: &Recorder) {
         let now = self.led();
         for shard in self.shards() {
             let before = leaders.entry(shard).or_insert((None, 0));
@@ -82,7 +83,7 @@ impl Observer {
             if *before != next {
                 *before = next;
                 let node = next.0.map(NodeId);
-                book.record(Body::Leader { shard: ShardId(shard), node, epoch: Epoch(next.1) });
+                recorder.record(Body::Leader { shard: ShardId(shard), node, epoch: Epoch(next.1) });
             }
         }
     }
@@ -94,12 +95,12 @@ impl Observer {
         fresh.map(|(machine, (_, status))| (*machine, status.clone())).collect()
     }
 
-    /// Forgets all answers, so that only those after a fault count.
-    pub fn blink(&self) {
+    /// Discards all cached statuses, so that only responses after a fault count.
+    pub fn clear_views(&self) {
         self.seen.lock().views.clear();
     }
 
-    /// The newest node id of a machine.
+    /// Returns the latest node ID of a machine.
     pub fn id(&self, machine: u64) -> Option<u64> {
         let ids = self.ids.lock();
         ids.iter().filter(|(_, of)| **of == machine).map(|(id, _)| *id).max()
@@ -111,21 +112,21 @@ impl Observer {
         longest.into_iter().flatten().map(|shard| shard.shard).collect()
     }
 
-    /// For each shard, the machine that says it serves the shard. If several do, the one with the newest epoch.
-    pub fn led(&self) -> BTreeMap<u64, Led> {
-        let mut led = BTreeMap::<u64, Led>::new();
+    /// Returns for each shard the machine that reports serving it. If several do, the one with the latest epoch wins.
+    pub fn led(&self) -> BTreeMap<u64, ShardLeader> {
+        let mut led = BTreeMap::<u64, ShardLeader>::new();
         for (machine, status) in self.views() {
             for view in status.shards.into_iter().filter(|shard| shard.serving) {
                 let known = led.get(&view.shard);
                 if known.is_none_or(|known| known.view.epoch < view.epoch) {
-                    led.insert(view.shard, Led { machine, view });
+                    led.insert(view.shard, ShardLeader { machine, view });
                 }
             }
         }
         led
     }
 
-    /// The machine that leads most data shards.
+    /// Returns the machine that leads the most data shards.
     pub fn busiest(&self) -> Option<u64> {
         let mut counts = BTreeMap::<u64, usize>::new();
         for (_, led) in self.led().into_iter().filter(|(shard, _)| *shard > 0) {
@@ -134,8 +135,9 @@ impl Observer {
         counts.into_iter().max_by_key(|(_, count)| *count).map(|(machine, _)| machine)
     }
 
-    /// Why these machines are not a whole cluster. `None` means that all are ready, and every shard is served and has its voters on these machines only.
-    pub fn lacks(&self, machines: &[u64]) -> Option<String> {
+    /// Returns why these machines are not a settled cluster.
+    /// `None` means that all are ready, and that every shard is served and has its voters only on these machines.
+    pub fn why_unsettled(&self, machines: &[u64]) -> Option<String> {
         let views = self.views();
         for machine in machines {
             match views.get(machine) {
@@ -150,7 +152,7 @@ impl Observer {
         let ids = self.ids.lock().clone();
         let shards = views.values().map(|view| view.shards.len()).max().unwrap_or(0);
         if led.len() < shards || shards == 0 {
-            return Some(format!("{} of {shards} groups say who serves them", led.len()));
+            return Some(format!("{} of {shards} groups have a serving leader", led.len()));
         }
         for (shard, led) in &led {
             let voters: Vec<u64> = led.view.replicas.iter().filter(|one| one.voter).map(|one| one.node).collect();

@@ -1,5 +1,6 @@
-//! Carries out one chaos run: founds the cluster, starts the clients, causes faults, heals them, and reads all sessions.
-//! Invariant: whatever goes wrong on the way, the recorded history is judged and the report is written.
+//! Executes one chaos run: bootstraps the cluster, starts the clients, injects and heals faults, and reads all
+//! sessions.
+//! Invariant: even if a step fails, the recorded history is checked and the report is written.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,74 +10,74 @@ use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
+use super::access::HttpAccess;
 use super::faults;
 use super::health::is_healthy_on_busy_machine;
 use super::plan::Plan;
-use super::settings::{Ended, Settings};
-use super::stage::{Stage, WHOLE_WITHIN};
+use super::settings::{RunOutcome, Settings};
 use super::stop::Stop;
-use super::ways::HttpWays;
+use super::testbed::{SETTLED_WITHIN, Testbed};
 use super::{summary, verdict};
 use crate::history::{Applied, Body, NodeId, Recorder, RunKind, ShardId};
-use crate::talk::{Shape, Talk};
+use crate::talk::{RecordedWorkload, Shape};
 
-/// Data shards of a cluster that `everdesk start` founds.
+/// The number of data shards in a cluster that `everdesk start` creates.
 pub const SHARDS: u32 = 6;
-const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// All nodes must serve again within this time after the last fault. The checkers allow less.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// All nodes must serve again within this time after the last fault. The checkers have a stricter limit.
 const SERVES_WITHIN: Duration = Duration::from_secs(180);
 const LAST_ANSWERS_WITHIN: Duration = Duration::from_secs(150);
 const FINALS_WITHIN: Duration = Duration::from_secs(400);
 const SAME_INDEX_WITHIN: Duration = Duration::from_secs(60);
-const COME_WITHIN: Duration = Duration::from_secs(60);
+const SETUP_WITHIN: Duration = Duration::from_secs(60);
 
-/// Runs, judges the history, writes the report, and prints the summary.
+/// Executes a run, checks the history, writes the report, and prints the summary.
 /// # Errors
-/// The lab cannot be set up or the files cannot be written. This says nothing about the cluster.
-pub fn run(settings: Settings) -> anyhow::Result<Ended> {
+/// The lab cannot be set up or the files cannot be written. Neither indicates a problem in the cluster.
+pub fn run(settings: Settings) -> anyhow::Result<RunOutcome> {
     std::fs::create_dir_all(&settings.out)?;
     let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     let began = Instant::now();
-    let book = Recorder::create(&settings.out.join("history.jsonl"), move || began.elapsed().as_micros() as u64)?;
+    let recorder = Recorder::create(&settings.out.join("history.jsonl"), move || began.elapsed().as_micros() as u64)?;
     let stop = Stop::default();
     let mut tasks = JoinSet::new();
     let watched = stop.clone();
     // If signals cannot be watched, Ctrl-C kills the run and the next run cleans up.
     tasks.spawn_on(async move { watched.watch().await.unwrap_or_default() }, runtime.handle());
-    let mut stage = Stage::new(settings, runtime.handle().clone(), book, stop, began)?;
-    let watching = stage.observer.clone().watch(stage.addresses(), stage.admin.clone(), stage.book.clone());
-    let played = play(&mut stage, &runtime, || drop(tasks.spawn_on(watching, runtime.handle())));
-    if let Err(error) = played
-        && !stage.stop.is_wanted()
+    let mut testbed = Testbed::new(settings, runtime.handle().clone(), recorder, stop, began)?;
+    let watching = testbed.observer.clone().watch(testbed.addresses(), testbed.admin.clone(), testbed.recorder.clone());
+    let result = run_phases(&mut testbed, &runtime, || drop(tasks.spawn_on(watching, runtime.handle())));
+    if let Err(error) = result
+        && !testbed.stop.is_requested()
     {
-        stage.breach(format!("the run ended early: {error:#}"));
+        testbed.add_violation(format!("the run ended early: {error:#}"));
     }
     tasks.abort_all();
-    stage.book.flush()?;
-    let judged = verdict::judge(&mut stage)?;
-    let text = summary::text(&stage, &judged);
-    // Ends the processes and removes the lab before the summary is printed.
-    drop(stage);
+    testbed.recorder.flush()?;
+    let judged = verdict::judge(&mut testbed)?;
+    let text = summary::text(&testbed, &judged);
+    // This stops the processes and removes the lab before the summary is printed.
+    drop(testbed);
     runtime.shutdown_timeout(Duration::from_secs(2));
     println!("{text}");
     Ok(judged.ended)
 }
 
-fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::Result<()> {
-    let settings = stage.settings.clone();
-    stage.say("founding");
-    // Recorded before the observer starts, because it must be the first line of the history.
-    stage.book.record(Body::Run {
+fn run_phases(testbed: &mut Testbed, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::Result<()> {
+    let settings = testbed.settings.clone();
+    testbed.log("bootstrapping the cluster");
+    // This is recorded before the observer starts, because it must be the first line of the history.
+    testbed.recorder.record(Body::Run {
         seed: settings.seed,
-        nodes: stage.numbers().into_iter().map(NodeId).collect(),
+        nodes: testbed.numbers().into_iter().map(NodeId).collect(),
         shards: SHARDS,
         sessions: settings.sessions as u64,
         kind: RunKind::Chaos,
     });
     watch();
-    stage.found().context("found the cluster")?;
-    stage.say("whole; people come");
-    let ways = site_with_bot(stage, runtime)?;
+    testbed.bootstrap().context("bootstrap the cluster")?;
+    testbed.log("the cluster has settled; starting the workload");
+    let access = set_up_bot(testbed, runtime)?;
     let shape = Shape {
         seed: settings.seed,
         visitors: settings.sessions,
@@ -87,126 +88,129 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
         has_bot: true,
         last_answers_within: LAST_ANSWERS_WITHIN,
     };
-    let mut talk = {
+    let mut workload = {
         let _in_runtime = runtime.enter();
-        Talk::start(ways, shape, stage.book.clone())
+        RecordedWorkload::start(access, shape, testbed.recorder.clone())
     };
-    stage.until("all visitors have come", COME_WITHIN, |_| (talk.sessions() >= settings.sessions).then_some(()))?;
-    break_things(stage)?;
-    stage.heal()?;
-    serves_again(stage)?;
-    stage.say(&format!("ends the talk after {} acks", talk.acks()));
-    let stop = stage.stop.clone();
+    testbed.until("all visitors have a session", SETUP_WITHIN, |_| {
+        (workload.sessions() >= settings.sessions).then_some(())
+    })?;
+    inject_faults(testbed)?;
+    testbed.heal()?;
+    wait_for_recovery(testbed)?;
+    testbed.log(&format!("stopping the workload after {} acks", workload.acks()));
+    let stop = testbed.stop.clone();
     runtime.block_on(async {
         tokio::select! {
-            done = talk.stop() => done.context("end the talk"),
-            () = stop.wanted() => stop.check(),
+            done = workload.stop() => done.context("stop the workload"),
+            () = stop.requested() => stop.check(),
         }
     })?;
-    stage.say("reads every session through every node");
+    testbed.log("reading every session through every node");
     runtime.block_on(async {
-        let reading = tokio::time::timeout(FINALS_WITHIN, talk.read_finals());
+        let reading = tokio::time::timeout(FINALS_WITHIN, workload.read_finals());
         tokio::select! {
-            done = reading => done.context("histories are not read in time")?.context("read histories"),
-            () = stop.wanted() => stop.check(),
+            done = reading => done.context("timed out reading the histories")?.context("read histories"),
+            () = stop.requested() => stop.check(),
         }
     })?;
-    note_hashes(stage)?;
-    wait_healthy(stage)?;
-    check_encryption(stage, runtime)
+    record_hashes(testbed)?;
+    wait_healthy(testbed)?;
+    check_encryption(testbed, runtime)
 }
 
 /// If the nodes inherit a master key, no message may be readable on their disks or in a backup.
-fn check_encryption(stage: &mut Stage, runtime: &Runtime) -> anyhow::Result<()> {
+fn check_encryption(testbed: &mut Testbed, runtime: &Runtime) -> anyhow::Result<()> {
     if std::env::var_os("EVERDESK_ENCRYPTION_KEY_FILE").is_none() {
         return Ok(());
     }
-    let (backup, admin, address) = (tempfile::tempdir()?, stage.admin.clone(), stage.machine(1).admin.clone());
-    let backups = |method, body| runtime.block_on(admin.done(&address, method, "/admin/v1/backups", body));
-    let order = serde_json::json!({ "to": backup.path() });
-    backups("POST", Some(&order))?;
-    stage.until("a backup is done", COME_WITHIN, |_| {
+    let (backup, admin, address) = (tempfile::tempdir()?, testbed.admin.clone(), testbed.machine(1).admin.clone());
+    let backups = |method, body| runtime.block_on(admin.request_ok(&address, method, "/admin/v1/backups", body));
+    let request = serde_json::json!({ "to": backup.path() });
+    backups("POST", Some(&request))?;
+    testbed.until("a backup is done", SETUP_WITHIN, |_| {
         backups("GET", None).ok().filter(|last| last["backup"]["state"] == "done")
     })?;
-    let disks: Vec<_> = stage.numbers().into_iter().map(|number| stage.machine(number).data_dir.clone()).collect();
+    let disks: Vec<_> = testbed.numbers().into_iter().map(|number| testbed.machine(number).data_dir.clone()).collect();
     for dir in disks.into_iter().chain([backup.path().to_owned()]) {
         let readable = crate::plain_text::readable_files(&dir, &["device-"])?;
         anyhow::ensure!(readable.is_empty(), "messages are readable in {readable:?}");
     }
-    stage.say("no message is readable on a disk or in a backup");
+    testbed.log("no message is readable on a disk or in a backup");
     Ok(())
 }
 
-/// Sets up the bot, and returns the access to the nodes.
-fn site_with_bot(stage: &mut Stage, runtime: &Runtime) -> anyhow::Result<HttpWays> {
-    let mut machines = stage.addresses();
-    machines.truncate(stage.settings.nodes as usize);
-    let (admin, ids) = (stage.admin.clone(), stage.observer.ids.clone());
-    let ways = HttpWays { machines, admin, ids, eraser: Mutex::default() };
+/// Sets up the bot, and returns the workload's access to the nodes.
+fn set_up_bot(testbed: &mut Testbed, runtime: &Runtime) -> anyhow::Result<HttpAccess> {
+    let mut machines = testbed.addresses();
+    machines.truncate(testbed.settings.nodes as usize);
+    let (admin, ids) = (testbed.admin.clone(), testbed.observer.ids.clone());
+    let access = HttpAccess { machines, admin, ids, site_admin_token: Mutex::default() };
     // A new cluster refuses bots until all of its nodes have reported their version.
     let mut added = Ok(());
-    let waited = stage.until("the site has a bot", COME_WITHIN, |_| {
-        added = runtime.block_on(ways.add_bot());
+    let waited = testbed.until("the site has a bot", SETUP_WITHIN, |_| {
+        added = runtime.block_on(access.add_bot());
         added.is_ok().then_some(())
     });
     added.context("add the bot").and(waited)?;
-    Ok(ways)
+    Ok(access)
 }
 
-/// Causes faults until the time is over.
-fn break_things(stage: &mut Stage) -> anyhow::Result<()> {
-    let settings = stage.settings.clone();
-    let kinds = settings.kinds.iter().copied().filter(|kind| kind.possible(&stage.abilities).is_ok()).collect();
+/// Injects faults until the time is up.
+fn inject_faults(testbed: &mut Testbed) -> anyhow::Result<()> {
+    let settings = testbed.settings.clone();
+    let kinds = settings.kinds.iter().copied().filter(|kind| kind.possible(&testbed.abilities).is_ok()).collect();
     let mut plan = Plan::new(settings.seed, kinds);
-    let ends = Instant::now() + settings.faults_for;
+    let deadline = Instant::now() + settings.faults_for;
     loop {
-        stage.stop.check()?;
-        stage.tend()?;
-        if let Some(machine) = faults::crash_looping(stage) {
+        testbed.stop.check()?;
+        testbed.poll()?;
+        if let Some(machine) = faults::crash_looping(testbed) {
             // No new fault begins until it is replaced.
-            if stage.lasting.is_empty() {
-                faults::replace_damaged(stage, machine)?;
+            if testbed.active_faults.is_empty() {
+                faults::replace_damaged(testbed, machine)?;
             }
-        } else if Instant::now() >= ends || settings.faults_max.is_some_and(|max| stage.faults() >= max) {
+        } else if Instant::now() >= deadline || settings.faults_max.is_some_and(|max| testbed.faults() >= max) {
             // Active faults are not cut short, because they might not have had an effect yet.
-            if stage.lasting.is_empty() {
+            if testbed.active_faults.is_empty() {
                 return Ok(());
             }
-        } else if let Some(kind) = plan.due(&stage.lasting) {
-            let begun = faults::begin(stage, kind).with_context(|| kind.name())?;
-            plan.began(begun.as_ref());
-            stage.lasting.extend(begun);
+        } else if let Some(kind) = plan.due(&testbed.active_faults) {
+            let started = faults::begin(testbed, kind).with_context(|| kind.name())?;
+            plan.began(started.as_ref());
+            testbed.active_faults.extend(started);
         }
-        std::thread::park_timeout(LOOK_EVERY);
+        std::thread::park_timeout(POLL_INTERVAL);
     }
 }
 
-fn serves_again(stage: &mut Stage) -> anyhow::Result<()> {
+fn wait_for_recovery(testbed: &mut Testbed) -> anyhow::Result<()> {
     let healed = Instant::now();
-    let numbers = stage.numbers();
-    stage.observer.blink();
-    let mut lacks = String::new();
-    let whole = stage.until("all serve again", SERVES_WITHIN, |stage| {
-        if let Some(why) = stage.observer.lacks(&numbers) {
-            lacks = why;
+    let numbers = testbed.numbers();
+    testbed.observer.clear_views();
+    let mut reason = String::new();
+    let settled = testbed.until("all serve again", SERVES_WITHIN, |testbed| {
+        if let Some(why) = testbed.observer.why_unsettled(&numbers) {
+            reason = why;
             return None;
         }
-        let unready = numbers.iter().find(|number| !stage.is_ready(**number));
-        lacks = unready.map(|number| format!("machine {number} answers 503")).unwrap_or_default();
+        let unready = numbers.iter().find(|number| !testbed.is_ready(**number));
+        reason = unready.map(|number| format!("machine {number} answers 503")).unwrap_or_default();
         unready.is_none().then_some(())
     });
-    whole.context(lacks)?;
-    stage.book.record(Body::Ready { since: healed.elapsed().as_micros() as u64 });
-    stage.say(&format!("all serve again {:.1} s after the last fault", healed.elapsed().as_secs_f64()));
+    settled.context(reason)?;
+    testbed.recorder.record(Body::Ready { since: healed.elapsed().as_micros() as u64 });
+    testbed.log(&format!("all serve again {:.1} s after the last fault", healed.elapsed().as_secs_f64()));
     Ok(())
 }
 
-/// Waits until every node reports a healthy cluster. Otherwise a build that never does so would pass the health checker.
-fn wait_healthy(stage: &mut Stage) -> anyhow::Result<()> {
-    stage.observer.blink();
-    let (mut waiting, mut last) = (stage.numbers(), String::new());
-    let healthy = stage.until("every node reports a healthy cluster", WHOLE_WITHIN, |stage| {
-        let views = stage.observer.views();
+/// Waits until every node reports a healthy cluster. Otherwise a build that never reports healthy would pass the health
+/// checker.
+fn wait_healthy(testbed: &mut Testbed) -> anyhow::Result<()> {
+    testbed.observer.clear_views();
+    let (mut waiting, mut last) = (testbed.numbers(), String::new());
+    let healthy = testbed.until("every node reports a healthy cluster", SETTLED_WITHIN, |testbed| {
+        let views = testbed.observer.views();
         waiting.retain(|machine| !views.get(machine).is_some_and(is_healthy_on_busy_machine));
         if let Some(view) = waiting.iter().find_map(|machine| views.get(machine)) {
             last = format!("n{} reports {}", view.node, view.raw["health"]["summary"]);
@@ -217,13 +221,13 @@ fn wait_healthy(stage: &mut Stage) -> anyhow::Result<()> {
 }
 
 /// Records the state hash of every replica of each shard at one common index.
-fn note_hashes(stage: &mut Stage) -> anyhow::Result<()> {
-    stage.observer.blink();
+fn record_hashes(testbed: &mut Testbed) -> anyhow::Result<()> {
+    testbed.observer.clear_views();
     // (shard, applied) -> machine -> hash
     let mut seen = BTreeMap::<(u64, u64), BTreeMap<u64, String>>::new();
     let mut missing = String::new();
-    let met = stage.until("the replicas of every shard are at one index", SAME_INDEX_WITHIN, |stage| {
-        let (views, led) = (stage.observer.views(), stage.observer.led());
+    let matched = testbed.until("the replicas of every shard are at one index", SAME_INDEX_WITHIN, |testbed| {
+        let (views, led) = (testbed.observer.views(), testbed.observer.led());
         for (machine, view) in &views {
             for shard in view.data_shards() {
                 if let (Some(applied), Some(hash)) = (shard.applied, &shard.state_hash) {
@@ -235,18 +239,18 @@ fn note_hashes(stage: &mut Stage) -> anyhow::Result<()> {
         let mut found = Vec::new();
         for (shard, led) in &data {
             let holders = led.view.replicas.len();
-            let at_one = seen.iter().rev().find(|((of, _), nodes)| of == *shard && nodes.len() >= holders);
-            match at_one {
+            let common = seen.iter().rev().find(|((of, _), nodes)| of == *shard && nodes.len() >= holders);
+            match common {
                 Some(((_, applied), nodes)) => found.push((**shard, *applied, nodes.clone())),
                 None => missing = format!("g{shard}: its {holders} replicas were not seen at one index"),
             }
         }
         (!data.is_empty() && found.len() == data.len() && found.len() == SHARDS as usize).then_some(found)
     });
-    for (shard, applied, nodes) in met.context(missing)? {
+    for (shard, applied, nodes) in matched.context(missing)? {
         for (machine, hash) in nodes {
             let (node, shard, applied) = (NodeId(machine), ShardId(shard), Applied(applied));
-            stage.book.record(Body::Hash { node, shard, applied, hash });
+            testbed.recorder.record(Body::Hash { node, shard, applied, hash });
         }
     }
     Ok(())

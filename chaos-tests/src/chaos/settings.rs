@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use super::fault_kinds::Kind;
 
-/// What a run does.
+/// The settings of a run.
 #[derive(Debug, Clone)]
 pub struct Settings {
     pub seed: u64,
-    /// How long faults are caused at most. Founding, healing and the final reads take extra time.
+    /// The maximum duration of the fault phase. Bootstrapping, healing and the final reads take extra time.
     pub faults_for: Duration,
-    /// After this many faults no further one begins.
+    /// No new fault begins after this many.
     pub faults_max: Option<u64>,
-    /// Machines of the cluster. There is one more as a spare.
+    /// The number of machines in the cluster, not counting the spare.
     pub nodes: u64,
     pub sessions: usize,
     pub agents: usize,
-    /// Mean pause between two actions of a person.
+    /// The mean interval between a participant's actions.
     pub pace: Duration,
     /// The longest duration of a fault.
     pub lasts_max: Duration,
-    /// The kinds of faults that may come.
+    /// The kinds of faults that may be injected.
     pub kinds: Vec<Kind>,
-    /// Names of kinds or groups, and how many faults of each there must be at least.
+    /// The minimum number of faults for each of these kinds or groups.
     pub required: Vec<(String, usize)>,
     /// The directory for the history, the report and the logs. It is created if needed.
     pub out: PathBuf,
@@ -33,7 +33,7 @@ pub struct Settings {
 
 /// The result of a run, and the program's exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
+pub enum RunOutcome {
     Passed = 0,
     /// A check failed.
     Failed = 1,

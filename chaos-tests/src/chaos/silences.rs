@@ -1,4 +1,4 @@
-//! Counts for how long each kind of fault kept a shard silent, over one run or several.
+//! Measures how long each kind of fault kept a shard from acknowledging sends (a silence), over one run or several.
 //! Invariant: each fault is counted once, by the name of its kind. Faults of unknown kinds are left out.
 
 use std::collections::BTreeMap;
@@ -10,14 +10,14 @@ use std::path::PathBuf;
 use anyhow::Context;
 
 use super::fault_kinds::Kind;
-use crate::report::{Fault, Gaps, Impact, Run, Spread, judged};
+use crate::report::{Fault, Gaps, Impact, Percentiles, Run, judged};
 
 /// Totals of faults and silences.
 #[derive(Default)]
 pub struct Silences {
     by_kind: BTreeMap<String, (usize, Vec<Impact>)>,
     /// The longest silence outside of all faults, in microseconds.
-    calm_us: u64,
+    baseline_us: u64,
     acked: u64,
 }
 
@@ -29,16 +29,16 @@ impl Silences {
             *count += usize::from(counts(fault));
             impacts.extend(impact);
         }
-        self.calm_us = self.calm_us.max(gaps.without_fault(run).part_us);
+        self.baseline_us = self.baseline_us.max(gaps.without_fault(run).part_us);
         self.acked += run.messages;
     }
 
-    /// One line per kind; p50, p99 and max in milliseconds.
+    /// Formats one line per kind, with p50, p99 and max in milliseconds.
     pub fn table(&self) -> String {
         let mut out =
             format!("{:<20} {:>5}   silence of a shard: {:>9} {:>9} {:>9}\n", "fault", "count", "p50", "p99", "max");
         let mut row = |name: &str, count: usize, impacts: &[Impact]| {
-            let spread = Spread::of(impacts.iter().map(|impact| impact.part_us).collect());
+            let spread = Percentiles::of(impacts.iter().map(|impact| impact.part_us).collect());
             let [p50, p99, max] =
                 spread.map_or([(); 3].map(|()| "-".to_owned()), |one| [one.p50, one.p99, one.max].map(ms));
             // Writing to a string cannot fail.
@@ -59,13 +59,13 @@ impl Silences {
             "",
             "",
             "",
-            ms(self.calm_us)
+            ms(self.baseline_us)
         );
         out
     }
 }
 
-/// The table for these histories together, and the number of acked sends.
+/// Returns the combined table for these histories, and the number of acked sends.
 /// # Errors
 /// A file cannot be read.
 pub fn sum(histories: &[PathBuf]) -> anyhow::Result<String> {
@@ -73,7 +73,7 @@ pub fn sum(histories: &[PathBuf]) -> anyhow::Result<String> {
     for path in histories {
         let file = File::open(path).with_context(|| path.display().to_string())?;
         let run = Run::read(BufReader::new(file), Some(judged::shard_of))?;
-        // A history does not say which faults had no effect, so all count.
+        // A history does not record which faults had no effect, so all of them count.
         silences.add(&run, &Gaps::of(&run), |_| true);
     }
     Ok(format!("{}{} runs, {} sends acked", silences.table(), histories.len(), silences.acked))

@@ -5,19 +5,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Whether the run must end.
+/// A flag that is set when the run is interrupted.
 #[derive(Debug, Clone, Default)]
 pub struct Stop(Arc<AtomicBool>);
 
 impl Stop {
-    pub fn is_wanted(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
     /// # Errors
-    /// The run must end.
+    /// The run is interrupted.
     pub fn check(&self) -> anyhow::Result<()> {
-        anyhow::ensure!(!self.is_wanted(), "interrupted");
+        anyhow::ensure!(!self.is_requested(), "interrupted");
         Ok(())
     }
 
@@ -33,9 +33,9 @@ impl Stop {
         Ok(())
     }
 
-    /// Returns once the run must end.
-    pub async fn wanted(&self) {
-        while !self.is_wanted() {
+    /// Returns once the run is interrupted.
+    pub async fn requested(&self) {
+        while !self.is_requested() {
             crate::wait::pause(std::time::Duration::from_millis(50)).await;
         }
     }

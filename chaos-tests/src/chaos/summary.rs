@@ -3,55 +3,55 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::settings::Ended;
+use super::settings::RunOutcome;
 use super::silences::{Silences, ms};
-use super::stage::Stage;
+use super::testbed::Testbed;
 use super::verdict::Judged;
-use crate::report::Spread;
+use crate::report::Percentiles;
 
 const REMARKS_MAX: usize = 40;
-/// The report shows more.
+/// The summary shows this many lines of an excerpt. The report shows more.
 const EXCERPT_LINES_MAX: usize = 14;
 
-/// The summary.
-pub fn text(stage: &Stage, judged: &Judged) -> String {
+/// Formats the summary.
+pub fn text(testbed: &Testbed, judged: &Judged) -> String {
     let mut out = String::new();
     // Writing to a string cannot fail.
-    let _ = write(&mut out, stage, judged);
+    let _ = write(&mut out, testbed, judged);
     out
 }
 
-fn write(out: &mut String, stage: &Stage, judged: &Judged) -> std::fmt::Result {
-    let (settings, run) = (&stage.settings, &judged.run);
+fn write(out: &mut String, testbed: &Testbed, judged: &Judged) -> std::fmt::Result {
+    let (settings, run) = (&testbed.settings, &judged.run);
     properties(out, judged)?;
     let mut silences = Silences::default();
-    silences.add(run, &judged.gaps, |fault| stage.duds.iter().all(|(dud, _)| dud.0 != fault.id));
+    silences.add(run, &judged.gaps, |fault| testbed.ineffective.iter().all(|(id, _)| id.0 != fault.id));
     writeln!(out, "\n{}", silences.table().trim_end())?;
-    for (fault, why) in &stage.duds {
-        writeln!(out, "  dud: #{} {why}", fault.0)?;
+    for (fault, why) in &testbed.ineffective {
+        writeln!(out, "  no effect: #{} {why}", fault.0)?;
     }
-    let mut ends = BTreeMap::<String, usize>::new();
-    for end in stage.supervisor.ends() {
-        *ends.entry(end.status.to_string()).or_default() += 1;
+    let mut exits = BTreeMap::<String, usize>::new();
+    for exit in testbed.supervisor.exits() {
+        *exits.entry(exit.status.to_string()).or_default() += 1;
     }
-    let ends: Vec<String> = ends.into_iter().map(|(status, count)| format!("{count} × {status}")).collect();
+    let exits: Vec<String> = exits.into_iter().map(|(status, count)| format!("{count} × {status}")).collect();
     writeln!(
         out,
-        "ends of processes by themselves: {}",
-        if ends.is_empty() { "none".to_owned() } else { ends.join(", ") }
+        "processes that exited on their own: {}",
+        if exits.is_empty() { "none".to_owned() } else { exits.join(", ") }
     )?;
-    for remark in stage.remarks.iter().take(REMARKS_MAX) {
+    for remark in testbed.remarks.iter().take(REMARKS_MAX) {
         writeln!(out, "  {remark}")?;
     }
     for kind in &settings.kinds {
-        if let Err(why) = kind.possible(&stage.abilities) {
+        if let Err(why) = kind.possible(&testbed.abilities) {
             writeln!(out, "SKIPPED: {}: {why}", kind.name())?;
         }
     }
     let sends = run.sends().count();
     let seconds = run.end_us as f64 / 1e6;
-    let latency = Spread::of(acked_us(judged)).map_or_else(String::new, |spread| {
-        format!(", send to ack p50 {}, p99 {}, max {}", ms(spread.p50), ms(spread.p99), ms(spread.max))
+    let latency = Percentiles::of(acked_us(judged)).map_or_else(String::new, |latency_us| {
+        format!(", send to ack p50 {}, p99 {}, max {}", ms(latency_us.p50), ms(latency_us.p99), ms(latency_us.max))
     });
     writeln!(
         out,
@@ -60,14 +60,14 @@ fn write(out: &mut String, stage: &Stage, judged: &Judged) -> std::fmt::Result {
     )?;
     let bot: Vec<String> = judged.bot.iter().map(|(name, count)| format!("{name} {count}")).collect();
     writeln!(out, "bot: {}", bot.join(", "))?;
-    writeln!(out, "health: {} healthy answers checked, {} wrong", stage.health.checked, stage.health.wrong)?;
+    writeln!(out, "health: {} healthy answers checked, {} wrong", testbed.health.checked, testbed.health.wrong)?;
     writeln!(out, "page: {}", settings.out.join("report.html").display())?;
-    writeln!(out, "history: {}", stage.history().display())?;
+    writeln!(out, "history: {}", testbed.history().display())?;
     writeln!(out, "again: {}", settings.command)?;
     let word = match judged.ended {
-        Ended::Passed => "PASSED",
-        Ended::Failed => "FAILED",
-        Ended::Invalid => "INVALID",
+        RunOutcome::Passed => "PASSED",
+        RunOutcome::Failed => "FAILED",
+        RunOutcome::Invalid => "INVALID",
     };
     writeln!(out, "{word}, seed {}", settings.seed)?;
     for reason in &judged.reasons {
@@ -81,12 +81,12 @@ fn acked_us(judged: &Judged) -> Vec<u64> {
     acked.filter_map(|op| op.ended_us.map(|ended_us| ended_us - op.invoked_us)).collect()
 }
 
-/// What each checker checked, and the first violation of each broken property.
+/// Writes each checker's counts, and the first violation of each violated property.
 fn properties(out: &mut String, judged: &Judged) -> std::fmt::Result {
     writeln!(out, "\n{:<24} {:>9} {:>7}", "property", "checked", "broken")?;
-    for one in &judged.verdict.properties {
-        let gave_up = if one.gave_up > 0 { format!("  gave up {}", one.gave_up) } else { String::new() };
-        writeln!(out, "{:<24} {:>9} {:>7}{gave_up}", one.property, one.checked, one.broken)?;
+    for result in &judged.verdict.properties {
+        let gave_up = if result.gave_up > 0 { format!("  gave up {}", result.gave_up) } else { String::new() };
+        writeln!(out, "{:<24} {:>9} {:>7}{gave_up}", result.property, result.checked, result.broken)?;
     }
     let mut last = "";
     for (violation, lines) in judged.verdict.shown() {

@@ -1,5 +1,5 @@
-//! Changes the wall clock that one process sees, by libfaketime. The machine's clock and monotonic time stay right.
-//! Invariant: the control file is replaced as a whole, so that no process reads half an offset.
+//! Changes one process's wall clock with libfaketime. The machine's clock and monotonic time are not affected.
+//! Invariant: the control file is replaced atomically, so that no process reads a partial offset.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use anyhow::Context;
 use super::preload::Vars;
 use super::ticker::Ticker;
 
-/// Debian's path of the library for programs with threads.
+/// The Debian path of the multithreaded library.
 const LIBRARY: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
 /// The same library on ARM.
 const LIBRARY_ARM: &str = "/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1";
@@ -25,7 +25,7 @@ pub struct NodeClock {
 impl NodeClock {
     /// Whether this machine can change the clocks of processes.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
         match library() {
             Some(_) => Ok(()),
@@ -35,7 +35,7 @@ impl NodeClock {
 
     /// Creates a clock that is off by `offset_ms`. Its control file is `clock-{name}` in `run_dir`.
     /// # Errors
-    /// There is no library, or the file cannot be written.
+    /// The library is missing, or the file cannot be written.
     pub fn new(run_dir: &Path, name: &str, offset_ms: i64) -> anyhow::Result<NodeClock> {
         let library = library().context("libfaketime is missing: apt-get install libfaketime")?;
         let clock = NodeClock { file: run_dir.join(format!("clock-{name}")), library };
@@ -67,7 +67,8 @@ impl NodeClock {
         std::fs::rename(&partial, &self.file).context("set a clock")
     }
 
-    /// Lets the clock jump between `offset_ms` and 0 every `period`, beginning with the offset, until the result is dropped.
+    /// Toggles the offset between `offset_ms` and 0 every `period`, starting with `offset_ms`, until the result is
+    /// dropped.
     /// # Errors
     /// The system cannot start a thread.
     pub fn strobe(self: &Arc<Self>, offset_ms: i64, period: Duration) -> anyhow::Result<Strobing> {
@@ -77,7 +78,7 @@ impl NodeClock {
     }
 }
 
-/// A clock that jumps back and forth until this is dropped. Then its offset is 0.
+/// A clock that jumps back and forth. Dropping this resets its offset to 0.
 pub struct Strobing {
     ticker: Ticker,
     clock: Arc<NodeClock>,
@@ -98,7 +99,7 @@ impl Drop for Strobing {
     fn drop(&mut self) {
         self.ticker.stop();
         if let Err(error) = self.clock.set(0) {
-            eprintln!("a clock stays off: {error:#}");
+            eprintln!("failed to reset a clock: {error:#}");
         }
     }
 }
@@ -116,13 +117,13 @@ mod tests {
     fn offset_s(clock: &NodeClock) -> anyhow::Result<f64> {
         let prefix = clock.vars().prefix();
         let out = Command::new(&prefix[0]).args(&prefix[1..]).args(["date", "+%s.%N"]).output()?;
-        let told: f64 = String::from_utf8(out.stdout)?.trim().parse()?;
-        Ok(told - SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?.as_secs_f64())
+        let reported: f64 = String::from_utf8(out.stdout)?.trim().parse()?;
+        Ok(reported - SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?.as_secs_f64())
     }
 
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
-    fn a_clock_is_off_by_what_was_set() -> anyhow::Result<()> {
+    fn a_process_sees_the_configured_clock_offset() -> anyhow::Result<()> {
         if let Err(why) = NodeClock::available() {
             crate::lab::skipped(&why);
             return Ok(());

@@ -1,4 +1,4 @@
-//! Damages files of a stopped node. Invariant: the same seed and the same files give the same damage, which is returned.
+//! Damages the files of a stopped node. Invariant: the same seed and files always produce the same damage.
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt;
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use crate::dice::Dice;
+use crate::rng::Rng;
 
 /// Kinds of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,46 +28,46 @@ pub enum Kind {
 pub enum DamageKind {
     /// One bit is flipped.
     FlipBit,
-    /// The file is cut off at some byte.
+    /// The file is truncated at a random offset.
     Truncate,
     Delete,
-    /// One bit is flipped in the type of a record, in the format of RocksDB's logs. Other files get any flipped bit.
+    /// One bit is flipped in the type of a record in RocksDB's log format. In other files, a random bit is flipped.
     RecordType,
 }
 
-/// The damage that was done, for the log and to repeat a run.
+/// The damage that was done, for logging and for reproducing a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damage {
     pub file: PathBuf,
-    pub harm: DamageKind,
+    pub damage_kind: DamageKind,
     /// The byte that was changed, or the new length.
     pub offset: u64,
     /// The flipped bit, 0 to 7.
     pub bit: u8,
-    /// The file's length before, in bytes; that of a write-ahead log without the zeros at its end.
+    /// The file's original length in bytes. For a write-ahead log, this excludes the trailing zeros.
     pub length: u64,
 }
 
 /// Damages one non-empty file of this kind below `data_dir`, chosen by `seed`.
 /// # Errors
 /// There is no such file, or it cannot be changed.
-pub fn corrupt(data_dir: &Path, kind: Kind, harm: DamageKind, seed: u64) -> anyhow::Result<Damage> {
+pub fn corrupt(data_dir: &Path, kind: Kind, damage_kind: DamageKind, seed: u64) -> anyhow::Result<Damage> {
     let mut files = files_below(data_dir)?;
     files.retain(|(file, _)| kind.is(file));
     if kind == Kind::Wal {
-        // Damage to the zeros that a node puts at the end would test nothing.
+        // Damaging the zero padding at the end would test nothing.
         for (file, length) in &mut files {
             *length = std::fs::read(file)?.iter().rposition(|byte| *byte != 0).map_or(0, |at| at as u64 + 1);
         }
     }
     files.retain(|(_, length)| *length > 0);
     files.sort();
-    let mut dice = Dice::new(seed);
-    let at = usize::try_from(dice.below(files.len() as u64))?;
+    let mut rng = Rng::new(seed);
+    let at = usize::try_from(rng.below(files.len() as u64))?;
     let (file, length) =
         files.into_iter().nth(at).with_context(|| format!("no file of {kind:?} in {}", data_dir.display()))?;
-    let mut damage = Damage { file, harm, offset: dice.below(length), bit: dice.below(8) as u8, length };
-    if harm == DamageKind::RecordType && matches!(kind, Kind::Wal | Kind::Manifest) {
+    let mut damage = Damage { file, damage_kind, offset: rng.below(length), bit: rng.below(8) as u8, length };
+    if damage_kind == DamageKind::RecordType && matches!(kind, Kind::Wal | Kind::Manifest) {
         // This bit turns the usual type into that of a recycled log.
         (damage.offset, damage.bit) = (type_byte_at(&std::fs::read(&damage.file)?, damage.offset as usize) as u64, 2);
     }
@@ -75,7 +75,8 @@ pub fn corrupt(data_dir: &Path, kind: Kind, harm: DamageKind, seed: u64) -> anyh
     Ok(damage)
 }
 
-/// The offset of the type of the record that holds this byte. Blocks have 32 KiB; a header ends with the length (2 bytes) and the type.
+/// Returns the offset of the type byte of the record that contains `offset`.
+/// Blocks are 32 KiB, and a record header ends with the length (2 bytes) and the type.
 fn type_byte_at(log: &[u8], offset: usize) -> usize {
     let (mut at, mut found) = (offset - offset % (32 << 10), offset);
     while let Some(&[.., low, high, _]) = log.get(at..at + 7).filter(|_| at <= offset) {
@@ -101,7 +102,7 @@ impl Kind {
 impl Damage {
     fn inflict(&self) -> anyhow::Result<()> {
         let open = || OpenOptions::new().read(true).write(true).open(&self.file);
-        match self.harm {
+        match self.damage_kind {
             DamageKind::Delete => std::fs::remove_file(&self.file)?,
             DamageKind::Truncate => open()?.set_len(self.offset)?,
             DamageKind::FlipBit | DamageKind::RecordType => {
@@ -119,11 +120,11 @@ fn files_below(dir: &Path) -> anyhow::Result<Vec<(PathBuf, u64)>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).with_context(|| format!("read {}", dir.display()))? {
         let entry = entry?;
-        let about = entry.metadata()?;
-        if about.is_dir() {
+        let metadata = entry.metadata()?;
+        if metadata.is_dir() {
             found.extend(files_below(&entry.path())?);
         } else {
-            found.push((entry.path(), about.len()));
+            found.push((entry.path(), metadata.len()));
         }
     }
     Ok(found)
@@ -134,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_repeats_its_damage_and_each_kind_finds_its_files() -> anyhow::Result<()> {
+    fn damage_is_reproducible_and_targets_the_right_files() -> anyhow::Result<()> {
         let make = || -> anyhow::Result<tempfile::TempDir> {
             let dir = tempfile::tempdir()?;
             std::fs::create_dir(dir.path().join("db"))?;
@@ -152,15 +153,15 @@ mod tests {
             (Kind::Watermarks, "watermarks"),
         ];
         for (kind, name) in kinds {
-            for harm in [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete] {
+            for damage_kind in [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete] {
                 let (one, two) = (make()?, make()?);
-                let damage = corrupt(one.path(), kind, harm, 42)?;
-                let again = corrupt(two.path(), kind, harm, 42)?;
+                let damage = corrupt(one.path(), kind, damage_kind, 42)?;
+                let again = corrupt(two.path(), kind, damage_kind, 42)?;
                 assert_eq!(damage.file, one.path().join(name));
                 assert_eq!((damage.offset, damage.bit, damage.length), (again.offset, again.bit, again.length));
                 let left = std::fs::read(&damage.file).ok();
                 let changed = left.as_ref().map(|bytes| bytes.iter().filter(|&&byte| byte != 7).count());
-                match harm {
+                match damage_kind {
                     DamageKind::FlipBit | DamageKind::RecordType => {
                         assert_eq!((left.map(|bytes| bytes.len()), changed), (Some(1000), Some(1)))
                     }
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_to_a_write_ahead_log_hits_what_was_written() -> anyhow::Result<()> {
+    fn wal_damage_avoids_the_zero_padding() -> anyhow::Result<()> {
         let dir = tempfile::tempdir()?;
         std::fs::write(dir.path().join("000004.log"), [vec![7; 10], vec![0; 10_000]].concat())?;
         let damage = corrupt(dir.path(), Kind::Wal, DamageKind::Truncate, 1)?;

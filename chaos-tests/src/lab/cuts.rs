@@ -1,5 +1,7 @@
-//! Drops packets between pairs of ends, in one direction each: cuts and random loss. `shapes` gives the pairs of a partition.
-//! Invariant: every change is one nftables transaction in the bridge's namespace, so it takes effect for all nodes at the same instant.
+//! Drops packets between directed pairs of endpoints, for cuts and random loss. `shapes` lists the pairs of a
+//! partition.
+//! Invariant: every change is one nftables transaction in the bridge's namespace, so it takes effect for all nodes at
+//! once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -7,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 
-use super::net::{ADMIN_PORT, End, Network};
+use super::net::{ADMIN_PORT, Endpoint, Network};
 use super::shapes::Pair;
 use super::ticker::Ticker;
 use super::tool;
@@ -37,23 +39,23 @@ impl Network {
 
     /// Cuts these pairs and heals all other cuts in one step.
     /// # Errors
-    /// As `cut`.
+    /// Same as `cut`.
     pub fn set_cuts(&self, pairs: &[Pair]) -> anyhow::Result<()> {
         self.change(|rules| rules.cut = pairs.iter().copied().collect())
     }
 
     /// Heals these cuts.
     /// # Errors
-    /// As `cut`.
+    /// Same as `cut`.
     pub fn heal(&self, pairs: &[Pair]) -> anyhow::Result<()> {
         self.change(|rules| rules.cut.retain(|pair| !pairs.contains(pair)))
     }
 
     /// Drops each packet of these pairs with a probability of `percent`. 0 ends the loss.
     /// # Errors
-    /// As `cut`, or `percent` is above 100.
+    /// Same as `cut`, or `percent` is above 100.
     pub fn lose(&self, pairs: &[Pair], percent: u8) -> anyhow::Result<()> {
-        anyhow::ensure!(percent <= 100, "{percent} percent: a loss is 0 to 100");
+        anyhow::ensure!(percent <= 100, "packet loss must be 0 to 100 percent, got {percent}");
         self.change(|rules| {
             for &pair in pairs {
                 match percent {
@@ -66,12 +68,12 @@ impl Network {
 
     /// Ends all cuts and losses. Delays and limits end when the results of `delay` and `limit` are dropped.
     /// # Errors
-    /// As `cut`.
+    /// Same as `cut`.
     pub fn heal_all(&self) -> anyhow::Result<()> {
         self.change(|rules| *rules = Rules::default())
     }
 
-    /// Cuts and heals these pairs in turn, for `period` each, beginning with a cut. They are healed when the result is dropped.
+    /// Alternately cuts and heals these pairs every `period`, starting with a cut. Dropping the result heals them.
     /// # Errors
     /// The system cannot start a thread.
     pub fn flap(self: &Arc<Self>, pairs: &[Pair], period: Duration) -> anyhow::Result<Flapping> {
@@ -96,16 +98,16 @@ impl Network {
     }
 
     fn change(&self, change: impl FnOnce(&mut Rules)) -> anyhow::Result<()> {
-        // Held until nftables has answered. Otherwise two changes at the same time would overwrite each other.
+        // The lock is held until nftables returns. Otherwise concurrent changes would overwrite each other.
         let mut rules = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
         let mut next = rules.clone();
         change(&mut next);
-        self.nft(&["-f", "-"], &self.render(&next)).context("change what the network drops")?;
+        self.nft(&["-f", "-"], &self.render(&next)).context("update the packet drop rules")?;
         *rules = next;
         Ok(())
     }
 
-    /// The transaction that replaces the active rules by these.
+    /// Renders the transaction that replaces the active rules with these.
     fn render(&self, rules: &Rules) -> String {
         let mut text = String::from(
             "add table bridge lab\nadd counter bridge lab cuts\nadd counter bridge lab losses\n\
@@ -113,17 +115,19 @@ impl Network {
              flush chain bridge lab pass\n",
         );
         for &pair in &rules.cut {
-            let spared = spared(pair);
+            let admin_exemption = admin_exemption(pair);
             text.push_str(&format!(
-                "add rule bridge lab pass {}{spared} counter name cuts drop\n",
+                "add rule bridge lab pass {}{admin_exemption} counter name cuts drop\n",
                 self.matching(pair)
             ));
         }
         for (&pair, percent) in &rules.lost {
             let chance = format!("numgen random mod 100 < {percent}");
-            let spared = spared(pair);
+            let admin_exemption = admin_exemption(pair);
             let matching = self.matching(pair);
-            text.push_str(&format!("add rule bridge lab pass {matching}{spared} {chance} counter name losses drop\n"));
+            text.push_str(&format!(
+                "add rule bridge lab pass {matching}{admin_exemption} {chance} counter name losses drop\n"
+            ));
         }
         text
     }
@@ -143,15 +147,15 @@ impl Network {
 }
 
 /// The part of a rule that keeps a node's admin API reachable for the tests.
-fn spared((from, to): Pair) -> String {
+fn admin_exemption((from, to): Pair) -> String {
     match (from, to) {
-        (End::Harness, _) => format!(" tcp dport != {ADMIN_PORT}"),
-        (_, End::Harness) => format!(" tcp sport != {ADMIN_PORT}"),
+        (Endpoint::Harness, _) => format!(" tcp dport != {ADMIN_PORT}"),
+        (_, Endpoint::Harness) => format!(" tcp sport != {ADMIN_PORT}"),
         _ => String::new(),
     }
 }
 
-/// A cut that is made and healed in turn.
+/// A cut that is repeatedly applied and healed.
 pub struct Flapping {
     ticker: Ticker,
     network: Arc<Network>,
@@ -161,7 +165,7 @@ pub struct Flapping {
 impl Flapping {
     /// Stops the changes and heals the pairs. Returns how often they were cut or healed.
     /// # Errors
-    /// As `Network::cut`.
+    /// Same as `Network::cut`.
     pub fn stop(mut self) -> anyhow::Result<u64> {
         let turns = self.ticker.stop();
         self.network.heal(&self.pairs)?;
@@ -173,7 +177,7 @@ impl Drop for Flapping {
     fn drop(&mut self) {
         self.ticker.stop();
         if let Err(error) = self.network.heal(&self.pairs) {
-            eprintln!("a flapping link stays as it is: {error:#}");
+            eprintln!("failed to heal a flapping link: {error:#}");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Delays packets and limits the bandwidth of links. `cuts` drops packets. Invariant: when the delayer dies, packets pass without a delay.
+//! Delays packets and limits the bandwidth of links. `cuts` drops packets.
+//! Invariant: when the delayer dies, packets pass without a delay.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -12,23 +13,23 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use nfq::{Message, Queue, Verdict};
 
-use super::net::{End, Network};
+use super::net::{Endpoint, Network};
 use super::shapes::Pair;
 use super::tool;
-use crate::dice::Dice;
+use crate::rng::Rng;
 
-/// Most packets that wait. Further ones are dropped, as by a router's full queue.
+/// The maximum number of queued packets. Additional packets are dropped, as in a router with a full queue.
 const WAITING_MAX: usize = 20_000;
-/// How often the delayer looks for packets. Its library cannot wait for a packet and for a time together.
-const LOOK_EVERY: Duration = Duration::from_micros(500);
+/// How often the delayer polls for packets. Its library cannot wait for a packet with a timeout.
+const POLL_INTERVAL: Duration = Duration::from_micros(500);
 /// Enough bytes of a packet to read the addresses in its header.
 const COPIED_BYTES: u16 = 60;
 
-/// For how long packets are delayed.
+/// The delay that is applied to packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Delay {
     pub fixed: Duration,
-    /// The most random delay that is added, evenly distributed.
+    /// The maximum random delay that is added, uniformly distributed.
     pub jitter: Duration,
     /// Whether packets with less jitter may overtake others. Otherwise the order within each pair is kept.
     pub reorder: bool,
@@ -43,7 +44,7 @@ impl Delay {
 impl Network {
     /// Whether this machine can delay packets.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn can_delay() -> Result<(), String> {
         Network::available()?;
         tool::require(&[("iptables-restore", "iptables")])?;
@@ -52,20 +53,20 @@ impl Network {
 
     /// Delays packets of these pairs until the result is dropped. If a pair is delayed twice, the first delay applies.
     /// # Errors
-    /// As `can_delay`, or the kernel has no packet queues.
+    /// Same as `can_delay`, or the kernel has no packet queues.
     pub fn delay(&self, pairs: &[Pair], delay: Delay) -> anyhow::Result<Delaying> {
         let queue = self.queues.fetch_add(1, Ordering::Relaxed);
         let prefix = self.exec_in_bridge();
         let mut child = start_delayer(&prefix, queue, delay)?;
         let mut line = String::new();
         let out = child.stdout.take().context("the delayer's output was piped")?;
-        let heard = BufReader::new(out).read_line(&mut line);
+        let read_result = BufReader::new(out).read_line(&mut line);
         let mut delaying = Delaying { child, prefix, rules: Vec::new() };
-        heard?;
-        anyhow::ensure!(line.trim() == "ready", "the delayer did not start; it says why above");
+        read_result?;
+        anyhow::ensure!(line.trim() == "ready", "the delayer did not start; see its output above");
         let rule = |&(from, to): &Pair| {
-            let ends = format!("-s {} -d {}", self.address(from), self.address(to));
-            format!("FORWARD {ends} -j NFQUEUE --queue-num {queue} --queue-bypass")
+            let endpoints = format!("-s {} -d {}", self.address(from), self.address(to));
+            format!("FORWARD {endpoints} -j NFQUEUE --queue-num {queue} --queue-bypass")
         };
         let rules: Vec<String> = pairs.iter().map(rule).collect();
         delaying.change("-A", &rules)?;
@@ -78,8 +79,10 @@ impl Network {
     /// `tc` is missing, or the kernel lacks the `tbf` queue.
     pub fn limit(&self, node: u64, kbit_s: u32) -> anyhow::Result<Limited> {
         let rate = format!("{kbit_s}kbit");
-        let sides =
-            [(self.exec_in_bridge(), self.port(End::Node(node))), (self.exec_in(End::Node(node)), "eth0".to_owned())];
+        let sides = [
+            (self.exec_in_bridge(), self.port(Endpoint::Node(node))),
+            (self.exec_in(Endpoint::Node(node)), "eth0".to_owned()),
+        ];
         let mut limited = Limited { sides: Vec::new() };
         for (prefix, device) in sides {
             let args =
@@ -112,9 +115,10 @@ impl Delaying {
 
 impl Drop for Delaying {
     fn drop(&mut self) {
-        // Removes the rules first, so that no new packets come. When its input ends, the delayer releases the packets that it holds.
+        // Remove the rules first, so that no new packets arrive. The delayer releases its queued packets when its input
+        // is closed.
         if let Err(error) = self.change("-D", &self.rules) {
-            eprintln!("packets stay redirected: {error:#}");
+            eprintln!("failed to remove the delay rules: {error:#}");
         }
         drop(self.child.stdin.take());
         if self.child.wait().is_err() {
@@ -123,7 +127,7 @@ impl Drop for Delaying {
     }
 }
 
-/// A node with little bandwidth until this is dropped.
+/// A bandwidth limit on a node, which is lifted when this is dropped.
 pub struct Limited {
     sides: Vec<(Vec<String>, String)>,
 }
@@ -145,7 +149,8 @@ fn run_in(prefix: &[String], program: &str, args: &[&str], input: &str) -> anyho
     tool::run_with(first, &all, input).map(drop)
 }
 
-/// Finds the program `everdesk-delayer`: `$EVERDESK_DELAYER_BIN`, or a file beside this executable or one directory above.
+/// Finds the program `everdesk-delayer`: `$EVERDESK_DELAYER_BIN`, or a file beside this executable or one directory
+/// above.
 fn delayer() -> anyhow::Result<PathBuf> {
     if let Some(path) = std::env::var_os("EVERDESK_DELAYER_BIN") {
         return Ok(PathBuf::from(path));
@@ -164,23 +169,25 @@ fn start_delayer(prefix: &[String], queue: u16, delay: Delay) -> anyhow::Result<
     let mut command = Command::new(first);
     command.args(rest).arg(delayer()?);
     command.args([queue.to_string(), micros(delay.fixed), micros(delay.jitter), order.to_owned()]);
-    // The delayer ends when its input ends. A kill of this process closes that input too.
+    // The delayer exits when its input is closed, which also happens if this process is killed.
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command.spawn().context("start the delayer")
 }
 
-/// The body of the program `everdesk-delayer QUEUE FIXED_US JITTER_US keep|reorder`. It delays the packets of a kernel queue until its standard input ends.
+/// Implements `everdesk-delayer QUEUE FIXED_US JITTER_US keep|reorder`.
+/// It delays the packets of a kernel queue until its standard input is closed.
 /// # Errors
-/// The arguments are wrong, or the kernel gives no queue.
+/// The arguments are invalid, or the kernel queue cannot be opened.
 pub fn run_delayer(args: &[String]) -> anyhow::Result<()> {
     let [queue, fixed, jitter, order] = args else {
         anyhow::bail!("usage: everdesk-delayer QUEUE FIXED_US JITTER_US keep|reorder");
     };
-    let micros = |text: &str| text.parse().map(Duration::from_micros).with_context(|| format!("{text} is no time"));
+    let micros =
+        |text: &str| text.parse().map(Duration::from_micros).with_context(|| format!("invalid duration: {text}"));
     let delay = Delay { fixed: micros(fixed)?, jitter: micros(jitter)?, reorder: order == "reorder" };
     let number: u16 = queue.parse()?;
-    let mut queue = Queue::open().context("open a queue of the kernel")?;
-    queue.bind(number).context("bind a queue of the kernel")?;
+    let mut queue = Queue::open().context("open a kernel queue")?;
+    queue.bind(number).context("bind a kernel queue")?;
     queue.set_copy_range(number, COPIED_BYTES)?;
     queue.set_queue_max_len(number, WAITING_MAX as u32)?;
     // Keeps large packets whole, as they are between namespaces.
@@ -189,11 +196,11 @@ pub fn run_delayer(args: &[String]) -> anyhow::Result<()> {
     let ended = watch_input()?;
     println!("ready");
     std::io::stdout().flush()?;
-    let mut waiting = Waiting::new(delay);
+    let mut waiting = DelayQueue::new(delay);
     while !ended.load(Ordering::Relaxed) {
         waiting.take_from(&mut queue)?;
         waiting.release(&mut queue, Instant::now())?;
-        std::thread::park_timeout(LOOK_EVERY);
+        std::thread::park_timeout(POLL_INTERVAL);
     }
     waiting.take_from(&mut queue)?;
     waiting.release_all(&mut queue)?;
@@ -201,24 +208,24 @@ pub fn run_delayer(args: &[String]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns a flag that is set when standard input has ended.
+/// Returns a flag that is set when standard input is closed.
 fn watch_input() -> anyhow::Result<Arc<AtomicBool>> {
     let ended = Arc::new(AtomicBool::new(false));
-    let (told, main) = (ended.clone(), std::thread::current());
+    let (flag, main) = (ended.clone(), std::thread::current());
     std::thread::Builder::new().name("input".to_owned()).spawn(move || {
-        // Nobody writes to it. An error counts as its end too.
+        // Nothing is ever written to it. An error also counts as the end of the input.
         let _ = std::io::stdin().read_to_end(&mut Vec::new());
-        told.store(true, Ordering::Relaxed);
+        flag.store(true, Ordering::Relaxed);
         main.unpark();
     })?;
     Ok(ended)
 }
 
-/// Packets that are delayed now.
-struct Waiting {
+/// The packets that are currently delayed.
+struct DelayQueue {
     delay: Delay,
-    dice: Dice,
-    /// By due time, then in order of arrival.
+    rng: Rng,
+    /// The packets are ordered by due time, then by arrival.
     due: BinaryHeap<Reverse<(Instant, u64)>>,
     held: BTreeMap<u64, Message>,
     /// For each pair of addresses, when its last packet is due.
@@ -226,11 +233,11 @@ struct Waiting {
     taken: u64,
 }
 
-impl Waiting {
-    fn new(delay: Delay) -> Waiting {
-        Waiting {
+impl DelayQueue {
+    fn new(delay: Delay) -> DelayQueue {
+        DelayQueue {
             delay,
-            dice: Dice::new(u64::from(std::process::id())),
+            rng: Rng::new(u64::from(std::process::id())),
             due: BinaryHeap::new(),
             held: BTreeMap::new(),
             last: BTreeMap::new(),
@@ -244,7 +251,7 @@ impl Waiting {
                 Ok(message) => self.take(queue, message)?,
                 Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return Ok(()),
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error).context("take a packet"),
+                Err(error) => return Err(error).context("receive a packet"),
             }
         }
     }
@@ -255,7 +262,7 @@ impl Waiting {
             return Ok(queue.verdict(message)?);
         }
         let jitter_us = u64::try_from(self.delay.jitter.as_micros()).unwrap_or(u64::MAX);
-        let more = Duration::from_micros(self.dice.below(jitter_us.saturating_add(1)));
+        let more = Duration::from_micros(self.rng.below(jitter_us.saturating_add(1)));
         let mut due = Instant::now() + self.delay.fixed + more;
         if !self.delay.reorder {
             let last = self.last.entry(addresses(message.get_payload())).or_insert(due);
@@ -273,22 +280,22 @@ impl Waiting {
             && due <= now
         {
             self.due.pop();
-            self.let_go(queue, number)?;
+            self.accept(queue, number)?;
         }
         Ok(())
     }
 
     fn release_all(&mut self, queue: &mut Queue) -> anyhow::Result<()> {
         while let Some(Reverse((_, number))) = self.due.pop() {
-            self.let_go(queue, number)?;
+            self.accept(queue, number)?;
         }
         Ok(())
     }
 
-    fn let_go(&mut self, queue: &mut Queue, number: u64) -> anyhow::Result<()> {
+    fn accept(&mut self, queue: &mut Queue, number: u64) -> anyhow::Result<()> {
         if let Some(mut message) = self.held.remove(&number) {
             message.set_verdict(Verdict::Accept);
-            queue.verdict(message).context("let a packet go")?;
+            queue.verdict(message).context("release a packet")?;
         }
         Ok(())
     }

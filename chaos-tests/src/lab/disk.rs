@@ -1,5 +1,5 @@
-//! Disks for one node: one whose power can be cut, and a small one.
-//! Invariant: after a power cut a file has everything that was synced before, and nothing else is guaranteed.
+//! Disks for one node: one that simulates power failures, and a small one that can be filled.
+//! Invariant: after a power failure, a file has everything that was synced before, and nothing else is guaranteed.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -18,19 +18,20 @@ const IMAGE: &str = "image";
 pub const MIB_MIN: u64 = 300;
 /// A killed process must close its files within this time.
 const IDLE_WITHIN: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A disk whose power can be cut: XFS in an image file, or LazyFS if `EVERDESK_LAZYFS` names its program. It is unmounted and removed when dropped.
+/// A disk whose power can be cut. It is XFS in an image file, or LazyFS if `EVERDESK_LAZYFS` is set to its binary. It
+/// is unmounted and removed when dropped.
 pub struct PowerDisk {
-    // Dropped before the mount, which is unusable afterwards.
+    // This is dropped before the mount, which is unusable afterwards.
     store: Store,
     mount: Mount,
-    // The image and the mount point. Last, because it must be dropped after the mount.
+    // The image and the mount point. This field is last, because it must be dropped after the mount.
     dir: tempfile::TempDir,
 }
 
-/// A power cut loses different things. XFS loses everything that its journal lacks, names of files included.
-/// LazyFS loses only bytes, but each one that was not synced.
+/// The file system determines what a power failure loses. XFS loses everything that is not in its journal, including
+/// file names. LazyFS keeps file names, but loses every unsynced byte.
 enum Store {
     Xfs,
     Lazy { program: PathBuf, process: Option<LazyFs> },
@@ -39,7 +40,7 @@ enum Store {
 impl PowerDisk {
     /// Whether this machine supports such disks.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
         if let Some(program) = lazy::program() {
             return lazy::available(&program);
@@ -56,9 +57,9 @@ impl PowerDisk {
         }
     }
 
-    /// Creates and mounts a disk of `mib` MiB, at least `MIB_MIN`. The image only takes the space that is written. LazyFS has no size limit.
+    /// Creates and mounts a disk of `mib` MiB, at least `MIB_MIN`. The image is sparse. LazyFS has no size limit.
     /// # Errors
-    /// As `available`, or all loop devices are in use.
+    /// Same as `available`, or all loop devices are in use.
     pub fn new(mib: u64) -> anyhow::Result<PowerDisk> {
         PowerDisk::available().map_err(anyhow::Error::msg)?;
         let dir = owner::directory()?;
@@ -74,7 +75,7 @@ impl PowerDisk {
             }
         };
         let mut disk = PowerDisk { store, mount: Mount { at, is_mounted: false }, dir };
-        disk.plug_in()?;
+        disk.mount_store()?;
         Ok(disk)
     }
 
@@ -83,21 +84,23 @@ impl PowerDisk {
         &self.mount.at
     }
 
-    /// Whether the disk can become full. LazyFS writes to the machine's own disk, and its syncs do not report that this is full.
+    /// Whether the disk can be filled. LazyFS writes to the machine's own disk, and its syncs do not report when that
+    /// disk is full.
     pub fn can_be_filled(&self) -> bool {
         matches!(self.store, Store::Xfs)
     }
 
-    /// Cuts the power: what was not synced is lost, and every further access fails. Afterwards kill the processes that use the disk, and call `power_on`.
+    /// Cuts the power: unsynced data is lost, and every later access fails.
+    /// Afterwards, kill the processes that use the disk and call `power_on`.
     /// # Errors
     /// The disk is not mounted.
     pub fn power_off(&mut self) -> anyhow::Result<()> {
         match &mut self.store {
             Store::Lazy { process, .. } => {
-                process.take().context("cut the power that is off")?.kill();
+                process.take().context("the power is already off")?.kill();
                 Ok(())
             }
-            // No `-f`, which would write the log first, unlike a power cut.
+            // `-f` is omitted, because it would flush the log first, which a power failure does not.
             Store::Xfs => {
                 tool::run("xfs_io", &["-x", "-c", "shutdown", &text(&self.mount.at)]).map(drop).context("cut the power")
             }
@@ -106,30 +109,33 @@ impl PowerDisk {
 
     /// Mounts the disk again and recovers its log. The processes that used it must have been killed.
     /// # Errors
-    /// A process or another mount namespace still has the disk after 10 s, or the log cannot be recovered.
+    /// A process or another mount namespace still holds the disk after 10 s, or the log cannot be recovered.
     pub fn power_on(&mut self) -> anyhow::Result<()> {
         self.mount
             .unmount_within(IDLE_WITHIN)
-            .context("a killed process keeps its files: kill every user of the disk")?;
+            .context("a process still has files open: kill every user of the disk")?;
         if matches!(self.store, Store::Xfs) {
             self.wait_until_detached()?;
         }
-        self.plug_in()
+        self.mount_store()
     }
 
-    /// Waits until no other mount namespace has the disk. A program that creates one copies all mounts, and while a copy exists,
-    /// mounting the image again returns the file system without power.
+    /// Waits until no other mount namespace holds the disk. A new namespace copies all mounts, and while such a copy
+    /// exists, mounting the image again returns the file system that was shut down.
     fn wait_until_detached(&self) -> anyhow::Result<()> {
         let image = text(&self.dir.path().join(IMAGE));
         let deadline = Instant::now() + IDLE_WITHIN;
         while !tool::run("losetup", &["--associated", &image])?.is_empty() {
-            ensure!(Instant::now() < deadline, "another mount namespace keeps the disk: end the program that made it");
-            std::thread::park_timeout(LOOK_EVERY);
+            ensure!(
+                Instant::now() < deadline,
+                "another mount namespace holds the disk: stop the program that created it"
+            );
+            std::thread::park_timeout(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    fn plug_in(&mut self) -> anyhow::Result<()> {
+    fn mount_store(&mut self) -> anyhow::Result<()> {
         match &mut self.store {
             Store::Lazy { program, process } => {
                 *process = Some(LazyFs::start(program, self.dir.path(), &self.mount.at)?);
@@ -147,21 +153,21 @@ impl PowerDisk {
 /// A small file system in memory that a test can fill. It is unmounted and removed when dropped.
 pub struct SmallDisk {
     mount: Mount,
-    // Last, because the directory must be dropped after the mount.
+    // This field is last, because the directory must be dropped after the mount.
     _dir: tempfile::TempDir,
 }
 
 impl SmallDisk {
     /// Whether this machine supports such disks.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
         tool::require(&SMALL_NEEDS)
     }
 
     /// Creates and mounts a disk of `mib` MiB.
     /// # Errors
-    /// As `available`.
+    /// Same as `available`.
     pub fn new(mib: u64) -> anyhow::Result<SmallDisk> {
         SmallDisk::available().map_err(anyhow::Error::msg)?;
         let dir = owner::directory()?;
@@ -179,14 +185,14 @@ impl SmallDisk {
     /// Writes a file that leaves `left` bytes free. Returns the size of that file.
     /// # Errors
     /// Fewer bytes are free already.
-    pub fn fill_but(&self, left: u64) -> anyhow::Result<u64> {
+    pub fn fill_leaving(&self, left: u64) -> anyhow::Result<u64> {
         let free = self.free_bytes()?;
         let take = free.checked_sub(left).with_context(|| format!("only {free} bytes are free"))?;
         std::fs::write(self.filler(), vec![0; usize::try_from(take)?]).context("fill a small disk")?;
         Ok(take)
     }
 
-    /// Removes the file that `fill_but` wrote.
+    /// Removes the file that `fill_leaving` wrote.
     /// # Errors
     /// There is no such file.
     pub fn make_room(&self) -> anyhow::Result<()> {
@@ -197,8 +203,14 @@ impl SmallDisk {
     /// # Errors
     /// `df` fails.
     pub fn free_bytes(&self) -> anyhow::Result<u64> {
-        let told = tool::run("df", &["--output=avail", "-B1", &text(&self.mount.at)])?;
-        told.lines().last().unwrap_or_default().trim().parse().with_context(|| format!("`df` says {told}"))
+        let output = tool::run("df", &["--output=avail", "-B1", &text(&self.mount.at)])?;
+        output
+            .lines()
+            .last()
+            .unwrap_or_default()
+            .trim()
+            .parse()
+            .with_context(|| format!("invalid `df` output: {output}"))
     }
 
     fn filler(&self) -> PathBuf {
@@ -219,7 +231,7 @@ impl Mount {
             match tool::run("umount", &[&text(&self.at)]) {
                 Ok(_) => self.is_mounted = false,
                 Err(error) if Instant::now() >= deadline => return Err(error),
-                Err(_) => std::thread::park_timeout(LOOK_EVERY),
+                Err(_) => std::thread::park_timeout(POLL_INTERVAL),
             }
         }
         Ok(())
@@ -228,9 +240,9 @@ impl Mount {
 
 impl Drop for Mount {
     fn drop(&mut self) {
-        // The owner of the process may end it a moment later.
+        // The process that uses the disk may only be killed a moment later.
         if self.unmount_within(Duration::from_secs(1)).is_err() {
-            owner::unmount_somehow(&self.at);
+            owner::force_unmount(&self.at);
         }
     }
 }
@@ -248,22 +260,22 @@ mod tests {
 
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
-    fn a_power_loss_keeps_what_was_synced_and_loses_the_rest() -> anyhow::Result<()> {
+    fn a_power_failure_keeps_only_synced_data() -> anyhow::Result<()> {
         if let Err(why) = PowerDisk::available() {
             crate::lab::skipped(&why);
             return Ok(());
         }
-        // A program that calls `sync` in between saves what is to be lost, so that one try proves nothing.
+        // Another program that calls `sync` in between would save the unsynced data, so one attempt is not enough.
         for _ in 0..5 {
-            if loses_what_was_not_synced()? {
+            if loses_unsynced_data()? {
                 return Ok(());
             }
         }
-        anyhow::bail!("what was not synced is there after each of 5 power losses");
+        anyhow::bail!("unsynced data survived each of 5 power failures");
     }
 
-    /// Cuts a new disk's power. Returns whether everything that was not synced is gone.
-    fn loses_what_was_not_synced() -> anyhow::Result<bool> {
+    /// Cuts a new disk's power. Returns whether all unsynced data is gone.
+    fn loses_unsynced_data() -> anyhow::Result<bool> {
         let mut disk = PowerDisk::new(MIB_MIN)?;
         let mut kept = File::create(disk.path().join("synced"))?;
         kept.write_all(&[1; 100_000])?;
@@ -272,10 +284,10 @@ mod tests {
         std::fs::write(disk.path().join("unsynced"), [3; 100_000])?;
         drop(kept);
         disk.power_off()?;
-        assert!(std::fs::read(disk.path().join("synced")).is_err(), "a disk without power answers");
+        assert!(std::fs::read(disk.path().join("synced")).is_err(), "a disk without power is still readable");
         disk.power_on()?;
         let left = std::fs::read(disk.path().join("synced"))?;
-        assert_eq!(left.get(..100_000), Some(&[1; 100_000][..]), "what was synced is lost");
+        assert_eq!(left.get(..100_000), Some(&[1; 100_000][..]), "synced data was lost");
         let unsynced = std::fs::read(disk.path().join("unsynced")).unwrap_or_default();
         let at = disk.path().to_path_buf();
         drop(disk);
@@ -285,13 +297,13 @@ mod tests {
 
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
-    fn a_small_disk_is_full_and_has_room_again() -> anyhow::Result<()> {
+    fn a_small_disk_can_be_filled_and_freed() -> anyhow::Result<()> {
         if let Err(why) = SmallDisk::available() {
             crate::lab::skipped(&why);
             return Ok(());
         }
         let disk = SmallDisk::new(8)?;
-        let took = disk.fill_but(64 << 10)?;
+        let took = disk.fill_leaving(64 << 10)?;
         let full = std::fs::write(disk.path().join("more"), vec![0; 1 << 20]).unwrap_err();
         assert_eq!(full.kind(), std::io::ErrorKind::StorageFull);
         disk.make_room()?;

@@ -1,5 +1,5 @@
-//! Runs LazyFS below one node: a file system that keeps unsynced data in memory and loses it when it is killed.
-//! Invariant: `EVERDESK_LAZYFS` names a program that was built separately. Nothing is downloaded.
+//! Runs LazyFS for one node. This file system keeps unsynced data in memory and loses it when it is killed.
+//! Invariant: `EVERDESK_LAZYFS` points to a binary that was built separately. Nothing is downloaded.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -14,20 +14,20 @@ const VARIABLE: &str = "EVERDESK_LAZYFS";
 /// The size of its cache, which is allocated at the start. Synced data stays there too, while there is room.
 const MEMORY: &str = "512mb";
 const STARTS_WITHIN: Duration = Duration::from_secs(30);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The program that `EVERDESK_LAZYFS` names, if it is set.
+/// Returns the path in `EVERDESK_LAZYFS`, if it is set.
 pub fn program() -> Option<PathBuf> {
     std::env::var_os(VARIABLE).map(PathBuf::from)
 }
 
 /// Whether this machine can run the program.
 /// # Errors
-/// What is missing.
+/// A requirement is missing.
 pub fn available(program: &Path) -> Result<(), String> {
     tool::require(&[("mount", "mount"), ("umount", "mount")])?;
     if !program.is_file() {
-        return Err(format!("{VARIABLE} names no file: {}", program.display()));
+        return Err(format!("{VARIABLE} is not a file: {}", program.display()));
     }
     match Path::new("/dev/fuse").exists() {
         true => Ok(()),
@@ -43,13 +43,13 @@ pub struct LazyFs {
 impl LazyFs {
     /// Mounts the directory `dir/below` at `at`.
     /// # Errors
-    /// It does not start or mount within 30 s. The text contains its output.
+    /// It does not start or mount within 30 s. The error includes its output.
     pub fn start(program: &Path, dir: &Path, at: &Path) -> anyhow::Result<LazyFs> {
         let below = dir.join("below");
         std::fs::create_dir_all(&below)?;
         let config = dir.join("lazyfs.toml");
         let fifo = dir.join("lazyfs.fifo");
-        // LazyFS needs a pipe for commands. It gets none, because killing it is enough.
+        // LazyFS requires a command pipe. No commands are sent, because killing it is enough.
         let text = format!(
             "[faults]\nfifo_path={:?}\n[cache]\napply_eviction=false\n[cache.simple]\ncustom_size={MEMORY:?}\nblocks_per_page=1\n\
              [filesystem]\nlog_all_operations=false\n",
@@ -71,14 +71,14 @@ impl LazyFs {
             "-f",
         ];
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-        let mut process = NodeProcess::start_behind(&[], program, &args, &log)?;
+        let mut process = NodeProcess::start_with_prefix(&[], program, &args, &log)?;
         let deadline = Instant::now() + STARTS_WITHIN;
         while !owner::mounts().iter().any(|point| point == at) {
             if process.ended().is_some() || Instant::now() >= deadline {
-                let said = std::fs::read_to_string(&log).unwrap_or_default();
-                bail!("LazyFS does not start: {}", said.lines().last().unwrap_or("it says nothing"));
+                let output = std::fs::read_to_string(&log).unwrap_or_default();
+                bail!("LazyFS failed to start: {}", output.lines().last().unwrap_or("no output"));
             }
-            std::thread::park_timeout(LOOK_EVERY);
+            std::thread::park_timeout(POLL_INTERVAL);
         }
         Ok(LazyFs { process })
     }

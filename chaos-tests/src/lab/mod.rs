@@ -1,5 +1,6 @@
-//! Faults from outside a process: in the networks, disks and clocks of nodes.
-//! Invariant: a fault only touches what carries the name of its lab. The machine's own network, mounts and clock stay as they are.
+//! Injects faults from outside a process, into the networks, disks and clocks of nodes.
+//! Invariant: a fault only affects resources that are tagged with its lab's name. The machine's own network, mounts and
+//! clock are never changed.
 
 pub mod owner;
 

@@ -1,5 +1,6 @@
-//! A separate network for one cluster: a bridge, and a namespace for each node and for the clients. `cuts` drops its packets.
-//! Invariant: outside of its namespaces it only adds one device and one address to the machine, in a subnet that nothing else uses.
+//! An isolated network for one cluster: a bridge, and a namespace for each node and for the clients. `cuts` drops its
+//! packets.
+//! Invariant: outside its namespaces, it adds only one device and one address to the machine, in an unused subnet.
 
 use std::net::Ipv4Addr;
 use std::sync::Mutex;
@@ -11,7 +12,7 @@ use super::cuts::Rules;
 use super::owner::{self, NAMESPACES};
 use super::tool::{self, Need};
 
-/// Most nodes of a network. The addresses after them belong to the clients and the tests.
+/// The maximum number of nodes in a network. The higher addresses belong to the clients and the tests.
 pub const NODES_MAX: u64 = 200;
 /// All nodes use the same ports, because each has its own address.
 pub const CLIENT_PORT: u16 = 8080;
@@ -27,7 +28,7 @@ const SUBNETS: std::ops::Range<u32> = 200 << 8..250 << 8;
 
 /// A sender or receiver on the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum End {
+pub enum Endpoint {
     /// A node, counted from 1.
     Node(u64),
     /// The processes in the clients' namespace.
@@ -36,7 +37,7 @@ pub enum End {
     Harness,
 }
 
-/// The network. Dropping it removes it and ends every process in its namespaces.
+/// The network. Dropping it removes it and kills every process in its namespaces.
 pub struct Network {
     tag: String,
     /// The first three bytes of its addresses.
@@ -51,7 +52,7 @@ pub struct Network {
 impl Network {
     /// Whether this machine supports such networks. If not, use the loopback address, without cuts.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
         tool::require(&NEEDS)?;
         let name = owner::tag();
@@ -62,9 +63,9 @@ impl Network {
 
     /// Creates namespaces for nodes 1 to `nodes` and for clients, all on one bridge.
     /// # Errors
-    /// As `available`, or no subnet is free.
+    /// Same as `available`, or no subnet is free.
     pub fn new(nodes: u64) -> anyhow::Result<Network> {
-        anyhow::ensure!((1..=NODES_MAX).contains(&nodes), "{nodes} nodes: a network has 1 to {NODES_MAX}");
+        anyhow::ensure!((1..=NODES_MAX).contains(&nodes), "a network needs 1 to {NODES_MAX} nodes, got {nodes}");
         tool::require(&NEEDS).map_err(anyhow::Error::msg)?;
         let mut network = Network {
             tag: owner::tag(),
@@ -84,27 +85,27 @@ impl Network {
         (self.device, self.subnet) = claim_subnet(&bridge, &self.tag)?;
         let mut ports = String::from("link add br0 type bridge\nlink set br0 up\nlink set lo up\n");
         ports.push_str("link set out master br0 up\n");
-        for end in self.inner_ends() {
-            let (name, port) = (self.namespace(end), port_of(end));
+        for endpoint in self.inner_endpoints() {
+            let (name, port) = (self.namespace(endpoint), port_of(endpoint));
             tool::run("ip", &["netns", "add", &name])?;
             ports.push_str(&format!("link add {port} type veth peer name eth0 netns {name}\n"));
             ports.push_str(&format!("link set {port} master br0 up\n"));
         }
         tool::run_with("ip", &["-n", &bridge, "-batch", "-"], &ports)?;
-        for end in self.inner_ends() {
-            let addr = self.address(end);
+        for endpoint in self.inner_endpoints() {
+            let addr = self.address(endpoint);
             let inside = format!("link set lo up\naddress add {addr}/24 dev eth0\nlink set eth0 up\n");
-            tool::run_with("ip", &["-n", &self.namespace(end), "-batch", "-"], &inside)?;
+            tool::run_with("ip", &["-n", &self.namespace(endpoint), "-batch", "-"], &inside)?;
         }
         Ok(())
     }
 
-    /// The address of an end.
-    pub fn address(&self, end: End) -> Ipv4Addr {
-        let host = match end {
-            End::Node(number) => number as u8,
-            End::Clients => CLIENTS_HOST,
-            End::Harness => HARNESS_HOST,
+    /// Returns the address of an endpoint.
+    pub fn address(&self, endpoint: Endpoint) -> Ipv4Addr {
+        let host = match endpoint {
+            Endpoint::Node(number) => number as u8,
+            Endpoint::Clients => CLIENTS_HOST,
+            Endpoint::Harness => HARNESS_HOST,
         };
         let [a, b, c] = self.subnet;
         Ipv4Addr::new(a, b, c, host)
@@ -112,14 +113,16 @@ impl Network {
 
     /// The address of a node as `host:port`. The ports are `CLIENT_PORT`, `PEER_PORT` and `ADMIN_PORT`.
     pub fn host_port(&self, node: u64, port: u16) -> String {
-        format!("{}:{port}", self.address(End::Node(node)))
+        format!("{}:{port}", self.address(Endpoint::Node(node)))
     }
 
-    /// The words before a command that run it at this end. They replace themselves by the command, so the process id stays the same.
-    pub fn exec_in(&self, end: End) -> Vec<String> {
-        match end {
-            End::Harness => Vec::new(),
-            // `ip netns exec` would give the process mounts of its own, and those keep a disk alive that is unmounted here.
+    /// Returns the command prefix that runs a command at this endpoint. The prefix execs the command, so the PID stays
+    /// the same.
+    pub fn exec_in(&self, endpoint: Endpoint) -> Vec<String> {
+        match endpoint {
+            Endpoint::Harness => Vec::new(),
+            // `ip netns exec` would give the process its own mounts, which would keep a disk alive after it is
+            // unmounted here.
             inner => enter(&self.namespace(inner)),
         }
     }
@@ -138,30 +141,30 @@ impl Network {
         enter(&self.bridge())
     }
 
-    /// The name of the bridge's port to an end.
-    pub(super) fn port(&self, end: End) -> String {
-        port_of(end)
+    /// Returns the name of the bridge port for an endpoint.
+    pub(super) fn port(&self, endpoint: Endpoint) -> String {
+        port_of(endpoint)
     }
 
-    fn inner_ends(&self) -> Vec<End> {
-        (1..=self.nodes).map(End::Node).chain([End::Clients]).collect()
+    fn inner_endpoints(&self) -> Vec<Endpoint> {
+        (1..=self.nodes).map(Endpoint::Node).chain([Endpoint::Clients]).collect()
     }
 
     fn bridge(&self) -> String {
         format!("{}-br", self.tag)
     }
 
-    fn namespace(&self, end: End) -> String {
-        format!("{}-{}", self.tag, port_of(end))
+    fn namespace(&self, endpoint: Endpoint) -> String {
+        format!("{}-{}", self.tag, port_of(endpoint))
     }
 }
 
 impl Drop for Network {
     fn drop(&mut self) {
-        for end in self.inner_ends() {
-            owner::remove_namespace(&self.namespace(end));
+        for endpoint in self.inner_endpoints() {
+            owner::remove_namespace(&self.namespace(endpoint));
         }
-        // The kernel would remove the device with its other end, but only some time later.
+        // The kernel would remove the device along with its veth peer, but only after a delay.
         owner::remove_device(&self.device);
         owner::remove_namespace(&self.bridge());
     }
@@ -172,11 +175,11 @@ fn enter(namespace: &str) -> Vec<String> {
     vec![nsenter, format!("--net={NAMESPACES}/{namespace}"), "--".to_owned()]
 }
 
-fn port_of(end: End) -> String {
-    match end {
-        End::Node(number) => format!("n{number}"),
-        End::Clients => "clients".to_owned(),
-        End::Harness => "out".to_owned(),
+fn port_of(endpoint: Endpoint) -> String {
+    match endpoint {
+        Endpoint::Node(number) => format!("n{number}"),
+        Endpoint::Clients => "clients".to_owned(),
+        Endpoint::Harness => "out".to_owned(),
     }
 }
 
@@ -201,7 +204,7 @@ fn claim_subnet(bridge: &str, tag: &str) -> anyhow::Result<(String, [u8; 3])> {
             Err(error) => return Err(error),
         }
         let own = format!("10.{x}.{y}.{HARNESS_HOST}/24");
-        // The alias tells which lab the device belongs to, because the device's name is too short for that.
+        // The alias identifies the lab that owns the device, because device names are too short for that.
         let up = format!("link set {device} alias {tag}\naddress add {own} dev {device}\nlink set {device} up\n");
         tool::run_with("ip", &["-batch", "-"], &up)?;
         return Ok((device, subnet));
@@ -242,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_used_range_is_seen_whether_it_is_wider_or_narrower() {
+    fn overlap_is_detected_for_wider_and_narrower_ranges() {
         let overlaps = |text: &str| Range::read(text).is_some_and(|range| range.overlaps([10, 200, 7]));
         assert!(overlaps("10.0.0.0/8"));
         assert!(overlaps("10.200.7.0/24"));

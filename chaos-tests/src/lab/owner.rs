@@ -1,5 +1,5 @@
-//! Names what labs create on the machine, and removes what killed processes left there.
-//! Invariant: a name contains the process that created it, and nothing of a running process is removed.
+//! Names the resources that labs create on the machine, and removes those that killed processes left behind.
+//! Invariant: a name identifies the process that created it, and the resources of a running process are never removed.
 
 use std::path::{Path, PathBuf};
 use std::sync::Once;
@@ -7,24 +7,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::tool;
 
-/// The beginning of every name that a lab gives to namespaces and directories.
+/// The prefix of the names of all lab namespaces and directories.
 pub const PREFIX: &str = "edlab-";
 /// The directory in which `ip netns` keeps its namespaces.
 pub const NAMESPACES: &str = "/run/netns";
 const DEVICES: &str = "/sys/class/net";
 
-static MADE: AtomicU64 = AtomicU64::new(0);
+static NAME_COUNTER: AtomicU64 = AtomicU64::new(0);
 static SWEPT: Once = Once::new();
 
 /// A unique name: prefix, process id, the process's start time, and a counter.
 pub fn tag() -> String {
     SWEPT.call_once(sweep);
     let pid = std::process::id();
-    let born = start_time(pid).unwrap_or(0);
-    format!("{PREFIX}{pid}-{born}-{}", MADE.fetch_add(1, Ordering::Relaxed))
+    let started = start_time(pid).unwrap_or(0);
+    format!("{PREFIX}{pid}-{started}-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Creates a directory for a lab, which is removed when dropped. `$EVERDESK_TEST_DIR` names another parent.
+/// Creates a directory for a lab, which is removed when dropped. `$EVERDESK_TEST_DIR` overrides the parent.
 /// # Errors
 /// The directory cannot be created.
 pub fn directory() -> anyhow::Result<tempfile::TempDir> {
@@ -39,17 +39,17 @@ pub fn directory() -> anyhow::Result<tempfile::TempDir> {
     Err(last)
 }
 
-/// Whether the name is from a lab whose process has ended.
+/// Whether the name belongs to a lab whose process has exited.
 pub fn is_stale(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(PREFIX) else { return false };
     let mut parts = rest.split('-').map(str::parse::<u64>);
-    let (Some(Ok(pid)), Some(Ok(born))) = (parts.next(), parts.next()) else { return false };
+    let (Some(Ok(pid)), Some(Ok(started))) = (parts.next(), parts.next()) else { return false };
     let Ok(pid) = u32::try_from(pid) else { return false };
-    // The start time distinguishes the process from a later one with the same id.
-    start_time(pid) != Some(born)
+    // The start time distinguishes the process from a later one with the same PID.
+    start_time(pid) != Some(started)
 }
 
-/// Removes what labs of ended processes left. `tag` calls it before it gives the first name.
+/// Removes the resources of labs whose processes have exited. `tag` calls this before it returns the first name.
 pub fn sweep() {
     for name in names_in(Path::new(NAMESPACES)).filter(|name| is_stale(name)) {
         remove_namespace(&name);
@@ -58,7 +58,7 @@ pub fn sweep() {
         remove_device(&name);
     }
     for point in mounts().into_iter().rev().filter(|point| is_in_stale_dir(point)) {
-        unmount_somehow(&point);
+        force_unmount(&point);
     }
     let mounted = mounts();
     for parent in parents() {
@@ -72,7 +72,7 @@ pub fn sweep() {
     }
 }
 
-/// Ends the processes in a lab's namespace and removes the namespace with its devices.
+/// Kills the processes in a lab's namespace and removes the namespace with its devices.
 pub fn remove_namespace(name: &str) {
     let pids = tool::run("ip", &["netns", "pids", name]).unwrap_or_default();
     for pid in pids.lines().filter_map(|pid| pid.trim().parse().ok()) {
@@ -88,8 +88,8 @@ pub fn remove_device(name: &str) {
     let _ = tool::run("ip", &["link", "delete", name]);
 }
 
-/// Unmounts, lazily if necessary. A process that is still ending then keeps the file system, but not the mount point.
-pub fn unmount_somehow(point: &Path) {
+/// Unmounts, lazily if necessary. A process that is still exiting then keeps the file system, but not the mount point.
+pub fn force_unmount(point: &Path) {
     let at = point.display().to_string();
     if tool::run("umount", &[&at]).is_err() {
         let _ = tool::run("umount", &["--lazy", &at]);
@@ -98,7 +98,7 @@ pub fn unmount_somehow(point: &Path) {
 
 fn parents() -> Vec<PathBuf> {
     let named = std::env::var_os("EVERDESK_TEST_DIR").map(PathBuf::from);
-    // /var/tmp comes before /tmp, which may be in memory. There an fsync costs nothing and proves nothing.
+    // /var/tmp comes before /tmp, which may be in memory, where an fsync is free and proves nothing.
     named.into_iter().chain([PathBuf::from("/var/tmp"), std::env::temp_dir()]).collect()
 }
 
@@ -141,9 +141,9 @@ mod tests {
         let own = tag();
         assert!(!is_stale(&own), "{own} is ours");
         let pid = std::process::id();
-        assert!(is_stale(&format!("{PREFIX}{pid}-1-0-n1")), "the id was given to a later process");
+        assert!(is_stale(&format!("{PREFIX}{pid}-1-0-n1")), "the PID was reused by a later process");
         assert!(is_stale(&format!("{PREFIX}4194305-77-0")), "no process has an id above the kernel's limit");
-        assert!(!is_stale("edlab-"), "nobody's name");
-        assert!(!is_stale("docker0"), "another one's name");
+        assert!(!is_stale("edlab-"), "the name has no PID");
+        assert!(!is_stale("docker0"), "the name is not from a lab");
     }
 }

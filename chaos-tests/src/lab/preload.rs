@@ -1,5 +1,5 @@
-//! Makes the disk fail or slow down for one process, by a preloaded library.
-//! Invariant: only calls for files below one directory are affected, and only while a fault is set.
+//! Injects disk errors and delays into one process with a preloaded library.
+//! Invariant: only calls for files under one directory are affected, and only while a fault is set.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -42,7 +42,7 @@ pub enum WriteError {
 /// The library's counters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Counts {
-    /// Syncs during a fault of syncs.
+    /// The number of syncs while a sync fault was set.
     pub syncs: u64,
     pub syncs_failed: u64,
     pub writes_failed: u64,
@@ -58,7 +58,7 @@ pub struct DiskFaults {
 impl DiskFaults {
     /// Whether this machine can build the library.
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Something is missing. The error explains how to get it.
     pub fn available() -> Result<(), String> {
         match tool::find("cc") {
             Some(_) => Ok(()),
@@ -66,7 +66,8 @@ impl DiskFaults {
         }
     }
 
-    /// Builds the library into `run_dir`, for files below `below`, which must exist. Each node needs its own.
+    /// Builds the library in `run_dir`. It affects the files under `below`, which must exist. Each node needs its own
+    /// instance.
     /// # Errors
     /// The compiler fails.
     pub fn new(run_dir: &Path, below: &Path) -> anyhow::Result<DiskFaults> {
@@ -74,7 +75,7 @@ impl DiskFaults {
         // The kernel reports files by their real path.
         let below = below.canonicalize().with_context(|| format!("find {}", below.display()))?;
         let prefix = format!("{}/", below.display());
-        anyhow::ensure!(prefix.len() <= BELOW_BYTES_MAX, "{prefix} is too long a name: use a shorter directory");
+        anyhow::ensure!(prefix.len() <= BELOW_BYTES_MAX, "{prefix} is too long: use a shorter directory");
         let (control, control_path) = tempfile::Builder::new().prefix("disk-faults-").tempfile_in(run_dir)?.keep()?;
         control.set_len(CONTROL_BYTES)?;
         let faults = DiskFaults { control, control_path, library };
@@ -98,14 +99,14 @@ impl DiskFaults {
 
     /// Makes every sync take longer by `by`. Zero ends the fault.
     /// # Errors
-    /// As `fail_syncs`.
+    /// Same as `fail_syncs`.
     pub fn delay_syncs(&self, by: Duration) -> anyhow::Result<()> {
         self.set(Field::SyncDelayUs, u64::try_from(by.as_micros())?)
     }
 
     /// Makes the next `count` writes fail.
     /// # Errors
-    /// As `fail_syncs`.
+    /// Same as `fail_syncs`.
     pub fn fail_writes(&self, count: u64, how: WriteError) -> anyhow::Result<()> {
         // EIO and ENOSPC on Linux.
         let errno = if how == WriteError::Io { 5 } else { 28 };
@@ -116,14 +117,14 @@ impl DiskFaults {
 
     /// Ends all faults.
     /// # Errors
-    /// As `fail_syncs`.
+    /// Same as `fail_syncs`.
     pub fn heal(&self) -> anyhow::Result<()> {
         [Field::SyncFail, Field::SyncDelayUs, Field::WriteFail].into_iter().try_for_each(|field| self.set(field, 0))
     }
 
     /// The counters so far.
     /// # Errors
-    /// As `fail_syncs`.
+    /// Same as `fail_syncs`.
     pub fn counts(&self) -> anyhow::Result<Counts> {
         Ok(Counts {
             syncs: self.get(Field::Syncs)?,
@@ -149,7 +150,8 @@ impl Field {
     }
 }
 
-/// Environment variables for a process: libraries to preload, and their settings. Those of several faults can be joined.
+/// Environment variables for a process: libraries to preload, and their settings. The variables of several faults can
+/// be combined.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Vars {
     preload: Vec<PathBuf>,
@@ -169,7 +171,7 @@ impl Vars {
         Vars { preload: vec![library], others }
     }
 
-    /// The words before a command that set the variables: `env NAME=VALUE ...`. The process id stays the same.
+    /// Returns the command prefix that sets the variables: `env NAME=VALUE ...`. The PID stays the same.
     pub fn prefix(&self) -> Vec<String> {
         let env = tool::find("env").map_or_else(|| "env".to_owned(), |path| path.display().to_string());
         let pairs = self.pairs().into_iter().map(|(name, value)| format!("{name}={value}"));
@@ -192,7 +194,7 @@ fn build(dir: &Path, name: &str, source: &str) -> anyhow::Result<PathBuf> {
         return Ok(library);
     }
     std::fs::write(&from, source)?;
-    // Compiled under another name first, so that a second caller never finds an incomplete library.
+    // Compile under a temporary name, so that a concurrent caller never finds an incomplete library.
     let partial = tempfile::Builder::new().suffix(".so").tempfile_in(dir)?;
     let (into, from) = (partial.path().display().to_string(), from.display().to_string());
     tool::run("cc", &["-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", &into, &from, "-ldl"])?;
@@ -212,13 +214,13 @@ mod tests {
         let mut command = Command::new(&prefix[0]);
         command.args(&prefix[1..]).args(["LC_ALL=C", "dd", "if=/dev/zero", "bs=4k", "count=1", "conv=fdatasync"]);
         let out = command.arg(format!("of={}", file.display())).output()?;
-        let said = String::from_utf8_lossy(&out.stderr).into_owned();
-        Ok((!out.status.success()).then_some(said))
+        let stderr = String::from_utf8_lossy(&out.stderr).into_owned();
+        Ok((!out.status.success()).then_some(stderr))
     }
 
     #[test]
     #[cfg_attr(not(feature = "sim"), ignore = "part of the lab, see docs/RELIABILITY.md")]
-    fn only_the_next_calls_below_the_directory_are_hit() -> anyhow::Result<()> {
+    fn faults_affect_only_the_next_calls_under_the_directory() -> anyhow::Result<()> {
         if let Err(why) = DiskFaults::available() {
             crate::lab::skipped(&why);
             return Ok(());
@@ -233,13 +235,13 @@ mod tests {
         assert_eq!(write_and_sync(&faults, &inside)?, None);
         faults.fail_syncs(1)?;
         assert_eq!(write_and_sync(&faults, &outside)?, None);
-        let said = write_and_sync(&faults, &inside)?.context("the sync did not fail")?;
-        assert!(said.contains("Input/output error"), "{said}");
+        let stderr = write_and_sync(&faults, &inside)?.context("the sync did not fail")?;
+        assert!(stderr.contains("Input/output error"), "{stderr}");
         assert_eq!(write_and_sync(&faults, &inside)?, None);
         faults.fail_writes(1, WriteError::Full)?;
         assert_eq!(write_and_sync(&faults, &outside)?, None);
-        let said = write_and_sync(&faults, &inside)?.context("the write did not fail")?;
-        assert!(said.contains("No space left"), "{said}");
+        let stderr = write_and_sync(&faults, &inside)?.context("the write did not fail")?;
+        assert!(stderr.contains("No space left"), "{stderr}");
         faults.delay_syncs(Duration::from_millis(300))?;
         let begun = Instant::now();
         assert_eq!(write_and_sync(&faults, &inside)?, None);

@@ -1,13 +1,14 @@
-//! Lists the pairs of ends that each kind of partition cuts. `cuts` applies them. Callers choose which node is where by the order of the nodes.
+//! Lists the pairs of endpoints that each kind of partition cuts. `cuts` applies them. The order of the nodes
+//! determines their positions in the partition.
 //! Invariant: the result depends only on the arguments, and no pair occurs twice.
 //! Source: Jepsen's `nemesis` (complete-grudge, bridge, majorities-ring).
 
 use std::collections::BTreeSet;
 
-use super::net::End;
+use super::net::Endpoint;
 
-/// The direction from the first end to the second.
-pub type Pair = (End, End);
+/// The direction from the first endpoint to the second.
+pub type Pair = (Endpoint, Endpoint);
 
 /// Cuts from each of `from` to each of `to`. The other direction stays open.
 pub fn one_way(from: &[u64], to: &[u64]) -> Vec<Pair> {
@@ -26,7 +27,7 @@ pub fn halves(order: &[u64]) -> Vec<Pair> {
     between(left, right)
 }
 
-/// Puts the leader into the smaller part: alone of 3 nodes, with one follower of 5.
+/// Puts the leader in the minority: alone in a cluster of 3, or with one follower in a cluster of 5.
 pub fn leader_minority(leader: u64, nodes: &[u64]) -> Vec<Pair> {
     let followers = nodes.iter().copied().filter(|&node| node != leader);
     let order: Vec<u64> = [leader].into_iter().chain(followers).collect();
@@ -44,8 +45,8 @@ pub fn bridge(order: &[u64]) -> Vec<Pair> {
     halves(order.get(1..).unwrap_or_default())
 }
 
-/// Every node reaches a majority, and no two nodes reach the same one. With 3 nodes this is a chain, because links are cut in both directions (TCP needs both
-/// anyway). With more nodes it is a ring in which each node reaches its nearest neighbours.
+/// Lets every node reach a different majority. With 3 nodes this is a chain, because links are cut in both directions
+/// (TCP needs both anyway). With more nodes, it is a ring in which each node reaches its nearest neighbors.
 pub fn majorities_ring(order: &[u64]) -> Vec<Pair> {
     let count = order.len();
     if count <= 3 {
@@ -55,16 +56,19 @@ pub fn majorities_ring(order: &[u64]) -> Vec<Pair> {
             _ => Vec::new(),
         };
     }
-    // How many neighbours on each side a node reaches. Rounded up, so that both sides are equal.
+    // The number of neighbors that a node reaches on each side. It is rounded up, so that both sides are equal.
     let reach = (count / 2).div_ceil(2);
     let seen = |a: usize, b: usize| a.abs_diff(b).min(count - a.abs_diff(b)) <= reach;
     let all = (0..count).flat_map(|a| (0..count).map(move |b| (a, b)));
     pairs(all.filter(|&(a, b)| a != b && !seen(a, b)).map(|(a, b)| (order[a], order[b])))
 }
 
-/// Cuts both directions between a node and all clients, the tests included.
+/// Cuts both directions between a node and all clients, including the tests.
 pub fn clients_of(node: u64) -> Vec<Pair> {
-    [End::Clients, End::Harness].into_iter().flat_map(|who| [(who, End::Node(node)), (End::Node(node), who)]).collect()
+    [Endpoint::Clients, Endpoint::Harness]
+        .into_iter()
+        .flat_map(|who| [(who, Endpoint::Node(node)), (Endpoint::Node(node), who)])
+        .collect()
 }
 
 /// Every direction between two different nodes.
@@ -74,7 +78,7 @@ pub fn all_links(nodes: &[u64]) -> Vec<Pair> {
 
 fn pairs(found: impl Iterator<Item = (u64, u64)>) -> Vec<Pair> {
     let found: BTreeSet<(u64, u64)> = found.filter(|(a, b)| a != b).collect();
-    found.into_iter().map(|(a, b)| (End::Node(a), End::Node(b))).collect()
+    found.into_iter().map(|(a, b)| (Endpoint::Node(a), Endpoint::Node(b))).collect()
 }
 
 #[cfg(test)]
@@ -85,9 +89,9 @@ mod tests {
     const FIVE: [u64; 5] = [1, 2, 3, 4, 5];
 
     fn cut(found: &[Pair]) -> Vec<(u64, u64)> {
-        let number = |end| match end {
-            End::Node(number) => number,
-            other => panic!("{other:?} is no node"),
+        let number = |endpoint| match endpoint {
+            Endpoint::Node(number) => number,
+            other => panic!("{other:?} is not a node"),
         };
         found.iter().map(|&(a, b)| (number(a), number(b))).collect()
     }
@@ -104,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn halves_leave_the_greater_part_a_majority() {
+    fn halves_keep_a_majority_connected() {
         assert_eq!(cut(&halves(&THREE)), [(1, 2), (1, 3), (2, 1), (3, 1)]);
         let five = halves(&FIVE);
         assert_eq!(five.len(), 12);
@@ -114,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_is_in_the_smaller_part() {
+    fn the_leader_is_in_the_minority() {
         assert_eq!(sees(&leader_minority(2, &THREE), 2, &THREE), BTreeSet::from([2]));
         assert_eq!(sees(&leader_minority(2, &THREE), 3, &THREE), BTreeSet::from([1, 3]));
         assert_eq!(sees(&leader_minority(4, &FIVE), 4, &FIVE), BTreeSet::from([1, 4]));
@@ -122,13 +126,13 @@ mod tests {
     }
 
     #[test]
-    fn one_way_leaves_the_way_back() {
+    fn one_way_keeps_the_reverse_direction_open() {
         assert_eq!(cut(&one_way(&[1], &[2, 3])), [(1, 2), (1, 3)]);
         assert_eq!(cut(&one_way(&[4, 5], &[1, 4])), [(4, 1), (5, 1), (5, 4)]);
     }
 
     #[test]
-    fn an_isolated_node_sees_itself_alone() {
+    fn an_isolated_node_reaches_only_itself() {
         assert_eq!(sees(&isolate(3, &THREE), 3, &THREE), BTreeSet::from([3]));
         assert_eq!(sees(&isolate(3, &FIVE), 1, &FIVE), BTreeSet::from([1, 2, 4, 5]));
         assert_eq!(isolate(3, &FIVE).len(), 8);
@@ -145,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_ring_every_node_sees_a_majority_and_no_two_the_same() {
+    fn every_node_in_a_ring_reaches_a_different_majority() {
         for count in 3..=9 {
             let nodes: Vec<u64> = (1..=count).collect();
             let ring = majorities_ring(&nodes);

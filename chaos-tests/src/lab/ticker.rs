@@ -23,7 +23,7 @@ impl Ticker {
             let mut count = 0;
             loop {
                 if let Err(error) = tick(count) {
-                    eprintln!("a repeated fault was not done: {error:#}");
+                    eprintln!("a periodic fault failed: {error:#}");
                 }
                 count += 1;
                 if stopped.recv_timeout(period) != Err(RecvTimeoutError::Timeout) {

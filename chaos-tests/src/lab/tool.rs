@@ -1,4 +1,4 @@
-//! Runs programs of the operating system. Invariant: the error of a failed call names the command and the reason.
+//! Runs system programs. Invariant: the error of a failed call includes the command and the reason.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -19,7 +19,7 @@ pub fn skipped(why: &str) {
 
 /// Checks that this process is root and that these programs exist.
 /// # Errors
-/// What is missing, and how to get it.
+/// Something is missing. The error explains how to get it.
 pub fn require(needs: &[Need]) -> Result<(), String> {
     if !is_root() {
         return Err("this needs root: run the tests as root".to_owned());
@@ -41,19 +41,19 @@ pub fn find(program: &str) -> Option<PathBuf> {
 
 /// Runs a program and returns what it printed.
 /// # Errors
-/// The program cannot be started, or its exit status is not 0. The text contains its error output.
+/// The program cannot be started, or its exit status is not 0. The error includes its error output.
 pub fn run(program: &str, args: &[&str]) -> anyhow::Result<String> {
     run_with(program, args, "")
 }
 
 /// Like `run`, with text for the program's standard input.
 /// # Errors
-/// As `run`.
+/// Same as `run`.
 pub fn run_with(program: &str, args: &[&str], input: &str) -> anyhow::Result<String> {
-    let called = || format!("`{program} {}`", args.join(" "));
-    let out = output(program, args, input).with_context(called)?;
-    let said = String::from_utf8_lossy(&out.stderr);
-    anyhow::ensure!(out.status.success(), "{}: {}: {}", called(), out.status, said.trim());
+    let command_line = || format!("`{program} {}`", args.join(" "));
+    let out = output(program, args, input).with_context(command_line)?;
+    let stderr = String::from_utf8_lossy(&out.stderr);
+    anyhow::ensure!(out.status.success(), "{}: {}: {}", command_line(), out.status, stderr.trim());
     Ok(String::from_utf8_lossy(&out.stdout).into_owned())
 }
 
@@ -63,7 +63,7 @@ fn output(program: &str, args: &[&str], input: &str) -> anyhow::Result<Output> {
     command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
-        // A program that has failed already does not read its input. Its exit status counts.
+        // A program that has already failed does not read its input, so only its exit status counts.
         let _ = stdin.write_all(input.as_bytes());
     }
     Ok(child.wait_with_output()?)
@@ -71,13 +71,14 @@ fn output(program: &str, args: &[&str], input: &str) -> anyhow::Result<Output> {
 
 /// Sends SIGKILL to a process by its id.
 pub fn kill(pid: u32) {
-    // Uses the shell's built-in `kill`, because the system call needs `unsafe`. An error means that the process has ended.
+    // Uses the shell's built-in `kill`, because the system call needs `unsafe`. An error means that the process has
+    // exited.
     let _ = run("sh", &["-c", r#"kill -KILL "$0""#, &pid.to_string()]);
 }
 
 fn is_root() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let uids = status.lines().find_map(|line| line.strip_prefix("Uid:")).unwrap_or_default();
-    // The real, effective, saved and file system's user id. The effective one decides what is allowed.
+    // The fields are the real, effective, saved and file system user IDs. The effective ID determines permissions.
     uids.split_whitespace().nth(1) == Some("0")
 }

@@ -1,5 +1,5 @@
 //! Begins, advances and ends each kind of fault. `plan` decides when.
-//! Invariant: every fault that begins also ends, and one without effect is reported as a dud.
+//! Invariant: every fault that begins also ends, and a fault that had no effect is reported.
 
 mod clocks;
 mod data;
@@ -16,12 +16,12 @@ use std::time::{Duration, Instant};
 
 use super::fault_kinds::{FaultOverlap, Kind};
 use super::health::Outages;
-use super::stage::Stage;
+use super::testbed::Testbed;
 use crate::history::FaultId;
 use crate::lab::clock::Strobing;
 use crate::lab::cuts::Flapping;
 use crate::lab::delay::{Delaying, Limited};
-use crate::lab::net::End;
+use crate::lab::net::Endpoint;
 use crate::lab::shapes::Pair;
 
 /// An active fault.
@@ -30,15 +30,15 @@ pub struct ActiveFault {
     pub kind: Kind,
     pub until: Instant,
     began: Instant,
-    hold: Hold,
+    state: FaultState,
 }
 
-/// What has to be undone or checked at the end.
-enum Hold {
+/// The state that is needed to undo or verify a fault when it ends.
+enum FaultState {
     /// Machines that were killed.
     Down(Vec<u64>),
     /// Machines whose processes are stopped.
-    Still(Vec<u64>),
+    Frozen(Vec<u64>),
     /// Links that are cut, and the number of packets that cuts had dropped before.
     Cut(Vec<Pair>, u64),
     Flapping(Flapping, u64),
@@ -54,64 +54,64 @@ enum Hold {
     Eio(u64, u64),
     Slow(u64),
     /// Machines without power.
-    Dark(Vec<u64>),
+    PoweredOff(Vec<u64>),
     /// A node that is draining.
     Drained(u64),
-    /// A machine whose node was told to end, and the number of its starts before.
-    Ending(u64, u64),
+    /// A machine whose node was sent SIGTERM, and its start count before that.
+    Terminating(u64, u64),
     Nothing,
 }
 
-/// Begins a fault that lasts, or carries out one that ends by itself. Returns `None` when the fault is already over.
+/// Begins a fault that stays active, or executes one that ends on its own. Returns `None` if the fault is already over.
 /// # Errors
-/// The lab failed, or the cluster was not whole in time.
-pub fn begin(stage: &mut Stage, kind: Kind) -> anyhow::Result<Option<ActiveFault>> {
-    let lasts = lasts(stage, kind);
-    let begun = match kind {
+/// The lab failed, or the cluster did not settle in time.
+pub fn begin(testbed: &mut Testbed, kind: Kind) -> anyhow::Result<Option<ActiveFault>> {
+    let duration = pick_duration(testbed, kind);
+    let started = match kind {
         Kind::Kill | Kind::KillLeader | Kind::KillMinority | Kind::KillMajority | Kind::KillAll => {
-            processes::kill(stage, kind, lasts)
+            processes::kill(testbed, kind, duration)
         }
-        Kind::Stop | Kind::StopLeader => processes::stop(stage, kind, lasts)?,
+        Kind::Stop | Kind::StopLeader => processes::stop(testbed, kind, duration)?,
         Kind::Halves | Kind::IsolateLeader | Kind::OneWay | Kind::Ring | Kind::Bridge | Kind::ClientsCut => {
-            links::cut(stage, kind, lasts)?
+            links::cut(testbed, kind, duration)?
         }
-        Kind::Flapping => links::flap(stage, lasts)?,
-        Kind::Loss => links::lose(stage, lasts)?,
-        Kind::Delay => links::delay(stage, lasts)?,
-        Kind::Bandwidth => links::limit(stage, lasts)?,
-        Kind::ClockJump => clocks::jump(stage, lasts)?,
-        Kind::ClockStrobe => clocks::strobe(stage, lasts)?,
-        Kind::DiskFull => disks::fill(stage, lasts)?,
-        Kind::FsyncEio => disks::fail_sync(stage)?,
-        Kind::FsyncSlow => disks::slow(stage, lasts)?,
-        Kind::PowerLoss | Kind::PowerLossMajority | Kind::PowerLossAll => disks::power_off(stage, kind, lasts)?,
-        Kind::Drain => planned::drain(stage, lasts)?,
-        Kind::Transfer => planned::transfer(stage)?,
-        Kind::Restart => planned::restart(stage)?,
-        Kind::Corrupt => return data::corrupt(stage).map(|()| None),
-        Kind::Wipe => return data::wipe(stage).map(|()| None),
-        Kind::PartsLost => return data::lose_parts(stage).map(|()| None),
-        Kind::SlowCopy => return slow_copy::slow_copy(stage).map(|()| None),
-        Kind::ZoneLost => return zones::lose_each(stage, lasts).map(|()| None),
-        Kind::Join => return planned::join(stage).map(|()| None),
-        Kind::Upgrade => return planned::upgrade(stage).map(|()| None),
+        Kind::Flapping => links::flap(testbed, duration)?,
+        Kind::Loss => links::lose(testbed, duration)?,
+        Kind::Delay => links::delay(testbed, duration)?,
+        Kind::Bandwidth => links::limit(testbed, duration)?,
+        Kind::ClockJump => clocks::jump(testbed, duration)?,
+        Kind::ClockStrobe => clocks::strobe(testbed, duration)?,
+        Kind::DiskFull => disks::fill(testbed, duration)?,
+        Kind::FsyncEio => disks::fail_sync(testbed)?,
+        Kind::FsyncSlow => disks::slow(testbed, duration)?,
+        Kind::PowerLoss | Kind::PowerLossMajority | Kind::PowerLossAll => disks::power_off(testbed, kind, duration)?,
+        Kind::Drain => planned::drain(testbed, duration)?,
+        Kind::Transfer => planned::transfer(testbed)?,
+        Kind::Restart => planned::restart(testbed)?,
+        Kind::Corrupt => return data::corrupt(testbed).map(|()| None),
+        Kind::Wipe => return data::wipe(testbed).map(|()| None),
+        Kind::PartsLost => return data::lose_parts(testbed).map(|()| None),
+        Kind::SlowCopy => return slow_copy::slow_copy(testbed).map(|()| None),
+        Kind::ZoneLost => return zones::lose_each(testbed, duration).map(|()| None),
+        Kind::Join => return planned::join(testbed).map(|()| None),
+        Kind::Upgrade => return planned::upgrade(testbed).map(|()| None),
     };
-    let Some((id, hold)) = begun else { return Ok(None) };
+    let Some((id, state)) = started else { return Ok(None) };
     let began = Instant::now();
-    Ok(Some(ActiveFault { id, kind, until: began + lasts, began, hold }))
+    Ok(Some(ActiveFault { id, kind, until: began + duration, began, state }))
 }
 
 /// The nodes that are down and the links that are cut now. A flapping link is never cut for long enough to count.
-pub fn outages(stage: &Stage) -> Outages {
-    let ids = stage.observer.ids.lock().clone();
-    let down = ids.iter().filter_map(|(node, machine)| Some((*node, stage.supervisor.down_since(*machine)?)));
-    let node_at = |end: &End| match end {
-        End::Node(machine) => stage.observer.id(*machine),
-        End::Clients | End::Harness => None,
+pub fn outages(testbed: &Testbed) -> Outages {
+    let ids = testbed.observer.ids.lock().clone();
+    let down = ids.iter().filter_map(|(node, machine)| Some((*node, testbed.supervisor.down_since(*machine)?)));
+    let node_at = |end: &Endpoint| match end {
+        Endpoint::Node(machine) => testbed.observer.id(*machine),
+        Endpoint::Clients | Endpoint::Harness => None,
     };
     let mut outages = Outages { down: down.collect(), ..Outages::default() };
-    for fault in &stage.lasting {
-        if let Hold::Cut(pairs, _) = &fault.hold {
+    for fault in &testbed.active_faults {
+        if let FaultState::Cut(pairs, _) = &fault.state {
             let links = pairs.iter().filter_map(|(from, to)| node_at(from).zip(node_at(to)));
             outages.cuts.extend(links.map(|link| (link, fault.began)));
         }
@@ -119,11 +119,11 @@ pub fn outages(stage: &Stage) -> Outages {
     outages
 }
 
-/// The begun fault, or `None` if there was nothing to hit.
-type Begun = Option<(FaultId, Hold)>;
+/// The fault that was started, or `None` if there was no target.
+type Started = Option<(FaultId, FaultState)>;
 
-/// Draws how long a fault lasts.
-fn lasts(stage: &mut Stage, kind: Kind) -> Duration {
+/// Picks a random duration for a fault.
+fn pick_duration(testbed: &mut Testbed, kind: Kind) -> Duration {
     let (min_ms, max_ms) = match kind {
         Kind::Kill | Kind::KillLeader | Kind::KillMinority => (100, 8_000),
         Kind::KillMajority | Kind::KillAll => (100, 4_000),
@@ -137,23 +137,25 @@ fn lasts(stage: &mut Stage, kind: Kind) -> Duration {
         Kind::Transfer => (1_000, 1_001),
         _ => (1_000, 20_000),
     };
-    let max_ms = (stage.settings.lasts_max.as_millis() as usize).clamp(min_ms + 1, max_ms);
+    let max_ms = (testbed.settings.lasts_max.as_millis() as usize).clamp(min_ms + 1, max_ms);
     // A product of two random numbers gives more short faults than long ones.
-    let part = stage.dice.below(1_000) * stage.dice.below(1_000);
+    let part = testbed.rng.below(1_000) * testbed.rng.below(1_000);
     Duration::from_millis((min_ms + (max_ms - min_ms) * part / 1_000_000) as u64)
 }
 
 impl ActiveFault {
-    pub fn manner(&self) -> FaultOverlap {
-        self.kind.manner()
+    pub fn overlap(&self) -> FaultOverlap {
+        self.kind.overlap()
     }
 
     /// Advances the fault while it is active.
     /// # Errors
     /// The lab failed.
-    pub fn tick(&mut self, stage: &mut Stage) -> anyhow::Result<()> {
-        match &mut self.hold {
-            Hold::Full(machine, full) => disks::press(stage, *machine, full, self.began, self.until),
+    pub fn tick(&mut self, testbed: &mut Testbed) -> anyhow::Result<()> {
+        match &mut self.state {
+            FaultState::Full(machine, full) => {
+                disks::reject_writes_when_due(testbed, *machine, full, self.began, self.until)
+            }
             _ => Ok(()),
         }
     }
@@ -161,51 +163,51 @@ impl ActiveFault {
     /// Undoes the fault and records its end.
     /// # Errors
     /// The lab failed.
-    pub fn end(self, stage: &mut Stage) -> anyhow::Result<()> {
+    pub fn end(self, testbed: &mut Testbed) -> anyhow::Result<()> {
         let id = self.id;
-        let dud = match self.hold {
-            Hold::Down(machines) => {
-                stage.supervisor.release(&machines);
+        let no_effect = match self.state {
+            FaultState::Down(machines) => {
+                testbed.supervisor.release(&machines);
                 None
             }
-            Hold::Still(machines) => {
+            FaultState::Frozen(machines) => {
                 for machine in machines {
-                    // An error means that the process has ended in the meantime.
-                    let _ = stage.supervisor.signal(machine, "CONT");
+                    // An error means that the process has exited in the meantime.
+                    let _ = testbed.supervisor.signal(machine, "CONT");
                 }
                 None
             }
-            Hold::Cut(pairs, before) => links::heal(stage, &pairs, before)?,
-            Hold::Flapping(flapping, before) => {
+            FaultState::Cut(pairs, before) => links::heal(testbed, &pairs, before)?,
+            FaultState::Flapping(flapping, before) => {
                 flapping.stop()?;
-                links::heal(stage, &[], before)?
+                links::heal(testbed, &[], before)?
             }
-            Hold::Loss(pairs, before) => links::find(stage, &pairs, before)?,
-            Hold::Delay(delaying) => {
+            FaultState::Loss(pairs, before) => links::end_loss(testbed, &pairs, before)?,
+            FaultState::Delay(delaying) => {
                 drop(delaying);
                 None
             }
-            Hold::Bandwidth(limited) => {
+            FaultState::Bandwidth(limited) => {
                 drop(limited);
                 None
             }
-            Hold::Clock(machine) => clocks::set_right(stage, machine)?,
-            Hold::Strobe(strobing) => {
+            FaultState::Clock(machine) => clocks::reset(testbed, machine)?,
+            FaultState::Strobe(strobing) => {
                 strobing.stop()?;
                 None
             }
-            Hold::Full(machine, full) => disks::make_room(stage, machine, full)?,
-            Hold::Eio(machine, before) => disks::heal(stage, machine, before)?,
-            Hold::Slow(machine) => disks::speed_up(stage, machine)?,
-            Hold::Dark(machines) => disks::power_on(stage, &machines)?,
-            Hold::Drained(id) => planned::undrain(stage, id)?,
-            Hold::Ending(machine, starts) => planned::restarted(stage, machine, starts),
-            Hold::Nothing => None,
+            FaultState::Full(machine, full) => disks::make_room(testbed, machine, full)?,
+            FaultState::Eio(machine, before) => disks::heal(testbed, machine, before)?,
+            FaultState::Slow(machine) => disks::speed_up(testbed, machine)?,
+            FaultState::PoweredOff(machines) => disks::power_on(testbed, &machines)?,
+            FaultState::Drained(id) => planned::undrain(testbed, id)?,
+            FaultState::Terminating(machine, starts) => planned::restarted(testbed, machine, starts),
+            FaultState::Nothing => None,
         };
-        stage.ends(id);
-        if let Some(why) = dud {
-            stage.say(&format!("#{} {} did nothing: {why}", id.0, self.kind.name()));
-            stage.duds.push((id, format!("{}: {why}", self.kind.name())));
+        testbed.end_fault(id);
+        if let Some(why) = no_effect {
+            testbed.log(&format!("#{} {} had no effect: {why}", id.0, self.kind.name()));
+            testbed.ineffective.push((id, format!("{}: {why}", self.kind.name())));
         }
         Ok(())
     }

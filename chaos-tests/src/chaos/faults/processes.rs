@@ -2,30 +2,30 @@
 
 use std::time::Duration;
 
-use super::{Begun, Hold};
+use super::{FaultState, Started};
 use crate::chaos::fault_kinds::Kind;
-use crate::chaos::stage::Stage;
+use crate::chaos::testbed::Testbed;
 
-pub fn kill(stage: &mut Stage, kind: Kind, lasts: Duration) -> Begun {
-    let count = stage.settings.nodes as usize;
+pub fn kill(testbed: &mut Testbed, kind: Kind, duration: Duration) -> Started {
+    let count = testbed.settings.nodes as usize;
     let victims = match kind {
-        Kind::KillLeader => vec![stage.leader()],
-        Kind::KillMinority => stage.shuffled()[..(count - 1) / 2].to_vec(),
-        Kind::KillMajority => stage.shuffled()[..count / 2 + 1].to_vec(),
-        Kind::KillAll => stage.numbers(),
-        _ => vec![stage.any()],
+        Kind::KillLeader => vec![testbed.leader()],
+        Kind::KillMinority => testbed.shuffled()[..(count - 1) / 2].to_vec(),
+        Kind::KillMajority => testbed.shuffled()[..count / 2 + 1].to_vec(),
+        Kind::KillAll => testbed.numbers(),
+        _ => vec![testbed.any()],
     };
-    let id = stage.begins(kind.name(), &victims, format!("down for {} ms", lasts.as_millis()));
-    stage.supervisor.kill(&victims);
-    Some((id, Hold::Down(victims)))
+    let id = testbed.begin_fault(kind.name(), &victims, format!("down for {} ms", duration.as_millis()));
+    testbed.supervisor.kill(&victims);
+    Some((id, FaultState::Down(victims)))
 }
 
-pub fn stop(stage: &mut Stage, kind: Kind, lasts: Duration) -> anyhow::Result<Begun> {
-    let victim = if kind == Kind::StopLeader { stage.leader() } else { stage.any() };
-    if !stage.supervisor.is_running(victim) {
+pub fn stop(testbed: &mut Testbed, kind: Kind, duration: Duration) -> anyhow::Result<Started> {
+    let victim = if kind == Kind::StopLeader { testbed.leader() } else { testbed.any() };
+    if !testbed.supervisor.is_running(victim) {
         return Ok(None);
     }
-    let id = stage.begins(kind.name(), &[victim], format!("still for {} ms", lasts.as_millis()));
-    stage.supervisor.signal(victim, "STOP")?;
-    Ok(Some((id, Hold::Still(vec![victim]))))
+    let id = testbed.begin_fault(kind.name(), &[victim], format!("frozen for {} ms", duration.as_millis()));
+    testbed.supervisor.signal(victim, "STOP")?;
+    Ok(Some((id, FaultState::Frozen(vec![victim]))))
 }

@@ -14,11 +14,11 @@ use tokio::task::JoinSet;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::run::SHARDS;
-use crate::chaos::stage::{Stage, WHOLE_WITHIN};
+use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
 use crate::http::{self, Connection};
 use crate::wait;
 
-/// A site of its own keeps the writer's conversation away from the agents and out of the history.
+/// A separate site keeps the writer's conversation away from the agents and out of the history.
 const SITE: &str = "slow-copy";
 const COPY_RATE: &str = "/admin/v1/settings/copy_mib_per_s";
 /// At 1 MiB per second, these files take more than three purge rounds to copy.
@@ -26,7 +26,7 @@ const FILES: u64 = 20;
 const FILE_BYTES: usize = 5 << 20;
 /// A node flushes its state and purges its log this often.
 const PURGE_ROUND: Duration = Duration::from_secs(30);
-/// More entries than a purge keeps when no member needs them.
+/// This exceeds the number of entries that a purge keeps when no member needs them.
 const ENTRIES_MIN: u64 = 2_600;
 const WRITE_EVERY: Duration = Duration::from_millis(5);
 const CONVERGES_WITHIN: Duration = Duration::from_secs(300);
@@ -38,30 +38,34 @@ struct Sample {
     applied: u64,
 }
 
-pub fn slow_copy(stage: &mut Stage) -> anyhow::Result<()> {
-    let numbers = stage.numbers();
-    stage.until("the other faults are over", WHOLE_WITHIN, |stage| stage.lasting.is_empty().then_some(()))?;
-    stage.wait_whole(&numbers, WHOLE_WITHIN).context("before a slow copy")?;
+pub fn slow_copy(testbed: &mut Testbed) -> anyhow::Result<()> {
+    let numbers = testbed.numbers();
+    testbed
+        .until("the other faults are over", SETTLED_WITHIN, |testbed| testbed.active_faults.is_empty().then_some(()))?;
+    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before a slow copy")?;
     // No other machine may lose data while one has damaged files.
-    if stage.machines.iter().any(|machine| machine.is_damaged) {
-        super::data::wipe(stage)?;
+    if testbed.machines.iter().any(|machine| machine.is_damaged) {
+        super::data::wipe(testbed)?;
     }
     let mut writer = JoinSet::new();
-    let shard = fill_shard(stage, &mut writer)?;
-    administer(stage, "PUT", COPY_RATE, Some(json!({ "value": "1" })))?;
-    let victim = choose_follower(stage, shard)?;
-    let id =
-        stage.begins(Kind::SlowCopy.name(), &[victim], format!("loses its database; g{shard} is copied at 1 MiB/s"));
-    stage.supervisor.kill(&[victim]);
-    std::fs::remove_dir_all(stage.machine(victim).data_dir.join("db"))?;
-    let before = installed(stage, shard)?;
-    stage.supervisor.release(&[victim]);
-    let samples = watch_copy(stage, shard)?;
+    let shard = fill_shard(testbed, &mut writer)?;
+    administer(testbed, "PUT", COPY_RATE, Some(json!({ "value": "1" })))?;
+    let victim = choose_follower(testbed, shard)?;
+    let id = testbed.begin_fault(
+        Kind::SlowCopy.name(),
+        &[victim],
+        format!("loses its database; g{shard} is copied at 1 MiB/s"),
+    );
+    testbed.supervisor.kill(&[victim]);
+    std::fs::remove_dir_all(testbed.machine(victim).data_dir.join("db"))?;
+    let before = installed(testbed, shard)?;
+    testbed.supervisor.release(&[victim]);
+    let samples = watch_copy(testbed, shard)?;
     if let Some(ended) = writer.try_join_next() {
         ended?.context("write during a slow copy")?;
     }
     drop(writer);
-    let after = installed(stage, shard)?;
+    let after = installed(testbed, shard)?;
     let copies = after.iter().map(|(machine, count)| count.saturating_sub(*before.get(machine).unwrap_or(&0)));
     let copies = copies.max().unwrap_or(0);
     let leaders = samples.iter().map(|sample| sample.epoch).collect::<BTreeSet<_>>().len() as u64;
@@ -71,75 +75,80 @@ pub fn slow_copy(stage: &mut Stage) -> anyhow::Result<()> {
         "g{shard} was copied for {took:.0?} and {entries} entries; completed copies: {copies}, leaders: {leaders}"
     );
     if !(1..=leaders).contains(&copies) {
-        stage.breach(format!("#{} {text}", id.0));
+        testbed.add_violation(format!("#{} {text}", id.0));
     } else if took < 2 * PURGE_ROUND || entries < ENTRIES_MIN {
-        stage.duds.push((id, format!("{}: too short to outlast a purge: {text}", Kind::SlowCopy.name())));
+        testbed.ineffective.push((id, format!("{}: too short to outlast a purge: {text}", Kind::SlowCopy.name())));
     } else {
-        stage.remark(format!("#{} {text}", id.0));
+        testbed.remark(format!("#{} {text}", id.0));
     }
-    administer(stage, "DELETE", COPY_RATE, None)?;
-    stage.ends(id);
-    stage.wait_whole(&numbers, WHOLE_WITHIN).context("after a slow copy")
+    administer(testbed, "DELETE", COPY_RATE, None)?;
+    testbed.end_fault(id);
+    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("after a slow copy")
 }
 
-/// Starts the writer, uploads its files, and waits until the log of its shard was purged. Until then, a new replica needs no copy.
-fn fill_shard(stage: &mut Stage, writer: &mut JoinSet<anyhow::Result<()>>) -> anyhow::Result<u64> {
-    administer(stage, "POST", "/admin/v1/sites", Some(json!({ "name": SITE })))?;
-    let clients: Vec<String> = stage.numbers().into_iter().map(|number| stage.machine(number).client.clone()).collect();
-    let visitor = stage.until("the new site has a visitor", WHOLE_WITHIN, |stage| {
-        stage.runtime.block_on(everdesk_client::http::create_visitor(&clients[0], SITE)).ok()
+/// Starts the writer, uploads its files, and waits until the log of its shard was purged. Until then, a new replica
+/// needs no copy.
+fn fill_shard(testbed: &mut Testbed, writer: &mut JoinSet<anyhow::Result<()>>) -> anyhow::Result<u64> {
+    administer(testbed, "POST", "/admin/v1/sites", Some(json!({ "name": SITE })))?;
+    let clients: Vec<String> =
+        testbed.numbers().into_iter().map(|number| testbed.machine(number).client.clone()).collect();
+    let visitor = testbed.until("the new site has a visitor", SETTLED_WITHIN, |testbed| {
+        testbed.runtime.block_on(everdesk_client::http::create_visitor(&clients[0], SITE)).ok()
     })?;
     let shard = u64::from(Target::Session(visitor.session).shard(SHARDS).0);
-    stage.say(&format!("fills g{shard} for a slow copy"));
+    testbed.log(&format!("filling g{shard} for a slow copy"));
     let uploads = upload(clients[0].clone(), visitor.token.clone());
-    writer.spawn_on(write(clients, visitor), &stage.runtime);
-    stage.attend(uploads)?.context("upload files")?;
-    stage.until("the log is long enough to be purged", CONVERGES_WITHIN, |stage| {
-        stage.observer.led().get(&shard)?.view.applied.filter(|applied| *applied > ENTRIES_MIN)
+    writer.spawn_on(write(clients, visitor), &testbed.runtime);
+    testbed.await_polling(uploads)?.context("upload files")?;
+    testbed.until("the log is long enough to be purged", CONVERGES_WITHIN, |testbed| {
+        testbed.observer.led().get(&shard)?.view.applied.filter(|applied| *applied > ENTRIES_MIN)
     })?;
     // No API reports a purge. The next flush comes within one round, and the purge follows it.
-    stage.pause(PURGE_ROUND + Duration::from_secs(10))?;
+    testbed.pause(PURGE_ROUND + Duration::from_secs(10))?;
     Ok(shard)
 }
 
-fn choose_follower(stage: &mut Stage, shard: u64) -> anyhow::Result<u64> {
-    stage.until("the shard has a follower", WHOLE_WITHIN, |stage| {
-        let led = stage.observer.led().remove(&shard)?;
-        let ids = stage.observer.ids.lock();
+fn choose_follower(testbed: &mut Testbed, shard: u64) -> anyhow::Result<u64> {
+    testbed.until("the shard has a follower", SETTLED_WITHIN, |testbed| {
+        let led = testbed.observer.led().remove(&shard)?;
+        let ids = testbed.observer.ids.lock();
         led.view.replicas.iter().filter_map(|one| ids.get(&one.node).copied()).find(|machine| *machine != led.machine)
     })
 }
 
-/// Waits until a copy of the shard has begun, and the cluster is whole again. Returns at least one sample.
-fn watch_copy(stage: &mut Stage, shard: u64) -> anyhow::Result<Vec<Sample>> {
-    let (numbers, mut samples) = (stage.numbers(), Vec::new());
-    let converged = stage.until("the new replica has caught up", CONVERGES_WITHIN, |stage| {
-        let view = stage.observer.led().remove(&shard)?.view;
+/// Waits until a copy of the shard has begun and the cluster has settled again. Returns at least one sample.
+fn watch_copy(testbed: &mut Testbed, shard: u64) -> anyhow::Result<Vec<Sample>> {
+    let (numbers, mut samples) = (testbed.numbers(), Vec::new());
+    let converged = testbed.until("the new replica has caught up", CONVERGES_WITHIN, |testbed| {
+        let view = testbed.observer.led().remove(&shard)?.view;
         if view.replicas.iter().any(|replica| replica.is_being_copied) {
             samples.push(Sample { at: Instant::now(), epoch: view.epoch, applied: view.applied? });
             return None;
         }
-        (!samples.is_empty() && stage.observer.lacks(&numbers).is_none()).then_some(())
+        (!samples.is_empty() && testbed.observer.why_unsettled(&numbers).is_none()).then_some(())
     });
     converged.with_context(|| format!("g{shard}; was a copy reported: {}", !samples.is_empty()))?;
     Ok(samples)
 }
 
 /// The number of copies of the shard that each running machine has completed since its start.
-fn installed(stage: &mut Stage, shard: u64) -> anyhow::Result<BTreeMap<u64, u64>> {
+fn installed(testbed: &mut Testbed, shard: u64) -> anyhow::Result<BTreeMap<u64, u64>> {
     let series = format!("chat_snapshots_installed_total{{shard=\"g{shard}\"}} ");
     let mut counts = BTreeMap::new();
-    for number in stage.numbers().into_iter().filter(|number| stage.supervisor.is_running(*number)) {
-        let client = &stage.machines[number as usize - 1].client;
-        let text = stage.runtime.block_on(http::get(client, "/metrics", &[("Connection", "close")]))?.text();
+    for number in testbed.numbers().into_iter().filter(|number| testbed.supervisor.is_running(*number)) {
+        let client = &testbed.machines[number as usize - 1].client;
+        let text = testbed.runtime.block_on(http::get(client, "/metrics", &[("Connection", "close")]))?.text();
         counts
             .insert(number, text.lines().find_map(|line| line.strip_prefix(&series)).map_or(Ok(0), str::parse::<u64>)?);
     }
     Ok(counts)
 }
 
-fn administer(stage: &mut Stage, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<()> {
-    stage.runtime.block_on(stage.admin.done(&stage.machines[0].admin, method, path, body.as_ref())).map(drop)
+fn administer(testbed: &mut Testbed, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<()> {
+    testbed
+        .runtime
+        .block_on(testbed.admin.request_ok(&testbed.machines[0].admin, method, path, body.as_ref()))
+        .map(drop)
 }
 
 async fn upload(client: String, token: String) -> anyhow::Result<()> {

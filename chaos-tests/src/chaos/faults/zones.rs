@@ -8,7 +8,7 @@ use everdesk_client::http::create_visitor;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::machine::zone_of;
-use crate::chaos::stage::{Stage, WHOLE_WITHIN};
+use crate::chaos::testbed::{SETTLED_WITHIN, Testbed};
 use crate::chaos::verdict::SILENCE_MAX;
 use crate::cluster::SITE;
 
@@ -16,59 +16,63 @@ use crate::cluster::SITE;
 const APPLIED_AFTER: Duration = Duration::from_secs(2);
 const WRITE_EVERY: Duration = Duration::from_millis(200);
 
-pub fn lose_each(stage: &mut Stage, lasts: Duration) -> anyhow::Result<()> {
-    let numbers = stage.numbers();
+pub fn lose_each(testbed: &mut Testbed, duration: Duration) -> anyhow::Result<()> {
+    let numbers = testbed.numbers();
     for zone in numbers.chunk_by(|a, b| zone_of(*a) == zone_of(*b)) {
         let name = zone_of(zone[0]);
-        wait_spread(stage)?;
-        let id = stage.begins(Kind::ZoneLost.name(), zone, format!("zone {name}"));
-        stage.supervisor.kill(zone);
+        wait_spread(testbed)?;
+        let id = testbed.begin_fault(Kind::ZoneLost.name(), zone, format!("zone {name}"));
+        testbed.supervisor.kill(zone);
         let killed = Instant::now();
-        let survivor = if zone.contains(&1) { stage.settings.nodes } else { 1 };
-        match stalled_groups(stage, survivor, killed)?.as_slice() {
-            [] => stage.remark(format!(
+        let survivor = if zone.contains(&1) { testbed.settings.nodes } else { 1 };
+        match stalled_groups(testbed, survivor, killed)?.as_slice() {
+            [] => testbed.remark(format!(
                 "#{} all groups committed within {:.1?} without zone {name}",
                 id.0,
                 killed.elapsed()
             )),
-            stalled => stage.breach(format!("#{} groups {stalled:?} committed nothing without zone {name}", id.0)),
+            stalled => {
+                testbed.add_violation(format!("#{} groups {stalled:?} committed nothing without zone {name}", id.0))
+            }
         }
-        stage.pause(lasts)?;
-        stage.supervisor.release(zone);
-        stage.ends(id);
+        testbed.pause(duration)?;
+        testbed.supervisor.release(zone);
+        testbed.end_fault(id);
     }
-    stage.wait_whole(&numbers, WHOLE_WITHIN).context("after the zones were lost")
+    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("after the zones were lost")
 }
 
 /// Waits until no zone holds a majority of any group. Replicas move one at a time after a join or an outage.
-fn wait_spread(stage: &mut Stage) -> anyhow::Result<()> {
-    let numbers = stage.numbers();
-    stage.wait_whole(&numbers, WHOLE_WITHIN).context("before a zone is lost")?;
-    stage.until("no zone holds a majority of a group's voters", WHOLE_WITHIN, |stage| {
-        let ids = stage.observer.ids.lock().clone();
-        let is_spread = stage.observer.led().values().all(|led| {
+fn wait_spread(testbed: &mut Testbed) -> anyhow::Result<()> {
+    let numbers = testbed.numbers();
+    testbed.wait_settled(&numbers, SETTLED_WITHIN).context("before a zone is lost")?;
+    testbed.until("no zone holds a majority of a group's voters", SETTLED_WITHIN, |testbed| {
+        let ids = testbed.observer.ids.lock().clone();
+        let is_spread = testbed.observer.led().values().all(|led| {
             let voters = led.view.replicas.iter().filter(|replica| replica.voter);
             let zones: Vec<&str> = voters.filter_map(|voter| ids.get(&voter.node).copied()).map(zone_of).collect();
             zones.iter().all(|zone| 2 * zones.iter().filter(|other| *other == zone).count() < zones.len())
         });
-        (is_spread && stage.observer.lacks(&numbers).is_none()).then_some(())
+        (is_spread && testbed.observer.why_unsettled(&numbers).is_none()).then_some(())
     })
 }
 
-/// Writes through a machine until every group has applied a new entry. Returns the groups that have not done so in time.
-fn stalled_groups(stage: &mut Stage, machine: u64, killed: Instant) -> anyhow::Result<Vec<u64>> {
+/// Writes through a machine until every group has applied a new entry. Returns the groups that have not done so in
+/// time.
+fn stalled_groups(testbed: &mut Testbed, machine: u64, killed: Instant) -> anyhow::Result<Vec<u64>> {
     let mut first_applied: BTreeMap<u64, Option<u64>> =
-        stage.observer.shards().into_iter().map(|id| (id, None)).collect();
-    stage.pause(APPLIED_AFTER)?;
-    stage.observer.blink();
+        testbed.observer.shards().into_iter().map(|id| (id, None)).collect();
+    testbed.pause(APPLIED_AFTER)?;
+    testbed.observer.clear_views();
     while !first_applied.is_empty() && killed.elapsed() < SILENCE_MAX {
-        let (admin, address) = (stage.admin.clone(), stage.addresses().swap_remove(machine as usize - 1));
-        // A join token is a write to the meta group, and a visitor is one to a random shard. Both may fail during an election.
-        stage.attend(async move {
+        let (admin, address) = (testbed.admin.clone(), testbed.addresses().swap_remove(machine as usize - 1));
+        // Creating a join token writes to the meta group, and creating a visitor writes to a random shard. Both may
+        // fail during an election.
+        testbed.await_polling(async move {
             let _ = tokio::join!(admin.join_token(&address.admin), create_visitor(&address.client, SITE));
         })?;
-        stage.pause(WRITE_EVERY)?;
-        let led = stage.observer.led();
+        testbed.pause(WRITE_EVERY)?;
+        let led = testbed.observer.led();
         first_applied.retain(|shard, first| {
             led.get(shard)
                 .and_then(|led| led.view.applied)

@@ -1,7 +1,7 @@
-/* A disk that fails, by LD_PRELOAD. Owns the answers of the calls that write and sync files below one directory.
- * Does not keep data. Invariant: without a fault in the control file every call goes to the C library unchanged.
+/* Injects disk faults with LD_PRELOAD, by intercepting the calls that write and sync files under one directory.
+ * It stores no data. Invariant: without a fault in the control file, every call reaches the C library unchanged.
  *
- * The control file, named by EVERDESK_LAB_DISK, is mapped: looking at it costs no system call. Its layout is that of
+ * The control file in EVERDESK_LAB_DISK is memory-mapped, so reading it needs no system call. Its layout must match
  * `preload.rs`. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -18,11 +18,11 @@
 #include <unistd.h>
 
 struct control {
-    uint64_t sync_fail;     /* next N syncs fail with EIO; all for UINT64_MAX */
-    uint64_t sync_delay_us; /* every sync takes so much longer */
-    uint64_t write_fail;    /* next N writes fail; all for UINT64_MAX */
-    uint64_t write_errno;   /* with this */
-    uint64_t syncs;         /* seen below the directory while a fault of syncs was set */
+    uint64_t sync_fail;     /* The next N syncs fail with EIO. UINT64_MAX means all. */
+    uint64_t sync_delay_us; /* The delay that is added to every sync. */
+    uint64_t write_fail;    /* The next N writes fail. UINT64_MAX means all. */
+    uint64_t write_errno;   /* The errno of a failed write. */
+    uint64_t syncs;         /* The syncs under the directory while a sync fault was set. */
     uint64_t syncs_failed;
     uint64_t writes_failed;
     uint64_t below_len;
@@ -42,12 +42,12 @@ __attribute__((constructor)) static void begin(void) {
         control = at;
 }
 
-static uint64_t look(uint64_t *at) { return __atomic_load_n(at, __ATOMIC_RELAXED); }
+static uint64_t load(uint64_t *at) { return __atomic_load_n(at, __ATOMIC_RELAXED); }
 static void count(uint64_t *at) { __atomic_add_fetch(at, 1, __ATOMIC_RELAXED); }
 
-/* Whether one of the next N calls is this one. */
+/* Consumes one of the remaining failures. Returns whether this call must fail. */
 static int take(uint64_t *left) {
-    uint64_t now = look(left);
+    uint64_t now = load(left);
     while (now != 0) {
         if (now == UINT64_MAX || __atomic_compare_exchange_n(left, &now, now - 1, 0, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
             return 1;
@@ -63,9 +63,9 @@ static int is_below(int fd) {
     return length > 0 && (uint64_t)length >= wanted && memcmp(path, control->below, wanted) == 0;
 }
 
-/* -1 with errno when this sync shall fail. A call without a file (msync) counts as below. */
+/* Returns -1 and sets errno if this sync must fail. A call without a file (msync) counts as under the directory. */
 static int before_sync(int fd) {
-    if (!control || (look(&control->sync_fail) == 0 && look(&control->sync_delay_us) == 0))
+    if (!control || (load(&control->sync_fail) == 0 && load(&control->sync_delay_us) == 0))
         return 0;
     int before = errno;
     if (fd >= 0 && !is_below(fd)) {
@@ -73,7 +73,7 @@ static int before_sync(int fd) {
         return 0;
     }
     count(&control->syncs);
-    uint64_t delay = look(&control->sync_delay_us);
+    uint64_t delay = load(&control->sync_delay_us);
     if (delay > 0) {
         struct timespec left = {delay / 1000000, delay % 1000000 * 1000};
         while (nanosleep(&left, &left) != 0 && errno == EINTR) {
@@ -88,7 +88,7 @@ static int before_sync(int fd) {
 }
 
 static int before_write(int fd) {
-    if (!control || look(&control->write_fail) == 0)
+    if (!control || load(&control->write_fail) == 0)
         return 0;
     int before = errno;
     int hit = is_below(fd) && take(&control->write_fail);
@@ -96,7 +96,7 @@ static int before_write(int fd) {
     if (!hit)
         return 0;
     count(&control->writes_failed);
-    errno = (int)look(&control->write_errno);
+    errno = (int)load(&control->write_errno);
     return -1;
 }
 

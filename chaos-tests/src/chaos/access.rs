@@ -1,4 +1,5 @@
-//! Reaches real nodes over HTTP. Invariant: `Ok` and `Refused` are only returned for an answer that was received.
+//! Gives the workload access to real nodes over HTTP.
+//! Invariant: `Ok` and `Refused` are returned only if a response was received.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,10 +15,10 @@ use serde_json::{Value, json};
 use super::admin::Admin;
 use crate::cluster::SITE;
 use crate::history::NodeId;
-use crate::talk::{Answer, Ways, bot, number_of};
+use crate::talk::{Answer, ClusterAccess, bot, number_of};
 use crate::workload::PASSWORD;
 
-/// The machine for each node id. A machine that was wiped gets another id.
+/// The machine for each node ID. A wiped machine gets a new ID.
 pub type Ids = Arc<Mutex<BTreeMap<u64, u64>>>;
 
 /// The addresses of one machine.
@@ -29,43 +30,43 @@ pub struct Address {
 }
 
 /// Access to the machines over HTTP.
-pub struct HttpWays {
+pub struct HttpAccess {
     pub machines: Vec<Address>,
     pub admin: Admin,
     pub ids: Ids,
     /// The token of the admin who sets up the bot and erases visitors.
-    pub eraser: Mutex<Option<String>>,
+    pub site_admin_token: Mutex<Option<String>>,
 }
 
-/// The name of that agent.
-const ERASER: &str = "eraser";
+/// The name of the site admin's account.
+const SITE_ADMIN: &str = "eraser";
 
-impl HttpWays {
+impl HttpAccess {
     fn admin_of(&self, node: NodeId) -> &str {
         self.machines.iter().find(|one| one.machine == node.0).map_or("", |one| &one.admin)
     }
 
-    /// Changes a setting whose answer has no content.
+    /// Changes a setting and ignores the response body.
     async fn set(&self, node: NodeId, method: &str, path: &str, body: &Value) -> Answer<()> {
-        match self.admin.ask(self.admin_of(node), method, path, Some(body)).await {
+        match self.admin.request(self.admin_of(node), method, path, Some(body)).await {
             Ok((200..300, _)) => Answer::Ok(()),
-            Ok((400..500, said)) => Answer::Refused(said["detail"].as_str().unwrap_or_default().to_owned()),
-            Ok((status, said)) => Answer::Unknown(format!("{status} {said}")),
+            Ok((400..500, response)) => Answer::Refused(response["detail"].as_str().unwrap_or_default().to_owned()),
+            Ok((status, response)) => Answer::Unknown(format!("{status} {response}")),
             Err(error) => Answer::Unknown(format!("{error:#}")),
         }
     }
 
-    /// The token of an agent who may erase visitors. The agent is created first if needed.
-    async fn eraser(&self, node: NodeId) -> Option<String> {
-        if let Some(token) = self.eraser.lock().clone() {
+    /// Returns the site admin's token, and creates the account first if needed.
+    async fn site_admin_token(&self, node: NodeId) -> Option<String> {
+        if let Some(token) = self.site_admin_token.lock().clone() {
             return Some(token);
         }
-        // The agent may exist already, if an earlier request was carried out without an answer.
-        let _ = self.add_agent(node, ERASER).await;
-        let Answer::Ok(login) = self.log_in(node, ERASER).await else { return None };
+        // The agent may already exist, if an earlier request succeeded but its response was lost.
+        let _ = self.add_agent(node, SITE_ADMIN).await;
+        let Answer::Ok(login) = self.log_in(node, SITE_ADMIN).await else { return None };
         let path = format!("/admin/v1/agents/{}/role", login.agent);
         let Answer::Ok(()) = self.set(node, "PUT", &path, &json!({ "role": "admin" })).await else { return None };
-        Some(self.eraser.lock().insert(login.token).clone())
+        Some(self.site_admin_token.lock().insert(login.token).clone())
     }
 
     /// Stores the entries and the bot of the workload.
@@ -73,11 +74,12 @@ impl HttpWays {
     /// A request fails.
     pub async fn add_bot(&self) -> anyhow::Result<()> {
         let node = NodeId(self.machines.first().context("there is no machine")?.machine);
-        let (admin, addr) = (Admin::new(self.eraser(node).await.context("no admin can log in")?), self.client_of(node));
+        let (admin, addr) =
+            (Admin::new(self.site_admin_token(node).await.context("no admin can log in")?), self.client_of(node));
         for (name, entry) in bot::entries(&json!({ "handoff": { "team": null } })) {
-            admin.done(addr, "PUT", &format!("/v1/knowledge/{name}"), Some(&entry)).await?;
+            admin.request_ok(addr, "PUT", &format!("/v1/knowledge/{name}"), Some(&entry)).await?;
         }
-        admin.done(addr, "PUT", &format!("/v1/bots/{}", bot::NAME), Some(&bot::settings())).await.map(drop)
+        admin.request_ok(addr, "PUT", &format!("/v1/bots/{}", bot::NAME), Some(&bot::settings())).await.map(drop)
     }
 
     fn client_of(&self, node: NodeId) -> &str {
@@ -93,7 +95,7 @@ fn answer<T>(result: Result<T, HttpError>) -> Answer<T> {
     }
 }
 
-impl Ways for HttpWays {
+impl ClusterAccess for HttpAccess {
     fn nodes(&self) -> Vec<(NodeId, String)> {
         self.machines.iter().map(|one| (NodeId(one.machine), one.client.clone())).collect()
     }
@@ -122,19 +124,21 @@ impl Ways for HttpWays {
     }
 
     async fn erase(&self, node: NodeId, _: SessionId, visitor: VisitorId) -> Answer<()> {
-        let Some(token) = self.eraser(node).await else { return Answer::Unknown("nobody may erase yet".to_owned()) };
+        let Some(token) = self.site_admin_token(node).await else {
+            return Answer::Unknown("no admin can log in yet".to_owned());
+        };
         let path = format!("/v1/visitors/{visitor}");
-        match Admin::new(token).ask(self.client_of(node), "DELETE", &path, None).await {
+        match Admin::new(token).request(self.client_of(node), "DELETE", &path, None).await {
             Ok((200..300, _)) => Answer::Ok(()),
-            // The erasure may have been carried out in part.
-            Ok((status, said)) => Answer::Unknown(format!("{status} {said}")),
+            // The erasure may have been partially executed.
+            Ok((status, response)) => Answer::Unknown(format!("{status} {response}")),
             Err(_) => Answer::Unknown("no answer".to_owned()),
         }
     }
 
     async fn take_over(&self, node: NodeId, session: SessionId, agent: &LoggedIn) -> Answer<()> {
         let path = format!("/v1/conversations/{session}/takeover");
-        match Admin::new(agent.token.clone()).ask(self.client_of(node), "POST", &path, None).await {
+        match Admin::new(agent.token.clone()).request(self.client_of(node), "POST", &path, None).await {
             Ok((200..300, _)) => Answer::Ok(()),
             Ok((400..500, _)) => Answer::Refused("no_bot".to_owned()),
             Ok((status, _)) => Answer::Unknown(format!("status {status}")),
@@ -143,8 +147,13 @@ impl Ways for HttpWays {
     }
 
     async fn is_with_bot(&self, node: NodeId, session: SessionId) -> Answer<bool> {
-        let Some(token) = self.eraser(node).await else { return Answer::Unknown("no admin can log in".to_owned()) };
-        match Admin::new(token).done(self.client_of(node), "GET", &format!("/v1/conversations/{session}"), None).await {
+        let Some(token) = self.site_admin_token(node).await else {
+            return Answer::Unknown("no admin can log in".to_owned());
+        };
+        match Admin::new(token)
+            .request_ok(self.client_of(node), "GET", &format!("/v1/conversations/{session}"), None)
+            .await
+        {
             Ok(view) => Answer::Ok(view["state"] == "bot"),
             Err(error) => Answer::Unknown(format!("{error:#}")),
         }
@@ -152,11 +161,11 @@ impl Ways for HttpWays {
 
     async fn move_session(&self, node: NodeId, session: SessionId, agent: AgentId) -> Answer<()> {
         let (path, body) = (format!("/admin/v1/sessions/{session}/move"), json!({ "agent": agent.to_string() }));
-        match self.admin.ask(self.admin_of(node), "POST", &path, Some(&body)).await {
+        match self.admin.request(self.admin_of(node), "POST", &path, Some(&body)).await {
             Ok((200..300, _)) => Answer::Ok(()),
-            Ok((400..500, said)) => Answer::Refused(refusal(said["detail"].as_str().unwrap_or_default())),
+            Ok((400..500, response)) => Answer::Refused(refusal(response["detail"].as_str().unwrap_or_default())),
             Ok((status, _)) => Answer::Unknown(format!("status {status}")),
-            // Without the address, because the report counts equal reasons.
+            // The address is omitted, because the report groups equal reasons.
             Err(_) => Answer::Unknown("no answer".to_owned()),
         }
     }
@@ -167,7 +176,7 @@ impl Ways for HttpWays {
     }
 }
 
-/// Translates the text of the admin API into the code that the client protocol has for it.
+/// Maps an admin API error message to the corresponding code of the client protocol.
 fn refusal(detail: &str) -> String {
     match detail {
         "no conversation is open" => "closed",
