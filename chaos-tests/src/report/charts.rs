@@ -1,17 +1,17 @@
-//! Draws the curves: throughput, refused and unknown sends, and latency.
-//! Invariant: x is the number of the interval, so that a path is short and stretches with the time axis.
+//! Draws the charts: throughput, refused and unknown sends, and latency.
+//! Invariant: x is the interval index, so that paths stay short and stretch with the time axis.
 
 use super::html::{Html, count, decimals, length};
 use super::lanes::{axis, rules};
 use super::run::Run;
-use super::series::{Point, Series, Spread};
+use super::series::{Percentiles, Point, Series};
 use super::timeline::{Panel, Row, key};
 
 const THROUGHPUT_PX: usize = 116;
 const LATENCY_PX: usize = 150;
 const MARKS_PX: usize = 18;
 
-/// Acked sends per second, with the refused and unknown sends below.
+/// Draws the acked sends per second, with the refused and unknown sends below.
 pub fn throughput(run: &Run, series: &Series) -> Panel {
     let peak = series.per_second(series.most(|point| point.acked));
     let top = round_up(peak);
@@ -60,22 +60,22 @@ fn marks(run: &Run, series: &Series, class: &'static str, of: impl Fn(&Point) ->
     }
 }
 
-/// p50, p99 and the slowest of the acked sends.
+/// Draws the p50, p99 and maximum latency of the acked sends.
 pub fn latency(run: &Run, series: &Series) -> Panel {
     let spreads = || series.points.iter().filter_map(|point| point.latency_us);
-    let low = spreads().map(|spread| spread.p50).min().unwrap_or(1_000).max(1) as f64;
-    let high = spreads().map(|spread| spread.max).max().unwrap_or(1_000_000).max(1) as f64;
+    let low = spreads().map(|percentiles| percentiles.p50).min().unwrap_or(1_000).max(1) as f64;
+    let high = spreads().map(|percentiles| percentiles.max).max().unwrap_or(1_000_000).max(1) as f64;
     let from = low.log10().floor();
     let decades = (high.log10().ceil() - from).max(2.0);
     let y = |us: u64| 100.0 - ((us.max(1) as f64).log10() - from) / decades * 100.0;
     let slowest: String = (series.points.iter().enumerate())
         .filter_map(|(index, point)| Some((index, point.latency_us?)))
-        .map(|(index, spread)| format!("M{index} {}h1", decimals(y(spread.max), 1)))
+        .map(|(index, percentiles)| format!("M{index} {}h1", decimals(y(percentiles.max), 1)))
         .collect();
     let paths = format!(
         "<path class=\"max\" d=\"{slowest}\"/><path class=\"p99\" d=\"{}\"/><path class=\"p50\" d=\"{}\"/>",
-        curve(series, |spread| y(spread.p99)),
-        curve(series, |spread| y(spread.p50)),
+        curve(series, |percentiles| y(percentiles.p99)),
+        curve(series, |percentiles| y(percentiles.p50)),
     );
     let ticks = (0..=decades as i32).map(|decade| {
         let us = 10_f64.powf(from + f64::from(decade)).round() as u64;
@@ -93,39 +93,39 @@ pub fn latency(run: &Run, series: &Series) -> Panel {
     Panel { title: "Latency", key: keys.into_iter().collect(), rows: vec![row] }
 }
 
-/// The figures that the script shows for the position of the pointer.
+/// Returns the data that the script shows in the tooltip.
 pub fn data(run: &Run, series: &Series) -> Html {
     let list = |of: &dyn Fn(&Point) -> u64| {
         series.points.iter().map(|point| of(point).to_string()).collect::<Vec<_>>().join(",")
     };
-    let latency = |of: fn(Spread) -> u64| list(&|point| point.latency_us.map(of).unwrap_or_default());
-    Html::made(format!(
+    let latency = |of: fn(Percentiles) -> u64| list(&|point| point.latency_us.map(of).unwrap_or_default());
+    Html::raw(format!(
         "{{\"end\":{},\"width\":{},\"acked\":[{}],\"failed\":[{}],\"unknown\":[{}],\"p50\":[{}],\"p99\":[{}],\"max\":[{}]}}",
         run.end_us,
         series.width_us,
         list(&|point| point.acked),
         list(&|point| point.failed),
         list(&|point| point.unknown),
-        latency(|spread| spread.p50),
-        latency(|spread| spread.p99),
-        latency(|spread| spread.max),
+        latency(|percentiles| percentiles.p50),
+        latency(|percentiles| percentiles.p99),
+        latency(|percentiles| percentiles.max),
     ))
 }
 
 fn svg(run: &Run, series: &Series, paths: &str) -> Html {
     let width = decimals(run.end_us as f64 / series.width_us as f64, 3);
-    Html::made(format!(
+    Html::raw(format!(
         "<svg viewBox=\"0 0 {width} 100\" preserveAspectRatio=\"none\" aria-hidden=\"true\">{paths}</svg>"
     ))
 }
 
 /// A stepped line, with gaps where nothing was acknowledged.
-fn curve(series: &Series, y: impl Fn(Spread) -> f64) -> String {
+fn curve(series: &Series, y: impl Fn(Percentiles) -> f64) -> String {
     let mut path = String::new();
     let mut on = false;
     for (index, point) in series.points.iter().enumerate() {
-        if let Some(spread) = point.latency_us {
-            let y = decimals(y(spread), 1);
+        if let Some(percentiles) = point.latency_us {
+            let y = decimals(y(percentiles), 1);
             path.push_str(&if on { format!("V{y}") } else { format!("M{index} {y}") });
             path.push_str(&format!("H{}", index + 1));
         }

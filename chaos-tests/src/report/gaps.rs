@@ -1,5 +1,5 @@
-//! Finds the silences of a run: for how long sends waited without any ack.
-//! Invariant: the definition on the page (`DEFINITION` in `tables.rs`) says the same as this code.
+//! Finds the silences of a run: periods in which sends were pending and none was acked.
+//! Invariant: the definition on the page (`DEFINITION` in `tables.rs`) matches this code.
 
 use super::run::{End, Fault, Op, Run};
 
@@ -7,9 +7,9 @@ use super::run::{End, Fault, Op, Run};
 pub const GAP_US_MIN: u64 = 10_000;
 /// Silences up to this long after a fault's end still count as its effect.
 pub const AFTER_HEAL_US: u64 = 5_000_000;
-/// After all waiting sends were given up, a silence continues only if the next send follows within this time.
+/// After all pending sends are abandoned, a silence continues only if the next send follows within this time.
 pub const BRIDGE_US: u64 = 1_000_000;
-/// A send without an end line counts as waiting for at most this long, because its client may be gone.
+/// A send without a result record counts as pending for at most this long, because its client may be gone.
 pub const OPEN_US_MAX: u64 = 10_000_000;
 
 /// A period in which sends waited and none was acked.
@@ -31,7 +31,7 @@ impl Gap {
     }
 }
 
-/// The effect of one fault: the longest silences during its window, cut to the window.
+/// The effect of one fault: the longest silences during its window, clipped to the window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Impact {
     /// The longest silence of any single part (shard or session).
@@ -45,7 +45,8 @@ pub struct Impact {
 pub struct Gaps {
     pub parts: Vec<Gap>,
     pub whole: Vec<Gap>,
-    /// For each fault of the run, its effect. `None` when no send waited at any time in its window, so that nothing was measured.
+    /// The effect of each fault. It is `None` if no send was pending during the fault's window, so that nothing was
+    /// measured.
     pub impacts: Vec<Option<Impact>>,
 }
 
@@ -64,8 +65,10 @@ impl Gaps {
     /// The longest silences outside of all faults' windows, for comparison.
     pub fn without_fault(&self, run: &Run) -> Impact {
         let windows: Vec<(u64, u64)> = run.faults.iter().map(|fault| window(run, fault)).collect();
-        let calm = |gap: &&Gap| windows.iter().all(|&(from_us, to_us)| gap.to_us < from_us || gap.from_us > to_us);
-        let longest = |gaps: &[Gap]| gaps.iter().filter(calm).map(Gap::length_us).max().unwrap_or_default();
+        let is_outside_faults =
+            |gap: &&Gap| windows.iter().all(|&(from_us, to_us)| gap.to_us < from_us || gap.from_us > to_us);
+        let longest =
+            |gaps: &[Gap]| gaps.iter().filter(is_outside_faults).map(Gap::length_us).max().unwrap_or_default();
         Impact { part_us: longest(&self.parts), whole_us: longest(&self.whole) }
     }
 }
@@ -93,10 +96,10 @@ fn last_wait_us(run: &Run, op: &Op) -> u64 {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     Invoked,
-    InvokedInVain,
+    InvokedNeverAcked,
     Acked,
-    /// A send was never acked. Contains the time at which it began.
-    GivenUp(u64),
+    /// A send was abandoned without an ack. The value is its start time.
+    Abandoned(u64),
 }
 
 fn silences(run: &Run, by_part: bool) -> Vec<Gap> {
@@ -108,7 +111,7 @@ fn silences(run: &Run, by_part: bool) -> Vec<Gap> {
         }
         let (begin, end) = match op.end {
             End::Ok => (Step::Invoked, Step::Acked),
-            _ => (Step::InvokedInVain, Step::GivenUp(op.invoked_us)),
+            _ => (Step::InvokedNeverAcked, Step::Abandoned(op.invoked_us)),
         };
         steps.push((part, op.invoked_us, begin));
         steps.push((part, last_wait_us(run, op), end));
@@ -116,55 +119,56 @@ fn silences(run: &Run, by_part: bool) -> Vec<Gap> {
     steps.sort_unstable();
     let mut gaps = Vec::new();
     for steps in steps.chunk_by(|one, next| one.0 == next.0) {
-        let mut watch = Watch::new(steps[0].0, &mut gaps);
+        let mut tracker = SilenceTracker::new(steps[0].0, &mut gaps);
         for &(_, at_us, step) in steps {
-            watch.step(at_us, step);
+            tracker.step(at_us, step);
         }
-        watch.finish();
+        tracker.finish();
     }
     gaps
 }
 
-/// Follows one part through the run.
-struct Watch<'a> {
+/// Tracks the silences of one part (shard or session) through the run.
+struct SilenceTracker<'a> {
     part: Option<u32>,
-    /// Waiting sends that will be acked later.
+    /// The number of pending sends that will be acked later.
     waiting: u64,
-    /// Waiting sends that will never be acked, and began after the last ack. Older ones do not show a silence, because the part has served since.
-    in_vain: u64,
+    /// The number of pending sends that began after the last ack and will never be acked.
+    /// Older ones do not indicate a silence, because the part has served since.
+    never_acked: u64,
     acked_us: Option<u64>,
     since_us: Option<u64>,
-    /// When the last waiting send was given up.
+    /// The time at which the last pending send was abandoned.
     paused_us: Option<u64>,
     gaps: &'a mut Vec<Gap>,
 }
 
-impl Watch<'_> {
-    fn new(part: Option<u32>, gaps: &mut Vec<Gap>) -> Watch<'_> {
-        Watch { part, waiting: 0, in_vain: 0, acked_us: None, since_us: None, paused_us: None, gaps }
+impl SilenceTracker<'_> {
+    fn new(part: Option<u32>, gaps: &mut Vec<Gap>) -> SilenceTracker<'_> {
+        SilenceTracker { part, waiting: 0, never_acked: 0, acked_us: None, since_us: None, paused_us: None, gaps }
     }
 
     fn step(&mut self, at_us: u64, step: Step) {
         match step {
-            Step::Invoked | Step::InvokedInVain => {
+            Step::Invoked | Step::InvokedNeverAcked => {
                 if self.paused_us.is_some_and(|paused_us| at_us - paused_us > BRIDGE_US) {
                     self.finish();
                 }
                 self.paused_us = None;
                 self.since_us.get_or_insert(at_us);
-                if step == Step::Invoked { self.waiting += 1 } else { self.in_vain += 1 }
+                if step == Step::Invoked { self.waiting += 1 } else { self.never_acked += 1 }
             }
             Step::Acked => {
                 self.waiting -= 1;
-                self.in_vain = 0;
+                self.never_acked = 0;
                 self.acked_us = Some(at_us);
-                self.silence_ends(at_us);
+                self.end_silence(at_us);
                 self.since_us = (self.waiting > 0).then_some(at_us);
             }
-            Step::GivenUp(invoked_us) if self.acked_us.is_some_and(|acked_us| invoked_us <= acked_us) => {}
-            Step::GivenUp(_) => {
-                self.in_vain -= 1;
-                if self.waiting + self.in_vain == 0 {
+            Step::Abandoned(invoked_us) if self.acked_us.is_some_and(|acked_us| invoked_us <= acked_us) => {}
+            Step::Abandoned(_) => {
+                self.never_acked -= 1;
+                if self.waiting + self.never_acked == 0 {
                     self.paused_us = Some(at_us);
                 }
             }
@@ -174,11 +178,11 @@ impl Watch<'_> {
     /// Ends the silence if no send follows.
     fn finish(&mut self) {
         if let Some(paused_us) = self.paused_us.take() {
-            self.silence_ends(paused_us);
+            self.end_silence(paused_us);
         }
     }
 
-    fn silence_ends(&mut self, to_us: u64) {
+    fn end_silence(&mut self, to_us: u64) {
         if let Some(from_us) = self.since_us.take().filter(|from_us| to_us - from_us >= GAP_US_MIN) {
             self.gaps.push(Gap { from_us, to_us, part: self.part });
         }

@@ -12,8 +12,8 @@ impl Html {
         Html(escaped(text))
     }
 
-    /// Escapes any text and cuts it to about `bytes_max` bytes, measured after escaping.
-    pub fn within(text: &str, bytes_max: usize) -> Html {
+    /// Escapes any text and truncates it to about `bytes_max` bytes, measured after escaping.
+    pub fn truncated(text: &str, bytes_max: usize) -> Html {
         let mut out = String::new();
         for c in text.chars() {
             let before = out.len();
@@ -27,8 +27,8 @@ impl Html {
         Html(out)
     }
 
-    /// Wraps HTML from this program, which may contain only literals, numbers and other `Html`.
-    pub fn made(html: String) -> Html {
+    /// Wraps trusted HTML, which may contain only literals, numbers and other `Html`.
+    pub fn raw(html: String) -> Html {
         Html(html)
     }
 
@@ -59,8 +59,8 @@ fn escaped(text: &str) -> String {
     out
 }
 
-/// Escapes a character for text and for attributes in double quotes.
-/// Control characters are replaced by a visible sign, so that the page contains no terminal codes.
+/// Escapes a character for text and for double-quoted attributes.
+/// Control characters are replaced with a visible symbol, so that the page contains no terminal codes.
 fn escape(c: char, out: &mut String) {
     match c {
         '&' => out.push_str("&amp;"),
@@ -74,7 +74,7 @@ fn escape(c: char, out: &mut String) {
     }
 }
 
-/// Cuts a text to `chars_max` characters. If something was cut, the last one is an ellipsis.
+/// Truncates a text to `chars_max` characters, the last of which is an ellipsis if anything was removed.
 pub fn clipped(text: &str, chars_max: usize) -> String {
     if text.chars().nth(chars_max).is_none() {
         return text.to_owned();
@@ -82,7 +82,7 @@ pub fn clipped(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// A table. Its caption is only for screen readers, because the heading above says the same.
+/// A table. Its caption is only for screen readers, because it repeats the heading above.
 pub struct Table<'a> {
     pub caption: &'a str,
     /// The names of the columns.
@@ -153,7 +153,7 @@ pub fn percent(us: u64, end_us: u64) -> String {
     decimals(us as f64 * 100.0 / end_us.max(1) as f64, 4)
 }
 
-/// Formats a number with at most `places` decimals, without zeros at the end. Curves contain thousands of these.
+/// Formats a number with at most `places` decimals and no trailing zeros, because charts contain thousands of them.
 pub fn decimals(value: f64, places: usize) -> String {
     let text = format!("{value:.places$}");
     if !text.contains('.') {

@@ -1,4 +1,4 @@
-//! Converts the checkers' verdict for the page. Invariant: no violation on the page has more lines than a person can read.
+//! Converts the checkers' verdict for the page. Invariant: every excerpt on the page is short enough to read.
 
 use proto::ids::SessionId;
 use proto::log::command::Target;
@@ -7,7 +7,7 @@ use super::{Verdict, Violation};
 use crate::checkers::findings::Findings;
 use crate::checkers::verdict;
 
-/// Most lines of an excerpt on the page.
+/// The maximum number of lines of an excerpt on the page.
 const EXCERPT_LINES_MAX: usize = 40;
 
 /// The verdict of each check, in the order of the checks.

@@ -1,4 +1,5 @@
-//! Draws the panels that consist of bars: faults, leaders and silences. Invariant: the title of a bar says everything that its position and colour show.
+//! Draws the bar panels: faults, leaders and silences.
+//! Invariant: a bar's title contains all the information that its position and color convey.
 
 use std::collections::HashSet;
 
@@ -11,13 +12,13 @@ use super::timeline::{FAULTS_DRAWN_MAX, Panel, Row, key};
 const BAR_PX: usize = 20;
 /// Overlapping faults of one kind are drawn below each other, in at most this many rows.
 const DEPTH_MAX: usize = 4;
-/// Most kinds or shards that are drawn in a row of their own.
+/// The maximum number of kinds or shards that get their own row.
 const LANES_MAX: usize = 64;
-/// Most bytes of a title. The note is its last part.
+/// The maximum size of a title. The note is its last part.
 const TITLE_BYTES_MAX: usize = 360;
 const NAME_BYTES_MAX: usize = 60;
 /// The time axis is divided into this many slots, and only the longest silences that begin in each are drawn.
-/// With the longest of the whole run, all bars would crowd around the worst fault.
+/// If the longest of the whole run were drawn, all bars would crowd around the worst fault.
 const GAP_SLOTS: u64 = 150;
 const GAPS_PER_SLOT_MAX: usize = 4;
 const GAP_DRAWN_US_MIN: u64 = 100_000;
@@ -79,18 +80,18 @@ fn fault_lane(run: &Run, faults: &[Fault], kind: &str) -> Row {
         let depth = depth.min(DEPTH_MAX - 1);
         free_at_us.resize(free_at_us.len().max(depth + 1), 0);
         free_at_us[depth] = end_us;
-        bars.push(Html::made(format!(
+        bars.push(Html::raw(format!(
             "<b class=\"bar{}\" style=\"{};top:{}px\" title=\"{}\">{}</b>",
             if fault.healed_us.is_none() { " open" } else { "" },
             at(fault.began_us, end_us, run.end_us),
             depth * BAR_PX + 2,
-            Html::within(&fault_text(run, fault), TITLE_BYTES_MAX),
+            Html::truncated(&fault_text(run, fault), TITLE_BYTES_MAX),
             node_names(run, fault),
         )));
     }
     let label = format!("{}: {} faults", clipped(kind, NAME_BYTES_MAX), bars.len());
     Row {
-        gutter: Html::within(kind, 40),
+        gutter: Html::truncated(kind, 40),
         height_px: free_at_us.len().max(1) * BAR_PX,
         class: "lane",
         label,
@@ -102,7 +103,7 @@ fn fault_lane(run: &Run, faults: &[Fault], kind: &str) -> Row {
 fn node_names(run: &Run, fault: &Fault) -> Html {
     match fault.nodes.len() {
         3.. if fault.nodes == run.nodes => Html::text("all"),
-        _ => Html::within(&node_list(&fault.nodes), 24),
+        _ => Html::truncated(&node_list(&fault.nodes), 24),
     }
 }
 
@@ -132,12 +133,15 @@ pub fn leaders(run: &Run, leaders: Leaders) -> Panel {
         .shards
         .iter()
         .take(LANES_MAX)
-        .map(|(shard, strips)| Row {
-            gutter: Html::made(format!("shard {shard}")),
+        .map(|(shard, periods)| Row {
+            gutter: Html::raw(format!("shard {shard}")),
             height_px: BAR_PX,
             class: "lane",
-            label: format!("shard {shard}: {} leaderships", strips.iter().filter(|strip| strip.node.is_some()).count()),
-            drawing: strips.iter().map(|strip| strip_bar(run, &nodes, *shard, strip)).collect(),
+            label: format!(
+                "shard {shard}: {} leaderships",
+                periods.iter().filter(|period| period.node.is_some()).count()
+            ),
+            drawing: periods.iter().map(|period| period_bar(run, &nodes, *shard, period)).collect(),
         })
         .collect();
     if rows.is_empty() {
@@ -164,18 +168,18 @@ pub fn leaders(run: &Run, leaders: Leaders) -> Panel {
     Panel { title: "Leader of each shard", key: keys.into_iter().collect(), rows }
 }
 
-fn strip_bar(run: &Run, nodes: &[u64], shard: u64, strip: &LeaderPeriod) -> Html {
-    let epoch = strip.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
-    let (class, who, number) = match strip.node {
+fn period_bar(run: &Run, nodes: &[u64], shard: u64, period: &LeaderPeriod) -> Html {
+    let epoch = period.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
+    let (class, who, number) = match period.node {
         Some(node) => (format!("n{}", colour(nodes, node)), format!("node {node} leads{epoch}"), node.to_string()),
         None => ("nobody".to_owned(), "nobody leads".to_owned(), String::new()),
     };
-    Html::made(format!(
+    Html::raw(format!(
         "<b class=\"{class}\" style=\"{}\" title=\"shard {shard}: {who}\n{} to {}, {}\">{number}</b>",
-        at(strip.from_us, strip.to_us, run.end_us),
-        moment(strip.from_us),
-        moment(strip.to_us),
-        length(strip.length_us()),
+        at(period.from_us, period.to_us, run.end_us),
+        moment(period.from_us),
+        moment(period.to_us),
+        length(period.length_us()),
     ))
 }
 
@@ -196,7 +200,7 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Panel {
         let who = name.map_or("the whole cluster".to_owned(), |name| format!("{each} {}", clipped(name, 24)));
         let label =
             if labelled.contains(&key_of(gap)) { format!("<s>{}</s>", length(gap.length_us())) } else { String::new() };
-        Html::made(format!(
+        Html::raw(format!(
             "<b class=\"{}\" style=\"{};bottom:{height:.1}%\" title=\"{}\n{} to {}\">{label}</b>",
             if gap.part.is_some() { "gap" } else { "gap whole" },
             at(gap.from_us, gap.to_us, run.end_us),
@@ -233,13 +237,13 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Panel {
 /// The labels of an axis. Each number is a height in percent.
 pub fn axis(ticks: impl Iterator<Item = (f64, String)>) -> Html {
     ticks
-        .map(|(bottom, text)| Html::made(format!("<span style=\"bottom:{bottom:.1}%\">{}</span>", Html::text(&text))))
+        .map(|(bottom, text)| Html::raw(format!("<span style=\"bottom:{bottom:.1}%\">{}</span>", Html::text(&text))))
         .collect()
 }
 
 /// Thin lines at the heights of the labels.
 pub fn rules(ticks: impl Iterator<Item = (f64, String)>) -> Option<Html> {
-    Some(ticks.map(|(bottom, _)| Html::made(format!("<hr style=\"bottom:{bottom:.1}%\">"))).collect())
+    Some(ticks.map(|(bottom, _)| Html::raw(format!("<hr style=\"bottom:{bottom:.1}%\">"))).collect())
 }
 
 fn longest(run: &Run, gaps: &[Gap]) -> Vec<Gap> {

@@ -1,11 +1,12 @@
-//! Works out which node led each shard when, as periods without holes between them. Invariant: a page draws at most `STRIPS_MAX` periods.
+//! Computes which node led each shard when, as contiguous periods.
+//! Invariant: a page draws at most `PERIODS_MAX` periods.
 
 use std::collections::BTreeMap;
 
 use super::run::Run;
 
-/// Most periods on a page. If there are more, the shortest are merged into the one before.
-const STRIPS_MAX: usize = 1_200;
+/// The maximum number of periods on a page. If there are more, the shortest are merged into their predecessors.
+const PERIODS_MAX: usize = 1_200;
 const MERGE_US_MIN: u64 = 50_000;
 
 /// A period in which one node led a shard, or none did.
@@ -31,9 +32,9 @@ pub struct Leaders {
     pub merged_below_us: u64,
 }
 
-/// Figures about the leaders of one shard.
+/// Statistics about the leaders of one shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Led {
+pub struct LeaderStats {
     /// How often another node took over.
     pub changes: u64,
     pub without_us: u64,
@@ -45,16 +46,16 @@ impl Leaders {
     pub fn of(run: &Run) -> Leaders {
         let mut shards: BTreeMap<u64, Vec<LeaderPeriod>> = BTreeMap::new();
         for seen in &run.leaders {
-            let strips = shards.entry(seen.shard).or_default();
-            if let Some(last) = strips.last_mut() {
+            let periods = shards.entry(seen.shard).or_default();
+            if let Some(last) = periods.last_mut() {
                 if (last.node, last.epoch) == (seen.node, seen.epoch) {
                     continue;
                 }
                 last.to_us = seen.at_us.max(last.from_us);
             }
-            let from_us = strips.last().map_or(seen.at_us, |last| last.to_us);
+            let from_us = periods.last().map_or(seen.at_us, |last| last.to_us);
             let to_us = run.end_us.max(from_us);
-            strips.push(LeaderPeriod { from_us, to_us, node: seen.node, epoch: seen.epoch });
+            periods.push(LeaderPeriod { from_us, to_us, node: seen.node, epoch: seen.epoch });
         }
         Leaders { shards, merged_below_us: 0 }
     }
@@ -62,9 +63,9 @@ impl Leaders {
     /// Merges short periods until there are few enough to draw.
     pub fn drawable(mut self) -> Leaders {
         let mut below_us = MERGE_US_MIN;
-        while self.shards.values().map(Vec::len).sum::<usize>() > STRIPS_MAX.max(self.shards.len()) {
-            for strips in self.shards.values_mut() {
-                *strips = merge(strips, below_us);
+        while self.shards.values().map(Vec::len).sum::<usize>() > PERIODS_MAX.max(self.shards.len()) {
+            for periods in self.shards.values_mut() {
+                *periods = merge(periods, below_us);
             }
             self.merged_below_us = below_us;
             below_us *= 2;
@@ -72,12 +73,12 @@ impl Leaders {
         self
     }
 
-    /// The figures for the table of shards. Call this before periods are merged.
-    pub fn led(strips: &[LeaderPeriod]) -> Led {
-        let named: Vec<u64> = strips.iter().filter_map(|strip| strip.node).collect();
-        let without = strips.chunk_by(|one, next| one.node == next.node).filter(|run| run[0].node.is_none());
+    /// Computes the statistics for the shard table. Call this before periods are merged.
+    pub fn stats(periods: &[LeaderPeriod]) -> LeaderStats {
+        let named: Vec<u64> = periods.iter().filter_map(|period| period.node).collect();
+        let without = periods.chunk_by(|one, next| one.node == next.node).filter(|run| run[0].node.is_none());
         let without_us: Vec<u64> = without.map(|run| run.iter().map(LeaderPeriod::length_us).sum()).collect();
-        Led {
+        LeaderStats {
             changes: named.windows(2).filter(|pair| pair[0] != pair[1]).count() as u64,
             without_us: without_us.iter().sum(),
             without_us_max: without_us.into_iter().max().unwrap_or_default(),
@@ -85,12 +86,12 @@ impl Leaders {
     }
 }
 
-fn merge(strips: &[LeaderPeriod], below_us: u64) -> Vec<LeaderPeriod> {
+fn merge(periods: &[LeaderPeriod], below_us: u64) -> Vec<LeaderPeriod> {
     let mut merged: Vec<LeaderPeriod> = Vec::new();
-    for &strip in strips {
+    for &period in periods {
         match merged.last_mut() {
-            Some(last) if strip.length_us() < below_us => last.to_us = strip.to_us,
-            _ => merged.push(strip),
+            Some(last) if period.length_us() < below_us => last.to_us = period.to_us,
+            _ => merged.push(period),
         }
     }
     merged

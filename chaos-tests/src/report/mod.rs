@@ -1,5 +1,6 @@
-//! Creates the HTML page about a run: reads its history, sums it up and draws it. The verdicts come from the caller.
-//! Invariant: the page needs no other file, is smaller than `PAGE_BYTES_MAX`, and escapes every text of the run.
+//! Creates the HTML report of a run: reads its history, summarizes it and draws charts. The caller provides the
+//! verdicts.
+//! Invariant: the page is self-contained, is smaller than `PAGE_BYTES_MAX`, and escapes all text from the run.
 
 mod line;
 mod run;
@@ -24,20 +25,20 @@ use serde::{Deserialize, Serialize};
 
 pub use gaps::{Gaps, Impact};
 pub use run::{End, Fault, Run, RunReader, ShardOf};
-pub use series::Spread;
+pub use series::Percentiles;
 
-/// The largest size of a page, for any run. The limits of all lists on the page add up to less.
+/// The maximum size of a page for any run. The limits of all lists on the page add up to less.
 pub const PAGE_BYTES_MAX: usize = 1 << 20;
 
 /// The result of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
-    /// All checks were made, and none found a violation.
+    /// All checks ran, and none found a violation.
     Pass,
     /// A check found a violation.
     Fail,
-    /// The run proves nothing, because too little happened or checks could not be made.
+    /// The run proves nothing, because too little happened or checks could not run.
     Invalid,
 }
 
@@ -45,7 +46,7 @@ pub enum Outcome {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     pub name: String,
-    /// How many things were checked. With 0 the check proves nothing.
+    /// The number of items that were checked. If it is 0, the check proves nothing.
     pub checked: u64,
     pub violations: Vec<Violation>,
 }
@@ -65,7 +66,7 @@ pub struct Violation {
 pub struct ReportInput<'a> {
     pub run: &'a Run,
     pub outcome: Outcome,
-    /// Why the run is invalid or failed, a sentence each. May be empty.
+    /// The reasons why the run is invalid or failed, one sentence each. The list may be empty.
     pub reasons: &'a [String],
     pub verdicts: &'a [Verdict],
     /// The command that repeats this run, e.g. `make chaos SEED=7 MINUTES=10`.

@@ -1,5 +1,5 @@
-// Owns the time axis: which part of the run is seen, and what lies under the pointer. Draws no curve: it stretches what
-// the page already shows. Without it the page still shows the whole run.
+// Handles zooming, panning and tooltips on the time axis. It draws no charts, and only stretches the ones that
+// the page already has. Without this script, the page still shows the whole run.
 (() => {
   "use strict";
   const lines = document.getElementById("lines");
@@ -41,19 +41,19 @@
     }
     ticks.innerHTML = texts;
     grid.innerHTML = rules;
-    thin();
+    hideOverlaps();
     hideCut();
   }
 
-  // A list of nodes that is cut off would name other nodes.
+  // Hides truncated node lists, because they would appear to list different nodes.
   function hideCut() {
     const bars = [...lines.querySelectorAll(".lane b")];
     const cut = bars.map((bar) => bar.scrollWidth > bar.clientWidth);
     bars.forEach((bar, index) => bar.classList.toggle("tight", cut[index]));
   }
 
-  // Of figures that would lie over each other the longer silence keeps its own; at the right edge they go to the left.
-  function thin() {
+  // If labels overlap, only the longer silence keeps its label. Labels at the right edge flip to the left.
+  function hideOverlaps() {
     const labels = [...lines.querySelectorAll("s")], kept = [];
     const right = frame().left + frame().width;
     labels.forEach((label) => { label.hidden = false; label.classList.remove("flip"); });
@@ -69,16 +69,16 @@
 
   const move = (part) => show(from + (to - from) * part, to + (to - from) * part);
   const zoom = (factor) => { const middle = (from + to) / 2, half = (to - from) / 2 * factor; show(middle - half, middle + half); };
-  const deeds = { left: () => move(-0.4), right: () => move(0.4), in: () => zoom(0.5), out: () => zoom(2), all: () => show(0, END) };
+  const actions = { left: () => move(-0.4), right: () => move(0.4), in: () => zoom(0.5), out: () => zoom(2), all: () => show(0, END) };
   const keys = { ArrowLeft: "left", ArrowRight: "right", "+": "in", "=": "in", "-": "out", "0": "all", Escape: "all" };
 
   at("tools").hidden = false;
-  at("tools").addEventListener("click", (event) => { const deed = deeds[event.target.dataset.do]; if (deed) deed(); });
+  at("tools").addEventListener("click", (event) => { const action = actions[event.target.dataset.do]; if (action) action(); });
   lines.addEventListener("keydown", (event) => {
-    const deed = keys[event.key];
-    if (!deed || event.ctrlKey || event.metaKey || event.altKey) return;
+    const action = keys[event.key];
+    if (!action || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
-    deeds[deed]();
+    actions[action]();
   });
   document.addEventListener("click", (event) => {
     const button = event.target.closest && event.target.closest(".show");
@@ -89,17 +89,17 @@
     lines.focus({ preventScroll: true });
   });
 
-  function under(event, time) {
+  function tooltipText(event, time) {
     const named = event.target.closest && event.target.closest("b");
     if (named && named.title) { named.dataset.tip = named.title; named.setAttribute("aria-label", named.title); named.removeAttribute("title"); }
-    const index = Math.floor(time / data.width), said = [moment(time, 2)];
-    if (named && named.dataset.tip) said.push(named.dataset.tip);
+    const index = Math.floor(time / data.width), parts = [moment(time, 2)];
+    if (named && named.dataset.tip) parts.push(named.dataset.tip);
     else if (index < data.acked.length) {
-      said.push(`${Math.round(data.acked[index] * 1e6 / data.width)} acks/s, ${data.unknown[index]} unknown, ${data.failed[index]} refused`);
-      if (data.max[index]) said.push(`p50 ${length(data.p50[index])}, p99 ${length(data.p99[index])}, slowest ${length(data.max[index])}`);
-      else said.push("nothing acknowledged");
+      parts.push(`${Math.round(data.acked[index] * 1e6 / data.width)} acks/s, ${data.unknown[index]} unknown, ${data.failed[index]} refused`);
+      if (data.max[index]) parts.push(`p50 ${length(data.p50[index])}, p99 ${length(data.p99[index])}, slowest ${length(data.max[index])}`);
+      else parts.push("nothing acknowledged");
     }
-    return said.join("\n");
+    return parts.join("\n");
   }
 
   let drag = null;
@@ -139,7 +139,7 @@
     tip.hidden = hair.hidden = outside;
     if (outside) return;
     hair.style.left = event.clientX - box.left + box.inner + "px";
-    tip.textContent = under(event, timeAt(event.clientX, box));
+    tip.textContent = tooltipText(event, timeAt(event.clientX, box));
     const size = tip.getBoundingClientRect();
     const left = event.clientX + 16 + size.width < document.documentElement.clientWidth ? event.clientX + 16 : event.clientX - 16 - size.width;
     tip.style.left = Math.max(4, left) + "px";

@@ -1,11 +1,11 @@
-//! Puts the page together, with its head and foot.
-//! Invariant: style and script are part of the page, and its content security policy forbids it to load anything.
+//! Assembles the page, including its header and footer.
+//! Invariant: the style and script are inline, and the content security policy forbids loading anything.
 
 use super::gaps::Gaps;
 use super::html::{Html, clipped, count, length};
 use super::leaders::Leaders;
 use super::run::Run;
-use super::series::{Series, Spread};
+use super::series::{Percentiles, Series};
 use super::{Outcome, ReportInput, tables, timeline, verdicts};
 
 const STYLE: &str = include_str!("page.css");
@@ -21,12 +21,12 @@ pub fn page(input: &ReportInput<'_>) -> String {
     let title = format!("{} · {}", word.to_uppercase(), name(run));
     let parts: Html = [
         head(input, &gaps),
-        verdicts::quotations(input),
+        verdicts::violation_list(input),
         {
-            // The tables are made first, because the drawing merges short periods of leaders.
+            // The tables are built first, because drawing merges short leader periods.
             let (shards, nodes) = (tables::shards(&leaders), tables::nodes(run, &leaders));
             let drawn = timeline::section(run, &series, &gaps, leaders);
-            Html::made(format!(
+            Html::raw(format!(
                 "{drawn}<div class=\"pair\"><section>{}</section><section>{}</section></div>\n\
                  <section>{}</section><section>{}</section>\n\
                  <div class=\"pair\"><section>{shards}</section><section>{nodes}</section></div>\n",
@@ -36,7 +36,7 @@ pub fn page(input: &ReportInput<'_>) -> String {
                 tables::operations(run),
             ))
         },
-        foot(run),
+        footer(run),
     ]
     .into_iter()
     .collect();
@@ -69,12 +69,12 @@ fn name(run: &Run) -> String {
 fn head(input: &ReportInput<'_>, gaps: &Gaps) -> Html {
     let run = input.run;
     let reasons: Html = (input.reasons.iter().take(REASONS_MAX))
-        .map(|reason| Html::made(format!("<li>{}</li>", Html::within(reason, TEXT_BYTES_MAX))))
+        .map(|reason| Html::raw(format!("<li>{}</li>", Html::truncated(reason, TEXT_BYTES_MAX))))
         .collect();
-    let reasons = if input.reasons.is_empty() { reasons } else { Html::made(format!("<ul>{reasons}</ul>")) };
+    let reasons = if input.reasons.is_empty() { reasons } else { Html::raw(format!("<ul>{reasons}</ul>")) };
     let latencies_us =
         run.sends().filter_map(|op| Some(op.ended_us? - op.invoked_us).filter(|_| op.end == super::run::End::Ok));
-    let latency = Spread::of(latencies_us.collect());
+    let latency = Percentiles::of(latencies_us.collect());
     let impacts: Vec<u64> = gaps.impacts.iter().flatten().map(|impact| impact.part_us).collect();
     let facts = [
         ("duration", length(run.end_us)),
@@ -86,19 +86,20 @@ fn head(input: &ReportInput<'_>, gaps: &Gaps) -> Html {
         ("send p50 / p99", latency.map_or("–".to_owned(), |all| format!("{} / {}", length(all.p50), length(all.p99)))),
         (
             "fail-over gap p50 / max",
-            Spread::of(impacts).map_or("–".to_owned(), |all| format!("{} / {}", length(all.p50), length(all.max))),
+            Percentiles::of(impacts)
+                .map_or("–".to_owned(), |all| format!("{} / {}", length(all.p50), length(all.max))),
         ),
     ];
     let facts: String = (facts.iter())
         .map(|(name, value)| format!("<div><dt>{name}</dt><dd>{}</dd></div>", Html::text(value)))
         .collect();
-    Html::made(format!(
+    Html::raw(format!(
         "<header>\n<div class=\"verdict\"><p class=\"outcome\">{}</p><div><h1>{}</h1><p>{}</p>{reasons}</div></div>\n\
          <p class=\"again\"><span>Run it again</span> <code>{}</code></p>\n<dl class=\"facts\">{facts}</dl>\n</header>\n",
         word(input.outcome).to_uppercase(),
-        Html::text(&capital(&name(run))),
+        Html::text(&capitalize(&name(run))),
         Html::text(&sentence(input)),
-        Html::within(input.command, TEXT_BYTES_MAX),
+        Html::truncated(input.command, TEXT_BYTES_MAX),
     ))
 }
 
@@ -117,18 +118,18 @@ fn sentence(input: &ReportInput<'_>) -> String {
     }
 }
 
-fn capital(text: &str) -> String {
+fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().map(|first| first.to_uppercase().chain(chars).collect()).unwrap_or_default()
 }
 
-fn foot(run: &Run) -> Html {
+fn footer(run: &Run) -> Html {
     let unreadable = match run.unreadable {
         0 => String::new(),
         lines => format!(" <b>{} of them could not be read and are missing here.</b>", count(lines)),
     };
-    Html::made(format!(
-        "<footer>Made from {} lines of history.jsonl, {} clients.{unreadable} Times are of the run's clock, from its beginning.</footer>\n",
+    Html::raw(format!(
+        "<footer>Generated from {} lines of history.jsonl, {} clients.{unreadable} Times are relative to the start of the run.</footer>\n",
         count(run.lines),
         count(run.clients)
     ))

@@ -1,5 +1,5 @@
-//! Reads what the page needs of a run: operations, faults, leaders and connections, without texts of messages.
-//! Invariant: a line that cannot be read is counted and never fatal, because the page matters most for a broken run.
+//! Reads the parts of a run that the page needs: operations, faults, leaders and connections, without message texts.
+//! Invariant: an unreadable line is counted and never fatal, because the page matters most for a broken run.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::{self, BufRead};
@@ -7,18 +7,20 @@ use std::io::{self, BufRead};
 use serde_json::Value;
 
 use super::html::clipped;
-use super::line::{Line, What};
+use super::line::{Line, Request};
 
-/// Most different codes and reasons. Further ones count as "other", because they are free text and might contain numbers.
+/// The maximum number of distinct codes and reasons. Additional ones count as "other", because they are free text and
+/// may contain numbers.
 const REASONS_MAX: usize = 16;
 const REASON_CHARS_MAX: usize = 60;
-/// Most different kinds of operations.
+/// The maximum number of distinct operation kinds.
 const KINDS_MAX: usize = 16;
 /// Lines with a later time (a hundred days) are invalid. This also keeps sums of times from overflowing.
 const TIME_US_MAX: u64 = 100 * 24 * 3_600 * 1_000_000;
 const OTHER: &str = "other";
 
-/// The function that maps a session's id and the number of shards (at least 1) to a shard. It returns `None` if the text is not a session's id.
+/// The function that maps a session's id and the number of shards (at least 1) to a shard. It returns `None` if the
+/// text is not a session's id.
 /// The history does not contain this mapping.
 pub type ShardOf = fn(&str, u64) -> Option<u64>;
 
@@ -28,7 +30,7 @@ pub enum End {
     Ok,
     Fail(usize),
     Unknown(usize),
-    /// There is no line for the end. It counts as `Unknown`, without a reason.
+    /// The operation has no result record. It counts as `Unknown`, without a reason.
     Open,
 }
 
@@ -153,7 +155,7 @@ pub struct RunReader {
     acked: HashSet<Message>,
 }
 
-/// What identifies a message: session, device, and the device's number of the send.
+/// The identity of a message: its session, its device, and the device's send number.
 type Message = (u32, u32, u64);
 
 struct Pending {
@@ -273,7 +275,7 @@ impl RunReader {
     }
 
     fn end(&mut self, line: &Line, end: End) {
-        // An end without a begin is ignored, because it cannot be drawn.
+        // A result without an invocation is ignored, because it cannot be drawn.
         let Some(pending) = line.op.and_then(|id| self.open.remove(&id)) else { return };
         if let Some(op) = self.run.ops.get_mut(pending.at) {
             op.end = end;
@@ -284,7 +286,7 @@ impl RunReader {
         }
     }
 
-    fn message(&mut self, kind: &str, what: &What) -> Option<Message> {
+    fn message(&mut self, kind: &str, what: &Request) -> Option<Message> {
         let (session, n) = (what.session.as_deref()?, what.n?);
         let device = what.device.as_ref().map(plain).unwrap_or_default();
         let message = (number(&mut self.session_ids, session), number(&mut self.device_ids, &device), n);
@@ -341,7 +343,8 @@ fn number(ids: &mut HashMap<String, u32>, name: &str) -> u32 {
     id
 }
 
-/// The index of `name` in a short list, to which it is added if needed. When the list is full, the index of "other".
+/// Returns the index of `name` in a short list, and adds it if needed. If the list is full, returns the index of
+/// "other".
 fn known(names: &mut Vec<String>, name: &str, max: usize) -> usize {
     let place = |names: &[String], name: &str| names.iter().position(|known| known == name);
     if let Some(place) = place(names, name) {

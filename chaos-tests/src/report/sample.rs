@@ -1,8 +1,9 @@
-//! Generates a history that looks like a run, to view and measure the page without a cluster. It does not follow all rules of the system.
-//! Invariant: the same settings give the same lines.
+//! Generates a realistic history for viewing and measuring the page without a cluster. It does not follow all rules of
+//! the system.
+//! Invariant: the same settings produce the same lines.
 
 use super::{Verdict, Violation};
-use crate::dice::Dice;
+use crate::rng::Rng;
 
 const SECOND_US: u64 = 1_000_000;
 const NODES: u64 = 3;
@@ -17,7 +18,7 @@ pub struct Sample {
     pub shards: u64,
     pub sessions: u64,
     pub faults: u64,
-    /// Sends of all visitors together.
+    /// The send rate across all visitors.
     pub sends_per_second: u64,
 }
 
@@ -27,17 +28,17 @@ impl Default for Sample {
     }
 }
 
-/// The shard of a session of the sample. These sessions are called like `s-17`.
+/// Returns the shard of a sample session. These sessions have names like `s-17`.
 pub fn shard_of(session: &str, shards: u64) -> Option<u64> {
     Some(session.strip_prefix("s-")?.parse::<u64>().ok()? % shards)
 }
 
-/// When each leadership of a shard began, and the leader. Clients wait while there is none.
+/// The start time and leader of each of a shard's terms. Clients wait while there is no leader.
 type Terms = Vec<(u64, Option<u64>)>;
 
-struct Made {
+struct Generator {
     sample: Sample,
-    dice: Dice,
+    rng: Rng,
     lines: Vec<(u64, String)>,
     terms: Vec<Terms>,
     /// Periods in which everything is slower.
@@ -49,23 +50,23 @@ struct Made {
 impl Sample {
     /// The lines of `history.jsonl`, in order.
     pub fn history(&self) -> Vec<String> {
-        let mut made = Made {
+        let mut generator = Generator {
             sample: *self,
-            dice: Dice::new(self.seed),
+            rng: Rng::new(self.seed),
             lines: Vec::new(),
             terms: (0..self.shards).map(|shard| vec![(40_000 + shard * 9_000, Some(shard % NODES + 1))]).collect(),
             slow: Vec::new(),
             end_us: self.minutes * 60 * SECOND_US,
             ops: 0,
         };
-        made.first();
-        made.clients();
-        made.all_faults();
-        made.leaders();
-        made.talk();
-        made.last();
-        made.lines.sort_by_key(|(at_us, _)| *at_us);
-        made.lines.into_iter().map(|(_, line)| line).collect()
+        generator.first();
+        generator.clients();
+        generator.all_faults();
+        generator.leaders();
+        generator.workload();
+        generator.last();
+        generator.lines.sort_by_key(|(at_us, _)| *at_us);
+        generator.lines.into_iter().map(|(_, line)| line).collect()
     }
 
     /// The verdicts of eight checks, with this many violations in total.
@@ -106,7 +107,7 @@ fn violation(session: u64) -> Violation {
     }
 }
 
-impl Made {
+impl Generator {
     fn put(&mut self, at_us: u64, kind: &str, rest: &str) {
         self.lines.push((at_us, format!(r#"{{"t":{at_us},"k":"{kind}"{rest}}}"#)));
     }
@@ -119,18 +120,18 @@ impl Made {
 
     fn clients(&mut self) {
         for client in 0..self.sample.sessions {
-            let at_us = self.dice.below(2 * SECOND_US);
+            let at_us = self.rng.below(2 * SECOND_US);
             self.put(at_us, "client", &format!(r#","client":{client},"who":{{"visitor":"s-{client}"}}"#));
-            let node = self.dice.between(1, NODES + 1);
+            let node = self.rng.between(1, NODES + 1);
             self.put(at_us + 900, "connected", &format!(r#","client":{client},"socket":1,"node":{node}"#));
         }
     }
 
     fn all_faults(&mut self) {
-        let room_us = (self.end_us - 40 * SECOND_US) / self.sample.faults.max(1);
+        let slot_us = (self.end_us - 40 * SECOND_US) / self.sample.faults.max(1);
         for fault in 0..self.sample.faults {
-            let at_us = 15 * SECOND_US + fault * room_us + self.dice.below(room_us / 4);
-            self.fault(fault + 1, at_us, room_us);
+            let at_us = 15 * SECOND_US + fault * slot_us + self.rng.below(slot_us / 4);
+            self.fault(fault + 1, at_us, slot_us);
         }
         if self.sample.faults > 0 {
             let at_us = self.end_us - 8 * SECOND_US;
@@ -138,13 +139,13 @@ impl Made {
         }
     }
 
-    fn fault(&mut self, id: u64, at_us: u64, room_us: u64) {
-        // Of eleven numbers, the first five kinds get two each.
-        let kind = KINDS[(self.dice.below(11) as usize) % KINDS.len()];
-        let shard = self.dice.below(self.sample.shards) as usize;
+    fn fault(&mut self, id: u64, at_us: u64, slot_us: u64) {
+        // The first five kinds are twice as likely as the last.
+        let kind = KINDS[(self.rng.below(11) as usize) % KINDS.len()];
+        let shard = self.rng.below(self.sample.shards) as usize;
         let leader = self.terms[shard].last().and_then(|(_, leader)| *leader);
-        let node = leader.unwrap_or_else(|| self.dice.between(1, NODES + 1));
-        let lasts_us = self.dice.between(room_us / 8, room_us / 2).clamp(SECOND_US, 30 * SECOND_US);
+        let node = leader.unwrap_or_else(|| self.rng.between(1, NODES + 1));
+        let duration_us = self.rng.between(slot_us / 8, slot_us / 2).clamp(SECOND_US, 30 * SECOND_US);
         let (nodes, note, hit) = match kind {
             "kill all" => ("1,2,3".to_owned(), "kill -9 of every node, restarted together", true),
             "slow disk" => (node.to_string(), "fsync takes 40 ms", false),
@@ -154,13 +155,13 @@ impl Made {
             _ => (node.to_string(), "kill -9 of the busiest leader", true),
         };
         self.put(at_us, "fault", &format!(r#","fault":{id},"kind":"{kind}","nodes":[{nodes}],"note":"{note}""#));
-        self.put(at_us + lasts_us, "healed", &format!(r#","fault":{id}"#));
+        self.put(at_us + duration_us, "healed", &format!(r#","fault":{id}"#));
         if kind == "slow disk" {
-            self.slow.push((at_us, at_us + lasts_us));
+            self.slow.push((at_us, at_us + duration_us));
         }
         if hit {
             let all = kind == "kill all";
-            self.fail_over(at_us, if all { lasts_us / 3 } else { 0 }, (!all).then_some(node));
+            self.fail_over(at_us, if all { duration_us / 3 } else { 0 }, (!all).then_some(node));
             self.reconnects(at_us, (!all).then_some(node));
         }
     }
@@ -172,10 +173,10 @@ impl Made {
             if node.is_some() && leader != node {
                 continue;
             }
-            let lost_us = at_us + self.dice.between(1_000, 30_000);
-            let found_us = lost_us + more_us + self.dice.between(500_000, 2_600_000);
+            let lost_us = at_us + self.rng.between(1_000, 30_000);
+            let found_us = lost_us + more_us + self.rng.between(500_000, 2_600_000);
             let others = 1 + leader.unwrap_or(1) % NODES;
-            let next = if self.dice.below(2) == 0 { others } else { 1 + others % NODES };
+            let next = if self.rng.below(2) == 0 { others } else { 1 + others % NODES };
             self.terms[shard].extend([(lost_us, None), (found_us, Some(next))]);
         }
     }
@@ -186,7 +187,7 @@ impl Made {
                 continue;
             }
             let gone = node.unwrap_or(client % NODES + 1);
-            let back_us = at_us + self.dice.between(80_000, 1_500_000);
+            let back_us = at_us + self.rng.between(80_000, 1_500_000);
             let next = 1 + gone % NODES;
             self.put(at_us + 2_000, "disconnected", &format!(r#","client":{client},"socket":1,"node":{gone}"#));
             self.put(back_us, "connected", &format!(r#","client":{client},"socket":2,"node":{next}"#));
@@ -202,24 +203,24 @@ impl Made {
         }
     }
 
-    fn talk(&mut self) {
-        let talk_us = self.end_us - 6 * SECOND_US;
-        for second in 0..talk_us / SECOND_US {
+    fn workload(&mut self) {
+        let workload_us = self.end_us - 6 * SECOND_US;
+        for second in 0..workload_us / SECOND_US {
             // The load rises and falls slowly, so that the curve is not a straight line.
             let swell = 100 + (second / 7 % 30).abs_diff(15);
             for _ in 0..self.sample.sends_per_second * swell / 107 {
-                let at_us = (second * SECOND_US + self.dice.below(SECOND_US)).max(120_000);
+                let at_us = (second * SECOND_US + self.rng.below(SECOND_US)).max(120_000);
                 self.send(at_us);
             }
             for (what, rest) in [("cursor", r#","received":9,"read":8"#), ("history", r#","after":0,"limit":50"#)] {
-                let session = self.dice.below(self.sample.sessions);
+                let session = self.rng.below(self.sample.sessions);
                 let what = format!(r#"{{"{what}":{{"session":"s-{session}"{rest}}}}}"#);
-                let at_us = second * SECOND_US + self.dice.below(SECOND_US);
+                let at_us = second * SECOND_US + self.rng.below(SECOND_US);
                 self.operation(at_us, session, &what, None);
             }
             if second.is_multiple_of(4) {
-                let session = self.dice.below(self.sample.sessions);
-                let refused = (self.dice.below(5) == 0).then_some("closed");
+                let session = self.rng.below(self.sample.sessions);
+                let refused = (self.rng.below(5) == 0).then_some("closed");
                 let what = format!(r#"{{"close":{{"session":"s-{session}"}}}}"#);
                 self.operation(second * SECOND_US + 500_000, session, &what, refused);
             }
@@ -227,10 +228,10 @@ impl Made {
     }
 
     fn send(&mut self, at_us: u64) {
-        let session = self.dice.below(self.sample.sessions);
+        let session = self.rng.below(self.sample.sessions);
         let n = self.ops;
         let what = format!(r#"{{"send":{{"session":"s-{session}","device":"d{session}","n":{n},"text":"text {n}"}}}}"#);
-        let refused = match self.dice.below(400) {
+        let refused = match self.rng.below(400) {
             0 => Some("forbidden"),
             1 => Some("closed"),
             _ => None,
@@ -261,15 +262,15 @@ impl Made {
         }
     }
 
-    /// Mostly about 2 ms, rarely far more.
+    /// Returns a latency that is usually about 2 ms, and occasionally much higher.
     fn latency_us(&mut self) -> u64 {
-        let tail = match self.dice.below(1_000) {
+        let tail = match self.rng.below(1_000) {
             0 => 60_000,
             1..15 => 14_000,
             15..150 => 4_000,
             _ => 900,
         };
-        1_100 + self.dice.below(900) + self.dice.below(tail)
+        1_100 + self.rng.below(900) + self.rng.below(tail)
     }
 
     fn served_us(&self, at_us: u64, shard: u64) -> u64 {

@@ -1,9 +1,9 @@
-//! Counts acks, refusals, unknown outcomes and latencies of sends per interval of time.
+//! Counts the acks, refusals, unknown outcomes and latencies of sends per time interval.
 //! Invariant: there are at most `POINTS_MAX` intervals, however long the run was.
 
 use super::run::{End, Run};
 
-/// Most intervals of a curve. A screen has no more columns.
+/// The maximum number of intervals in a chart. A typical screen has no more pixel columns than this.
 const POINTS_MAX: u64 = 1_800;
 /// Possible lengths of an interval, in seconds. If the last is too short, it is doubled until it fits.
 const WIDTHS_S: [u64; 7] = [1, 2, 5, 10, 15, 30, 60];
@@ -11,19 +11,19 @@ const SECOND_US: u64 = 1_000_000;
 
 /// Exact percentiles by nearest rank, in the unit of the values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Spread {
+pub struct Percentiles {
     pub p50: u64,
     pub p99: u64,
     pub max: u64,
 }
 
-impl Spread {
+impl Percentiles {
     /// Returns `None` if there are no values.
-    pub fn of(mut values: Vec<u64>) -> Option<Spread> {
+    pub fn of(mut values: Vec<u64>) -> Option<Percentiles> {
         values.sort_unstable();
         let max = *values.last()?;
         let rank = |percent: usize| values[(values.len() * percent).div_ceil(100).max(1) - 1];
-        Some(Spread { p50: rank(50), p99: rank(99), max })
+        Some(Percentiles { p50: rank(50), p99: rank(99), max })
     }
 }
 
@@ -33,7 +33,7 @@ pub struct Point {
     pub acked: u64,
     pub failed: u64,
     pub unknown: u64,
-    pub latency_us: Option<Spread>,
+    pub latency_us: Option<Percentiles>,
 }
 
 /// The run in intervals of equal length, from time 0.
@@ -44,7 +44,7 @@ pub struct Series {
 }
 
 impl Series {
-    /// A send counts in the interval of its answer, or of its begin if it has none.
+    /// A send counts in the interval of its response, or of its start if it has no response.
     pub fn of(run: &Run) -> Series {
         let width_us = width_us(run.end_us);
         let count = if run.ops.is_empty() { 0 } else { (run.end_us / width_us + 1) as usize };
@@ -63,12 +63,13 @@ impl Series {
             }
         }
         for (point, latencies_us) in points.iter_mut().zip(latencies_us) {
-            point.latency_us = Spread::of(latencies_us);
+            point.latency_us = Percentiles::of(latencies_us);
         }
         Series { width_us, points }
     }
 
-    /// Converts a count of one interval into a rate per second. The last interval counts as a whole one, even if the run ended during it.
+    /// Converts a count of one interval into a rate per second. The last interval counts as a whole one, even if the
+    /// run ended during it.
     pub fn per_second(&self, count: u64) -> f64 {
         count as f64 * SECOND_US as f64 / self.width_us as f64
     }

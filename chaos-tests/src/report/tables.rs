@@ -1,4 +1,5 @@
-//! Creates the tables: silences, faults, shards, operations and nodes. Invariant: the definition of a silence is above its figures.
+//! Creates the tables: silences, faults, shards, operations and nodes.
+//! Invariant: the definition of a silence is shown with its measurements.
 
 use std::collections::BTreeMap;
 
@@ -7,25 +8,26 @@ use super::html::{Html, Table, count, length, moment};
 use super::lanes::{kinds, node_list};
 use super::leaders::Leaders;
 use super::run::{End, Fault, PartKind, Run};
-use super::series::Spread;
+use super::series::Percentiles;
 
-/// Most rows in the list of single faults.
+/// The maximum number of rows in the list of single faults.
 const FAULTS_LISTED_MAX: usize = 300;
 const KINDS_LISTED_MAX: usize = 48;
 const SHARDS_LISTED_MAX: usize = 64;
 const NODES_LISTED_MAX: usize = 64;
-/// Most bytes in the last column of the table of operations.
+/// The maximum size of the last column of the table of operations.
 const REASONS_BYTES_MAX: usize = 800;
 const NONE: &str = "–";
 
 /// The definition of a silence for readers. It must match `gaps.rs`.
-const DEFINITION: &str = "A silence of a PART is a time in which at least one of its sends waited and none was acknowledged. \
-It begins with the last ack, or with the first send after it if none waited then, and ends with the next ack. If all waiting \
-sends are given up (refused or unknown) it goes on only if the next send follows within 1 s, else it ends there. A send that was \
-never acknowledged waits no longer than until the next ack of its PART, for by then the PART served; one without an end line \
-for 10 s at most. Silences under 10 ms are not counted. The gap of a fault is the longest silence of any PART within \
-[fault, healed + 5 s], cut to that window; beside it the same for all sends of the cluster together. Windows may overlap, then \
-a silence counts for each. Percentiles are exact (nearest rank).";
+const DEFINITION: &str = "A silence of a PART is a period in which at least one of its sends was pending and none was \
+acknowledged. It begins at the last ack, or at the next send if none was pending then, and ends at the next ack. If \
+all pending sends are abandoned (refused or unknown), it continues only if the next send follows within 1 s. A send \
+that is never acknowledged counts as pending only until the next ack of its PART, which shows that the PART is \
+serving. A send without a recorded result is pending for at most 10 s. Silences under 10 ms are not counted. The gap \
+of a fault is the longest silence of any PART within [fault, healed + 5 s], clipped to that window. The cluster \
+columns show the same for all sends together. If windows overlap, a silence counts for each. Percentiles are exact \
+(nearest rank).";
 
 /// The silences by kind of fault, with their definition.
 pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
@@ -39,9 +41,9 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
         let found: Vec<Option<Impact>> =
             impacts.iter().filter(|(fault, _)| of(fault)).map(|(_, impact)| *impact).collect();
         let with_sends: Vec<Impact> = found.iter().flatten().copied().collect();
-        let mut cells = vec![Html::within(name, 60), number(found.len() as u64), number(with_sends.len() as u64)];
-        cells.extend(spread(with_sends.iter().map(|impact| impact.part_us).collect(), measured));
-        cells.extend(spread(with_sends.iter().map(|impact| impact.whole_us).collect(), measured));
+        let mut cells = vec![Html::truncated(name, 60), number(found.len() as u64), number(with_sends.len() as u64)];
+        cells.extend(percentiles(with_sends.iter().map(|impact| impact.part_us).collect(), measured));
+        cells.extend(percentiles(with_sends.iter().map(|impact| impact.whole_us).collect(), measured));
         cells
     };
     let mut rows: Vec<Vec<Html>> = kinds(&run.faults)
@@ -52,7 +54,7 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
     if rows.len() > 1 {
         rows.push(row("all faults", &|_| true));
     }
-    let calm = gaps.without_fault(run);
+    let baseline = gaps.without_fault(run);
     let none = || Html::text(NONE);
     rows.push(vec![
         Html::text(if run.faults.is_empty() { "the whole run" } else { "outside all windows" }),
@@ -60,16 +62,16 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
         none(),
         none(),
         none(),
-        measured(calm.part_us),
+        measured(baseline.part_us),
         none(),
         none(),
-        measured(calm.whole_us),
+        measured(baseline.whole_us),
     ]);
     let any = |figure: &str| format!("a {part}: {figure}");
     let (p50, p99, max) = (any("p50"), any("p99"), any("max"));
     let head = ["fault", "count", "with sends", &p50, &p99, &max, "cluster: p50", "cluster: p99", "cluster: max"];
     let table = Table { caption: "Fail-over gaps by kind of fault", head: &head, numbers_from: 1, text_from: 9, rows };
-    Html::made(format!(
+    Html::raw(format!(
         "<h2 id=\"gaps\">Fail-over gaps</h2>\n{}<details class=\"define\"><summary>What a gap is</summary><p>{definition}</p></details>\n",
         table.html()
     ))
@@ -78,7 +80,7 @@ pub fn gaps(run: &Run, gaps: &Gaps) -> Html {
 /// The faults by kind, and a list of all.
 pub fn faults(run: &Run, gaps: &Gaps) -> Html {
     if run.faults.is_empty() {
-        return Html::made("<h2 id=\"faults\">Faults</h2>\n<p class=\"none\">No fault was made.</p>\n".to_owned());
+        return Html::raw("<h2 id=\"faults\">Faults</h2>\n<p class=\"none\">No fault was made.</p>\n".to_owned());
     }
     let last_us = |fault: &Fault| run.fault_end_us(fault) - fault.began_us;
     let row = |kind: &str| {
@@ -87,7 +89,7 @@ pub fn faults(run: &Run, gaps: &Gaps) -> Html {
         let total_us = of.iter().map(|fault| last_us(fault)).sum();
         let longest_us = of.iter().map(|fault| last_us(fault)).max().unwrap_or_default();
         vec![
-            Html::within(kind, 60),
+            Html::truncated(kind, 60),
             number(of.len() as u64),
             Html::text(&length(total_us)),
             Html::text(&length(longest_us)),
@@ -97,7 +99,7 @@ pub fn faults(run: &Run, gaps: &Gaps) -> Html {
     let rows = kinds(&run.faults).into_iter().take(KINDS_LISTED_MAX).map(row).collect();
     let head = ["kind", "count", "total time", "longest", "never healed"];
     let table = Table { caption: "Faults by kind", head: &head, numbers_from: 1, text_from: 5, rows };
-    Html::made(format!("<h2 id=\"faults\">Faults</h2>\n{}{}", table.html(), each_fault(run, gaps)))
+    Html::raw(format!("<h2 id=\"faults\">Faults</h2>\n{}{}", table.html(), each_fault(run, gaps)))
 }
 
 fn each_fault(run: &Run, gaps: &Gaps) -> Html {
@@ -109,31 +111,31 @@ fn each_fault(run: &Run, gaps: &Gaps) -> Html {
             moment(fault.began_us)
         );
         vec![
-            Html::made(format!("#{}", fault.id)),
-            Html::within(&fault.kind, 60),
-            Html::made(show),
+            Html::raw(format!("#{}", fault.id)),
+            Html::truncated(&fault.kind, 60),
+            Html::raw(show),
             Html::text(&length(run.fault_end_us(fault) - fault.began_us)),
             impact.map_or(Html::text(NONE), |impact| measured(impact.part_us)),
             impact.map_or(Html::text(NONE), |impact| measured(impact.whole_us)),
-            Html::within(&node_list(&fault.nodes), 40),
-            Html::within(&fault.note, 160),
+            Html::truncated(&node_list(&fault.nodes), 40),
+            Html::truncated(&fault.note, 160),
         ]
     };
     let rows = gaps.by_fault(run).take(FAULTS_LISTED_MAX).map(row).collect();
     let head = ["fault", "kind", "began", "lasted", "gap", "gap, cluster", "nodes", "note"];
     let table = Table { caption: "Every fault", head: &head, numbers_from: 2, text_from: 6, rows };
     let shown = run.faults.len().min(FAULTS_LISTED_MAX);
-    Html::made(format!("<details><summary>Each of the {shown} faults</summary>{}</details>\n", table.html()))
+    Html::raw(format!("<details><summary>Each of the {shown} faults</summary>{}</details>\n", table.html()))
 }
 
 /// For each shard, how often its leader changed and for how long it had none.
 pub fn shards(leaders: &Leaders) -> Html {
     let rows: Vec<Vec<Html>> = (leaders.shards.iter().take(SHARDS_LISTED_MAX))
-        .map(|(shard, strips)| {
-            let led = Leaders::led(strips);
+        .map(|(shard, periods)| {
+            let led = Leaders::stats(periods);
             let (without, longest) = (length(led.without_us), length(led.without_us_max));
             vec![
-                Html::made(format!("shard&nbsp;{shard}")),
+                Html::raw(format!("shard&nbsp;{shard}")),
                 number(led.changes),
                 Html::text(&without),
                 Html::text(&longest),
@@ -145,7 +147,7 @@ pub fn shards(leaders: &Leaders) -> Html {
     }
     let head = ["shard", "changes of leader", "without a leader", "longest"];
     let table = Table { caption: "Leaders by shard", head: &head, numbers_from: 1, text_from: 4, rows };
-    Html::made(format!("<h2 id=\"shards\">Shards</h2>\n{}", table.html()))
+    Html::raw(format!("<h2 id=\"shards\">Shards</h2>\n{}", table.html()))
 }
 
 /// The operations by kind and outcome.
@@ -166,22 +168,22 @@ pub fn operations(run: &Run) -> Html {
             reason.into_iter().for_each(|reason| *reasons.entry(reason).or_default() += 1);
             latencies_us.extend(op.ended_us.filter(|_| op.end == End::Ok).map(|ended_us| ended_us - op.invoked_us));
         }
-        let mut cells = vec![Html::within(name, 40), number(tally.iter().sum())];
+        let mut cells = vec![Html::truncated(name, 40), number(tally.iter().sum())];
         cells.extend(tally.into_iter().map(number));
-        cells.extend(spread(latencies_us, latency));
-        cells.push(Html::within(&reason_list(run, &reasons), REASONS_BYTES_MAX));
+        cells.extend(percentiles(latencies_us, latency));
+        cells.push(Html::truncated(&reason_list(run, &reasons), REASONS_BYTES_MAX));
         cells
     };
     let rows: Vec<Vec<Html>> = run.kinds.iter().enumerate().map(row).collect();
     if rows.is_empty() {
-        return Html::made(
+        return Html::raw(
             "<h2 id=\"operations\">Operations</h2>\n<p class=\"none\">No operation was begun.</p>\n".to_owned(),
         );
     }
     let head =
         ["operation", "invoked", "ok", "refused", "unknown", "no end", "p50", "p99", "max", "refused and unknown, why"];
     let table = Table { caption: "Operations by kind and outcome", head: &head, numbers_from: 1, text_from: 9, rows };
-    Html::made(format!("<h2 id=\"operations\">Operations</h2>\n{}", table.html()))
+    Html::raw(format!("<h2 id=\"operations\">Operations</h2>\n{}", table.html()))
 }
 
 fn reason_list(run: &Run, reasons: &BTreeMap<(&str, usize), u64>) -> String {
@@ -198,13 +200,13 @@ pub fn nodes(run: &Run, leaders: &Leaders) -> Html {
     let row = |node: u64| {
         let tally = run.tallies.get(&node).copied().unwrap_or_default();
         let hit = run.faults.iter().filter(|fault| fault.nodes.contains(&node)).count() as u64;
-        let strips = || leaders.shards.values().flatten();
-        let led_us: u64 = strips().filter(|strip| strip.node == Some(node)).map(|strip| strip.length_us()).sum();
-        let all_us: u64 = strips().map(|strip| strip.length_us()).sum();
+        let periods = || leaders.shards.values().flatten();
+        let led_us: u64 = periods().filter(|period| period.node == Some(node)).map(|period| period.length_us()).sum();
+        let all_us: u64 = periods().map(|period| period.length_us()).sum();
         let share =
             if all_us == 0 { NONE.to_owned() } else { format!("{:.0} %", led_us as f64 * 100.0 / all_us as f64) };
         vec![
-            Html::made(format!("node&nbsp;{node}")),
+            Html::raw(format!("node&nbsp;{node}")),
             number(tally.connects),
             number(tally.disconnects),
             number(hit),
@@ -219,7 +221,7 @@ pub fn nodes(run: &Run, leaders: &Leaders) -> Html {
     }
     let head = ["node", "connects", "disconnects", "faults", "led of all shard time", "histories read", "hashes"];
     let table = Table { caption: "Nodes", head: &head, numbers_from: 1, text_from: 7, rows };
-    Html::made(format!("<h2 id=\"nodes\">Nodes</h2>\n{}", table.html()))
+    Html::raw(format!("<h2 id=\"nodes\">Nodes</h2>\n{}", table.html()))
 }
 
 fn number(value: u64) -> Html {
@@ -231,9 +233,9 @@ fn measured(us: u64) -> Html {
     Html::text(&if us == 0 { "< 10 ms".to_owned() } else { length(us) })
 }
 
-fn spread(values_us: Vec<u64>, written: fn(u64) -> Html) -> [Html; 3] {
-    match Spread::of(values_us) {
-        Some(spread) => [spread.p50, spread.p99, spread.max].map(written),
+fn percentiles(values_us: Vec<u64>, format: fn(u64) -> Html) -> [Html; 3] {
+    match Percentiles::of(values_us) {
+        Some(percentiles) => [percentiles.p50, percentiles.p99, percentiles.max].map(format),
         None => [NONE; 3].map(Html::text),
     }
 }

@@ -1,5 +1,6 @@
-//! Draws the frame of the timeline: panels below each other on one time axis, with ticks, shades for faults, and buttons.
-//! Invariant: everything below a `scale` is positioned in percent of the run, so that the script can zoom by stretching the scales without drawing again.
+//! Draws the frame of the timeline: stacked panels on one time axis, with ticks, fault shading and buttons.
+//! Invariant: everything inside a `scale` is positioned in percent of the run, so that the script can zoom by
+//! stretching the scales without redrawing.
 
 use super::charts;
 use super::gaps::Gaps;
@@ -13,7 +14,7 @@ use super::series::Series;
 const TICKS: u64 = 10;
 /// Possible distances between ticks, in seconds.
 const STEPS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600];
-/// Most shades behind the curves. More would only give a grey area.
+/// The maximum number of shaded faults behind the charts. More would blend into one gray area.
 pub const FAULTS_DRAWN_MAX: usize = 300;
 
 /// One row of a panel, with its name or axis on the left and its drawing on the right.
@@ -30,7 +31,7 @@ impl Row {
     fn html(&self) -> Html {
         let Row { gutter, height_px, class, drawing, label } = self;
         let label = Html::text(label);
-        Html::made(format!(
+        Html::raw(format!(
             "<div class=\"row {class}\" style=\"height:{height_px}px\"><div class=\"gutter\">{gutter}</div>\
              <div class=\"plot\" role=\"img\" aria-label=\"{label}\"><div class=\"scale\">{drawing}</div></div></div>\n"
         ))
@@ -47,7 +48,7 @@ pub struct Panel {
 impl Panel {
     fn html(&self) -> Html {
         let rows: Html = self.rows.iter().map(Row::html).collect();
-        Html::made(format!(
+        Html::raw(format!(
             "<section class=\"panel\"><div class=\"over-line\"><h3>{}</h3><div class=\"key\">{}</div></div>\n{rows}</section>\n",
             Html::text(self.title),
             self.key
@@ -57,13 +58,13 @@ impl Panel {
 
 /// An entry of the legend: a colour and its meaning.
 pub fn key(class: &str, meaning: &str) -> Html {
-    Html::made(format!("<span><i class=\"swatch {class}\"></i>{}</span> ", Html::text(meaning)))
+    Html::raw(format!("<span><i class=\"swatch {class}\"></i>{}</span> ", Html::text(meaning)))
 }
 
 /// The whole section of the timeline.
 pub fn section(run: &Run, series: &Series, gaps: &Gaps, leaders: Leaders) -> Html {
     if run.end_us == 0 {
-        return Html::made(
+        return Html::raw(
             "<h2 id=\"timeline\">Timeline</h2><p class=\"none\">The run recorded nothing.</p>".to_owned(),
         );
     }
@@ -76,7 +77,7 @@ pub fn section(run: &Run, series: &Series, gaps: &Gaps, leaders: Leaders) -> Htm
     ];
     let panels: Html = panels.iter().map(Panel::html).collect();
     let (shades, ticks, data) = (shades(run), ticks(run.end_us), charts::data(run, series));
-    Html::made(format!(
+    Html::raw(format!(
         "<h2 id=\"timeline\">Timeline</h2>\n<div class=\"tools\" id=\"tools\" hidden>\
          <button type=\"button\" data-do=\"left\" aria-label=\"earlier\">←</button>\
          <button type=\"button\" data-do=\"right\" aria-label=\"later\">→</button>\
@@ -95,17 +96,17 @@ pub fn section(run: &Run, series: &Series, gaps: &Gaps, leaders: Leaders) -> Htm
     ))
 }
 
-/// Marks the faults behind the curves, and the times at which the cluster was whole again.
+/// Marks the faults behind the charts, and the times at which the cluster had recovered.
 fn shades(run: &Run) -> Html {
     let end_us = run.end_us;
     let shade = run.faults.iter().take(FAULTS_DRAWN_MAX).map(|fault| {
         let left = percent(fault.began_us, end_us);
         let width = percent(run.fault_end_us(fault) - fault.began_us, end_us);
-        Html::made(format!("<i class=\"shade\" style=\"left:{left}%;width:{width}%\"></i>"))
+        Html::raw(format!("<i class=\"shade\" style=\"left:{left}%;width:{width}%\"></i>"))
     });
     let ready = run.ready.iter().take(FAULTS_DRAWN_MAX).map(|&(at_us, _)| {
         let left = percent(at_us, end_us);
-        Html::made(format!("<i class=\"ready\" style=\"left:{left}%\"></i>"))
+        Html::raw(format!("<i class=\"ready\" style=\"left:{left}%\"></i>"))
     });
     shade.chain(ready).collect()
 }
@@ -115,7 +116,7 @@ fn ticks(end_us: u64) -> Html {
     let step_s = STEPS_S.into_iter().find(|step| seconds / step <= TICKS).unwrap_or(seconds / TICKS + 1);
     let tick = |at_s: u64| {
         let (left, text) = (percent(at_s * 1_000_000, end_us), moment(at_s * 1_000_000));
-        Html::made(format!("<span style=\"left:{left}%\">{}</span>", text.trim_end_matches(".0")))
+        Html::raw(format!("<span style=\"left:{left}%\">{}</span>", text.trim_end_matches(".0")))
     };
     (0..=seconds).step_by(step_s as usize).map(tick).collect()
 }
