@@ -1,4 +1,4 @@
-//! Causes simple faults in a running cluster: kills, frozen processes, lost write-ahead logs and full disks.
+//! Injects simple faults into a running cluster: kills, frozen processes, lost write-ahead logs and full disks.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::wait;
 
 impl Cluster {
-    /// The node that leads most data shards, and the shards that it leads.
+    /// Returns the node that leads the most data shards, and those shards.
     /// # Errors
     /// No node answers.
     pub async fn busiest_leader(&self) -> anyhow::Result<(u64, Vec<u64>)> {
@@ -19,18 +19,19 @@ impl Cluster {
         led.max_by_key(|(_, shards)| shards.len()).context("no nodes")
     }
 
-    /// `kill -9`.
+    /// Kills a node with SIGKILL.
     pub fn kill(&mut self, number: u64) {
         if let Some(process) = self.process(number) {
             process.kill();
         }
     }
 
-    /// `kill -9` of all nodes, as close together as one thread can do it.
+    /// Kills all nodes with SIGKILL, as close to simultaneously as one thread can.
     pub fn kill_all(&mut self) {
         for number in 1..=self.nodes().len() as u64 {
             if let Some(process) = self.process(number) {
-                // Only sends the signal. Reaping here would delay the signals to the other nodes, so the next loop does it.
+                // Only sends the signal. Reaping here would delay the signals to the other nodes, so the next loop does
+                // it.
                 let _ = process.signal("KILL");
             }
         }
@@ -41,7 +42,7 @@ impl Cluster {
 
     /// Starts nodes together and waits for all of them, because none is ready before a quorum is up.
     /// # Errors
-    /// One does not come back.
+    /// A node fails to start.
     pub async fn restart(&mut self, numbers: &[u64]) -> anyhow::Result<()> {
         for &number in numbers {
             self.spawn(number).await?;
@@ -61,7 +62,8 @@ impl Cluster {
         self.process(number).context("not running")?.signal("CONT")
     }
 
-    /// Empties every write-ahead log of a stopped node, like a disk that only pretended to flush. Returns how many bytes were lost.
+    /// Empties every write-ahead log of a stopped node, like a disk that only pretended to flush. Returns how many
+    /// bytes were lost.
     /// # Errors
     /// The files cannot be changed.
     pub fn wipe_wal(&self, number: u64) -> anyhow::Result<u64> {
@@ -97,7 +99,7 @@ pub struct SmallDisk {
 impl SmallDisk {
     /// Creates the directory `at` and mounts `mib` MiB there. Returns `None` when this process may not mount.
     /// # Errors
-    /// The directory cannot be made.
+    /// The directory cannot be created.
     pub fn mount(at: PathBuf, mib: u64) -> anyhow::Result<Option<SmallDisk>> {
         std::fs::create_dir_all(&at)?;
         let size = format!("size={mib}m");
@@ -108,7 +110,7 @@ impl SmallDisk {
     /// Writes a file that leaves `left` bytes free.
     /// # Errors
     /// Fewer bytes are free already.
-    pub fn fill_but(&self, left: u64) -> anyhow::Result<()> {
+    pub fn fill_leaving(&self, left: u64) -> anyhow::Result<()> {
         let out = Command::new("df").args(["--output=avail", "-B1"]).arg(&self.at).output()?;
         let text = String::from_utf8_lossy(&out.stdout);
         let free: u64 = text.lines().last().unwrap_or_default().trim().parse()?;
@@ -120,10 +122,10 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Lazily, because the node that writes there may end a moment later.
+        // The unmount is lazy, because the node that writes there may still be exiting.
         let unmounted = Command::new("umount").arg("--lazy").arg(&self.at).status();
         if !unmounted.is_ok_and(|status| status.success()) {
-            eprintln!("{} stays mounted", self.at.display());
+            eprintln!("failed to unmount {}", self.at.display());
         }
     }
 }

@@ -1,6 +1,6 @@
-//! Finds the JSON examples in the guides of `docs`, each with the route that is named before it.
+//! Finds the JSON examples in the guides in `docs`, and pairs each with the route that precedes it.
 
-/// The guides to the API of a site.
+/// The guides that document the site API.
 pub const GUIDES: [&str; 6] = [
     "REST.md",
     "operate/email.md",
@@ -20,7 +20,7 @@ fn route_of(code: &str) -> Option<(&str, &str)> {
 /// An example: its line, its route and its text.
 pub type Example<'a> = (usize, (&'a str, &'a str), String);
 
-/// Blocks of JSON, and what stands behind a route and `with`.
+/// Returns the JSON code blocks, and the inline request bodies that follow a route and the word `with`.
 pub fn examples(text: &str) -> Vec<Example<'_>> {
     let (mut found, mut route, mut block) = (Vec::new(), None, None::<(bool, String)>);
     for (line, number) in text.lines().zip(1..) {
@@ -29,7 +29,7 @@ pub fn examples(text: &str) -> Vec<Example<'_>> {
                 None => Some((kind == "json", String::new())),
                 Some((is_json, inner)) => {
                     if is_json {
-                        found.push((number, route.expect("a route is named before it"), inner));
+                        found.push((number, route.expect("a JSON example must follow a route"), inner));
                     }
                     None
                 }

@@ -1,4 +1,5 @@
-//! One plain HTTP/1.1 connection that is kept alive. Invariant: callers get a complete answer or an error, never a part of an answer.
+//! A plain HTTP/1.1 keep-alive connection.
+//! Invariant: callers get a complete response or an error, never a partial response.
 
 use std::time::Duration;
 
@@ -6,11 +7,11 @@ use anyhow::{Context, bail};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// The longest answer that is read, in bytes.
-const ANSWER_BYTES_MAX: usize = 32 << 20;
-const WITHIN: Duration = Duration::from_secs(15);
+/// The maximum size of a response, in bytes.
+const RESPONSE_BYTES_MAX: usize = 32 << 20;
+const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The answer to a request.
+/// An HTTP response.
 #[derive(Debug, Clone)]
 pub struct Answer {
     pub status: u16,
@@ -19,13 +20,13 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The body as text, for messages and for JSON.
+    /// Returns the body as text.
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
     }
 }
 
-/// One connection.
+/// A keep-alive connection to one server.
 pub struct Connection {
     stream: TcpStream,
     addr: String,
@@ -33,16 +34,16 @@ pub struct Connection {
 
 impl Connection {
     /// # Errors
-    /// Nobody listens.
+    /// The connection fails.
     pub async fn open(addr: &str) -> anyhow::Result<Connection> {
         let stream = TcpStream::connect(addr).await.with_context(|| format!("connect {addr}"))?;
         stream.set_nodelay(true)?;
         Ok(Connection { stream, addr: addr.to_owned() })
     }
 
-    /// Sends one request and reads its answer.
+    /// Sends one request and reads the response.
     /// # Errors
-    /// The connection broke, or nothing came within 15 s.
+    /// The connection breaks, or no response arrives within 15 s.
     pub async fn request(
         &mut self,
         method: &str,
@@ -60,22 +61,22 @@ impl Connection {
         self.raw(&bytes).await
     }
 
-    /// Sends these bytes unchanged and reads one answer.
+    /// Sends these bytes unchanged and reads one response.
     /// # Errors
-    /// As `request`.
+    /// Same as `request`.
     pub async fn raw(&mut self, bytes: &[u8]) -> anyhow::Result<Answer> {
-        // A node may refuse and close before it has read everything. So only the answer counts, not the result of the write.
+        // A node may reject the request and close before reading all of it, so a write error is ignored.
         let _ = self.stream.write_all(bytes).await;
-        tokio::time::timeout(WITHIN, self.read_answer()).await.context("no answer in time")?
+        tokio::time::timeout(TIMEOUT, self.read_response()).await.context("timed out waiting for the response")?
     }
 
-    async fn read_answer(&mut self) -> anyhow::Result<Answer> {
+    async fn read_response(&mut self) -> anyhow::Result<Answer> {
         let mut bytes = Vec::with_capacity(1024);
         let head_end = loop {
             if let Some(at) = find(&bytes, b"\r\n\r\n") {
                 break at;
             }
-            self.more(&mut bytes).await?;
+            self.read_more(&mut bytes).await?;
         };
         let head = String::from_utf8_lossy(&bytes[..head_end]).into_owned();
         let status = head.split(' ').nth(1).and_then(|status| status.parse().ok()).context("no status")?;
@@ -84,7 +85,7 @@ impl Connection {
             Some(length) => {
                 let length: usize = length.parse()?;
                 while rest.len() < length {
-                    self.more(&mut rest).await?;
+                    self.read_more(&mut rest).await?;
                 }
                 rest.truncate(length);
                 rest
@@ -102,11 +103,11 @@ impl Connection {
                 if let Some(at) = find(&rest, b"\r\n") {
                     break at;
                 }
-                self.more(&mut rest).await?;
+                self.read_more(&mut rest).await?;
             };
             let length = usize::from_str_radix(std::str::from_utf8(&rest[..line_end])?.trim(), 16)?;
             while rest.len() < line_end + 2 + length + 2 {
-                self.more(&mut rest).await?;
+                self.read_more(&mut rest).await?;
             }
             body.extend_from_slice(&rest[line_end + 2..line_end + 2 + length]);
             rest.drain(..line_end + 2 + length + 2);
@@ -116,23 +117,23 @@ impl Connection {
         }
     }
 
-    async fn more(&mut self, bytes: &mut Vec<u8>) -> anyhow::Result<()> {
+    async fn read_more(&mut self, bytes: &mut Vec<u8>) -> anyhow::Result<()> {
         if self.stream.read_buf(bytes).await? == 0 {
             bail!("the connection was closed after {} bytes", bytes.len());
         }
-        anyhow::ensure!(bytes.len() <= ANSWER_BYTES_MAX, "an answer above {ANSWER_BYTES_MAX} bytes");
+        anyhow::ensure!(bytes.len() <= RESPONSE_BYTES_MAX, "the response exceeds {RESPONSE_BYTES_MAX} bytes");
         Ok(())
     }
 }
 
-/// Sends one GET on a connection of its own.
+/// Sends one GET request on a new connection.
 /// # Errors
-/// Nobody listens, or no complete answer came.
+/// The connection fails, or no complete response arrives.
 pub async fn get(addr: &str, path: &str, headers: &[(&str, &str)]) -> anyhow::Result<Answer> {
     Connection::open(addr).await?.request("GET", path, headers, b"").await
 }
 
-/// The value of a header, if it is there.
+/// Returns the value of a header, if present.
 pub fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
     head.lines().find_map(|line| {
         let (key, value) = line.split_once(':')?;
@@ -140,6 +141,6 @@ pub fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
     })
 }
 
-fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
-    bytes.windows(what.len()).position(|window| window == what)
+fn find(bytes: &[u8], needle: &[u8]) -> Option<usize> {
+    bytes.windows(needle.len()).position(|window| window == needle)
 }

@@ -1,6 +1,6 @@
-//! Tests of clusters of real processes: starts them, causes faults, sends load, and checks what must hold afterwards.
-//! It uses a node only through its command line, HTTP and sockets.
-//! Invariant: every process that is started here is also ended here.
+//! A test harness for clusters of real processes. It starts them, injects faults, sends load and checks the invariants
+//! afterwards. It accesses a node only through its command line, HTTP and sockets.
+//! Invariant: the harness terminates every process that it starts.
 
 pub mod cluster;
 pub mod faults;
@@ -27,8 +27,8 @@ pub mod report;
 
 pub mod chaos;
 
-pub mod dice;
 pub mod guide_examples;
 pub mod http;
+pub mod rng;
 pub mod socket;
 pub mod wait;

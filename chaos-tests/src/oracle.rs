@@ -1,5 +1,6 @@
-//! Checks the cluster after a load has stopped: reads every conversation from every node, and lets the checkers judge the whole record.
-//! Invariant: each question has a deadline, and no answer is a failure.
+//! Checks the cluster after a workload has stopped: reads every conversation from every node, and runs the checkers on
+//! the recorded history.
+//! Invariant: each request has a deadline, and a missing response is a failure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,14 +20,14 @@ use crate::talk::recording::name;
 use crate::wait;
 use crate::workload::{Visitor, Workload};
 
-const TOLD_WITHIN: Duration = Duration::from_secs(30);
+const DELIVERED_WITHIN: Duration = Duration::from_secs(30);
 /// How many sessions are read at once.
 const READERS: usize = 16;
 
 /// All events per session, oldest first.
 pub type Histories = BTreeMap<SessionId, Vec<Event>>;
 
-/// Counts of a run, for the output of the test.
+/// The totals of a run, which tests print.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct Tally {
     pub acked: u64,
@@ -35,22 +36,22 @@ pub struct Tally {
     pub reconnects: u64,
 }
 
-/// Checks everything that must hold after the load has stopped, on every node.
+/// Checks all properties on every node after the workload has stopped.
 /// # Errors
-/// The properties that are broken, with the lines that show it.
+/// A property is violated. The error includes the history lines that show the violation.
 pub async fn check(cluster: &Cluster, load: &Workload) -> anyhow::Result<Tally> {
     let mut finals = Vec::new();
     for node in cluster.members() {
         finals.push((NodeId(node.number), histories(cluster, node.number, &load.visitors).await?));
     }
     let mut verdict = None;
-    let told = wait::until("every client was told everything", TOLD_WITHIN, async || {
-        let judged = verdict.insert(judge(load.book.lines(), &finals));
+    let delivered = wait::until("every client has received all events", DELIVERED_WITHIN, async || {
+        let judged = verdict.insert(judge(load.recorder.lines(), &finals));
         (judged.broken() != ["caught-up"]).then_some(())
     });
-    let told = told.await;
-    let verdict = verdict.context("nothing was judged")?;
-    ensure!(told.is_ok() && verdict.outcome() == Outcome::Passed, "{verdict}");
+    let delivered = delivered.await;
+    let verdict = verdict.context("the checkers never ran")?;
+    ensure!(delivered.is_ok() && verdict.outcome() == Outcome::Passed, "{verdict}");
     replicas::check_same_state(cluster).await?;
     let (_, first) = finals.first().context("the cluster has no members")?;
     let tally = Tally {
@@ -59,18 +60,18 @@ pub async fn check(cluster: &Cluster, load: &Workload) -> anyhow::Result<Tally> 
         assignments: assignments(first),
         reconnects: load.count(|stats| &stats.reconnects),
     };
-    ensure!(tally.acked > 0, "nothing was acked: the talk proved nothing");
+    ensure!(tally.acked > 0, "no message was acked, so the run proves nothing");
     let reloads = load.count(|stats| &stats.reloads_needed);
     ensure!(reloads == 0, "{reloads} resumed sessions needed a reload");
     Ok(tally)
 }
 
-/// Counts how often a conversation was given to an agent.
+/// Counts the assignments of conversations to agents.
 pub fn assignments(histories: &Histories) -> usize {
     histories.values().flatten().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count()
 }
 
-/// Judges the records of a load together with what the nodes have at the end.
+/// Runs the checkers on a workload's records and the nodes' final histories.
 pub fn judge(records: Vec<Record>, finals: &[(NodeId, Histories)]) -> Verdict {
     let sessions = finals.first().map_or(0, |(_, found)| found.len() as u64);
     let nodes = finals.iter().map(|(node, _)| *node).collect();
@@ -87,7 +88,7 @@ pub fn judge(records: Vec<Record>, finals: &[(NodeId, Histories)]) -> Verdict {
     check_all(&lines)
 }
 
-/// Reads the whole history of every visitor's session at one node.
+/// Reads the complete history of every visitor's session from one node.
 /// # Errors
 /// The node does not answer in time.
 pub async fn histories(cluster: &Cluster, number: u64, visitors: &[Visitor]) -> anyhow::Result<Histories> {

@@ -1,4 +1,5 @@
-//! One person with a client, and a record of all that the client was told. Invariant: events are never removed from the record.
+//! A visitor or agent in a test: a client and a record of everything that it has received.
+//! Invariant: events are never removed from the record.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,12 +16,12 @@ use tokio::task::JoinSet;
 use crate::cluster::{Cluster, SITE};
 use crate::wait;
 
-/// How long a person waits for something that must come.
+/// The default timeout for something that a test expects to arrive.
 pub const SOON: Duration = Duration::from_secs(20);
 
-/// What a client was told.
+/// Everything that a client has received.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct Received {
     pub events: Vec<Event<'static>>,
     pub presence: Vec<Presence>,
     /// The newest state of the agent's seat.
@@ -29,14 +30,14 @@ pub struct Told {
     pub triggers: Vec<Triggers>,
     /// The newest inbox line of each conversation in the agent's lists.
     pub lines: BTreeMap<SessionId, InboxLine>,
-    /// What a visitor typed.
+    /// The drafts from a visitor's typing indicator.
     pub drafts: Vec<String>,
     /// The first protocol violation by a node, or the error with which the client stopped.
     pub broken: Option<String>,
 }
 
-impl Told {
-    /// The agent who has the session, as far as this client knows.
+impl Received {
+    /// Returns the agent who holds the session, according to the received events.
     pub fn holder(&self, session: SessionId) -> Option<AgentId> {
         let of_session = self.events.iter().filter(|event| event.session == session);
         let holders = of_session.filter_map(|event| match event.kind {
@@ -51,40 +52,40 @@ impl Told {
         { holders }.next_back().flatten()
     }
 
-    /// The offer of a session that the agent has now, if there is one.
+    /// Returns the agent's pending offer for a session, if any.
     pub fn offer(&self, session: SessionId) -> Option<Offered> {
         self.seat.as_ref()?.offers.iter().find(|offer| offer.session == session).copied()
     }
 }
 
-/// A client and the record of what it was told. The client stops when this is dropped.
+/// A client and everything that it has received. Dropping it stops the client.
 pub struct Person {
     pub client: ChatClient,
-    pub told: Arc<Mutex<Told>>,
+    pub received: Arc<Mutex<Received>>,
     reader: JoinSet<()>,
 }
 
 impl Person {
     pub fn start(config: Config) -> Person {
         let (client, mut items) = ChatClient::start(config);
-        let told = Arc::new(Mutex::new(Told::default()));
-        let mut person = Person { client, told: told.clone(), reader: JoinSet::new() };
+        let received = Arc::new(Mutex::new(Received::default()));
+        let mut person = Person { client, received: received.clone(), reader: JoinSet::new() };
         person.reader.spawn(async move {
             while let Some(item) = items.recv().await {
-                let mut told = told.lock();
+                let mut received = received.lock();
                 match item {
-                    Item::Event(event) => told.events.push(event),
-                    Item::Presence(presence) => told.presence.push(presence),
-                    Item::Seat(seat) => told.seat = Some(seat),
-                    Item::Place(place) => told.places.push(place),
-                    Item::Triggers(triggers) => told.triggers.push(triggers),
+                    Item::Event(event) => received.events.push(event),
+                    Item::Presence(presence) => received.presence.push(presence),
+                    Item::Seat(seat) => received.seat = Some(seat),
+                    Item::Place(place) => received.places.push(place),
+                    Item::Triggers(triggers) => received.triggers.push(triggers),
                     Item::Inbox(inbox) => {
-                        told.lines.extend(inbox.lines.into_iter().map(|line| (line.session, line)));
-                        told.lines.retain(|session, _| !inbox.gone.contains(session));
+                        received.lines.extend(inbox.lines.into_iter().map(|line| (line.session, line)));
+                        received.lines.retain(|session, _| !inbox.gone.contains(session));
                     }
-                    Item::Typing(typing) => told.drafts.extend(typing.draft),
-                    Item::ProtocolViolation(violation) => drop(told.broken.get_or_insert(violation.to_string())),
-                    Item::Stopped(error) => drop(told.broken.get_or_insert(error.code.to_string())),
+                    Item::Typing(typing) => received.drafts.extend(typing.draft),
+                    Item::ProtocolViolation(violation) => drop(received.broken.get_or_insert(violation.to_string())),
+                    Item::Stopped(error) => drop(received.broken.get_or_insert(error.code.to_string())),
                     _ => {}
                 }
             }
@@ -92,7 +93,7 @@ impl Person {
         person
     }
 
-    /// Logs in an agent of the site. The client begins at the node with index `first`.
+    /// Logs in an agent of the site. The client first connects to the node at index `first`.
     /// # Errors
     /// The name or the password is wrong.
     pub async fn agent(
@@ -106,9 +107,9 @@ impl Person {
         Ok((login.agent, Person::start(Config::new(nodes, login.token, Party::Agent(login.agent)))))
     }
 
-    /// Creates a visitor of the site. The client begins at the node with index `first`.
+    /// Creates a visitor of the site. The client first connects to the node at index `first`.
     /// # Errors
-    /// The node does not create one.
+    /// The node fails to create the visitor.
     pub async fn visitor(cluster: &Cluster, first: usize) -> anyhow::Result<(VisitorCreated, Person)> {
         let nodes = cluster.clients_from(first);
         let new = http::create_visitor(&nodes[0], SITE).await?;
@@ -116,32 +117,32 @@ impl Person {
         Ok((new, Person::start(config)))
     }
 
-    /// Waits until `look` finds something in the record, and returns it.
+    /// Waits until `probe` returns a value for the received data, and returns that value.
     /// # Errors
-    /// Nothing is found in time, a node violated the protocol, or the client stopped.
-    pub async fn wait<T>(&self, what: &str, look: impl Fn(&Told) -> Option<T>) -> anyhow::Result<T> {
-        self.wait_for(what, SOON, look).await
+    /// The wait times out, a node violated the protocol, or the client stopped.
+    pub async fn wait<T>(&self, what: &str, probe: impl Fn(&Received) -> Option<T>) -> anyhow::Result<T> {
+        self.wait_for(what, SOON, probe).await
     }
 
-    /// Like `wait`, with another time limit.
+    /// Like `wait`, with a custom timeout.
     /// # Errors
-    /// As `wait`.
+    /// Same as `wait`.
     pub async fn wait_for<T>(
         &self,
         what: &str,
         within: Duration,
-        look: impl Fn(&Told) -> Option<T>,
+        probe: impl Fn(&Received) -> Option<T>,
     ) -> anyhow::Result<T> {
-        let found = wait::until(what, within, async || look(&self.told.lock())).await;
+        let found = wait::until(what, within, async || probe(&self.received.lock())).await;
         self.check()?;
-        found.with_context(|| format!("{:?}", self.told.lock()))
+        found.with_context(|| format!("{:?}", self.received.lock()))
     }
 
     /// # Errors
     /// A node violated the protocol, or the client stopped with an error.
     pub fn check(&self) -> anyhow::Result<()> {
-        let told = self.told.lock();
-        ensure!(told.broken.is_none(), "{:?}", told.broken);
+        let received = self.received.lock();
+        ensure!(received.broken.is_none(), "{:?}", received.broken);
         Ok(())
     }
 }

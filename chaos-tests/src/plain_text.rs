@@ -1,9 +1,10 @@
-//! Looks for what encryption at rest must hide.
+//! Searches files for plaintext that encryption at rest must hide.
 
 use at_rest::StoredFile;
 use std::path::{Path, PathBuf};
 
-/// The files below `dir` that contain one of `texts`, or that begin with a zstd frame, in which a text would not be found.
+/// Returns the files under `dir` that contain one of `texts`.
+/// Files that start with a zstd frame count too, because compression would hide the text from the search.
 /// # Errors
 /// The directory cannot be read.
 pub fn readable_files(dir: &Path, texts: &[&str]) -> anyhow::Result<Vec<PathBuf>> {

@@ -1,5 +1,5 @@
-//! An HTTP server that receives webhooks and notices in tests and can fail like real receivers.
-//! Invariant: a delivery is marked as taken only when the success was written completely.
+//! An HTTP server that receives webhooks and notifications in tests, and can simulate failures.
+//! Invariant: a delivery is marked as accepted only after the success response was written completely.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,20 +12,20 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-/// The longest request, in bytes.
+/// The maximum size of a request, in bytes.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 
-/// How the server answers a delivery.
+/// How the server responds to a delivery.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    Take,
+    Accept,
     /// Accepts with status 200 and this body.
     Json(Value),
-    /// Answers with this status and these header lines.
+    /// Responds with this status and these header lines.
     Status(u16, String),
     /// Resets the connection after reading the request.
     Reset,
-    /// Answers nothing for this time, then closes the connection.
+    /// Sends nothing for this long, then closes the connection.
     Stall(Duration),
 }
 
@@ -42,11 +42,11 @@ pub struct Delivery {
     /// The value of the `Authorization` header; may be empty.
     pub authorization: String,
     pub bytes: Vec<u8>,
-    /// The body as it was sent, which the signature covers. Empty if it is no text.
+    /// The body as it was sent, which the signature covers. It is empty if the body is not UTF-8.
     pub text: String,
-    /// Null if the text is no JSON.
+    /// The parsed body, or null if it is not JSON.
     pub body: Value,
-    pub taken: bool,
+    pub accepted: bool,
 }
 
 #[derive(Default)]
@@ -67,14 +67,14 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// Listens on a free port of that address and accepts every delivery.
+    /// Listens on a free port of `host` and accepts every delivery.
     /// # Errors
-    /// It cannot listen.
+    /// The port cannot be bound.
     pub async fn start(host: &str) -> anyhow::Result<Receiver> {
         let listener = TcpListener::bind((host, 0)).await?;
         let address = listener.local_addr()?;
         let shared = Arc::new(Mutex::new(Shared::default()));
-        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Answer::Take)));
+        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Answer::Accept)));
         let mut tasks = JoinSet::new();
         tasks.spawn(serve(listener, shared.clone(), decide.clone()));
         Ok(Receiver { address, shared, decide, _tasks: tasks })
@@ -84,7 +84,7 @@ impl Receiver {
         format!("http://{}/hook", self.address)
     }
 
-    /// Sets how deliveries are answered from now on. `decide` gets the delivery and the number of deliveries before it.
+    /// Sets the response to future deliveries. `decide` receives the delivery and the number of earlier deliveries.
     pub fn answer(&self, decide: impl Fn(&Delivery, usize) -> Answer + Send + Sync + 'static) {
         *self.decide.lock() = Arc::new(decide);
     }
@@ -106,7 +106,7 @@ async fn serve(listener: TcpListener, shared: Arc<Mutex<Shared>>, decide: Arc<Mu
         shared.lock().connections += 1;
         let (shared, decide) = (shared.clone(), decide.clone());
         open.spawn(async move {
-            // An error here only means that the client went away.
+            // An error here only means that the client disconnected.
             let _ = connection(socket, &shared, &decide).await;
         });
         while open.try_join_next().is_some() {}
@@ -126,15 +126,15 @@ async fn connection(mut socket: TcpStream, shared: &Mutex<Shared>, decide: &Mute
             (at, answer)
         };
         match answer {
-            Answer::Take => {
+            Answer::Accept => {
                 socket.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await?;
-                shared.lock().deliveries[at].taken = true;
+                shared.lock().deliveries[at].accepted = true;
             }
             Answer::Json(body) => {
                 let body = body.to_string();
                 let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
                 socket.write_all(response.as_bytes()).await?;
-                shared.lock().deliveries[at].taken = true;
+                shared.lock().deliveries[at].accepted = true;
             }
             Answer::Status(status, lines) => {
                 let head = format!("HTTP/1.1 {status} No\r\ncontent-length: 0\r\n{lines}\r\n");
@@ -155,15 +155,15 @@ async fn connection(mut socket: TcpStream, shared: &Mutex<Shared>, decide: &Mute
 /// Reads one request. Bytes after it stay in the buffer.
 async fn read(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> anyhow::Result<Delivery> {
     loop {
-        if let Some(end) = buffer.windows(4).position(|four| four == b"\r\n\r\n") {
+        if let Some(end) = buffer.windows(4).position(|window| window == b"\r\n\r\n") {
             let head = String::from_utf8(buffer[..end].to_vec())?;
             let field = |name: &str| {
                 let lines = head.lines().filter_map(|line| line.split_once(':'));
                 let mut found = lines.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim());
                 found.next().unwrap_or_default().to_owned()
             };
-            let len: usize = field("content-length").parse().context("no length")?;
-            ensure!(len <= REQUEST_BYTES_MAX, "too long");
+            let len: usize = field("content-length").parse().context("missing Content-Length")?;
+            ensure!(len <= REQUEST_BYTES_MAX, "the request is too large");
             if buffer.len() >= end + 4 + len {
                 let bytes = buffer[end + 4..end + 4 + len].to_vec();
                 buffer.drain(..end + 4 + len);
@@ -175,7 +175,7 @@ async fn read(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> anyhow::Result<De
                 let headers = lines.map(str::to_ascii_lowercase).collect();
                 let (id, timestamp, signature) =
                     (field("webhook-id"), field("webhook-timestamp"), field("webhook-signature"));
-                let taken = false;
+                let accepted = false;
                 return Ok(Delivery {
                     path,
                     id,
@@ -186,11 +186,11 @@ async fn read(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> anyhow::Result<De
                     bytes,
                     text,
                     body,
-                    taken,
+                    accepted,
                 });
             }
         }
-        ensure!(buffer.len() <= REQUEST_BYTES_MAX, "too long");
-        ensure!(socket.read_buf(buffer).await? > 0, "the client went away");
+        ensure!(buffer.len() <= REQUEST_BYTES_MAX, "the request is too large");
+        ensure!(socket.read_buf(buffer).await? > 0, "the client disconnected");
     }
 }

@@ -1,4 +1,5 @@
-//! Checks that replicas are deterministic: at the same applied index, they must have the same state hash. Invariant: hashes are compared only at equal indexes.
+//! Checks that replicas are deterministic: at the same applied index, they must have the same state hash.
+//! Invariant: hashes are compared only at equal indexes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +11,15 @@ use crate::wait;
 
 const SAME_INDEX_WITHIN: Duration = Duration::from_secs(30);
 
-/// Waits until every data shard has been seen on all its replicas at one index with one hash.
+/// Waits until all replicas of every data shard have reported the same hash at a common index.
 /// # Errors
 /// Two hashes differ at one index, or the replicas of a shard are never seen at the same index.
 pub async fn check_same_state(cluster: &Cluster) -> anyhow::Result<()> {
-    let holders = cluster.members().count().min(3);
+    let replica_count = cluster.members().count().min(3);
     // (shard, index) -> node -> hash
     let mut seen = BTreeMap::<(u64, u64), BTreeMap<u64, String>>::new();
     let mut last = String::new();
-    let met = wait::until("all replicas at one index", SAME_INDEX_WITHIN, async || {
+    let matched = wait::until("all replicas at one index", SAME_INDEX_WITHIN, async || {
         let mut shards = 0;
         for node in cluster.members() {
             let status = match cluster.status(node.number).await {
@@ -38,12 +39,12 @@ pub async fn check_same_state(cluster: &Cluster) -> anyhow::Result<()> {
         if let Some(((shard, applied), hashes)) = seen.iter().find(|(_, hashes)| differ(hashes)) {
             return Some(Err(anyhow::anyhow!("shard {shard} at index {applied}: hashes differ: {hashes:?}")));
         }
-        let met: std::collections::BTreeSet<u64> =
-            seen.iter().filter(|(_, hashes)| hashes.len() >= holders).map(|((shard, _), _)| *shard).collect();
-        last = format!("met in shards {met:?} of {shards}; newest: {:?}", seen.keys().next_back());
-        (shards > 0 && met.len() == shards).then_some(Ok(()))
+        let matched: std::collections::BTreeSet<u64> =
+            seen.iter().filter(|(_, hashes)| hashes.len() >= replica_count).map(|((shard, _), _)| *shard).collect();
+        last = format!("common index found in shards {matched:?} of {shards}; newest: {:?}", seen.keys().next_back());
+        (shards > 0 && matched.len() == shards).then_some(Ok(()))
     });
-    match met.await.with_context(|| last.clone()) {
+    match matched.await.with_context(|| last.clone()) {
         Ok(verdict) => verdict,
         Err(error) => bail!("{error:#}"),
     }

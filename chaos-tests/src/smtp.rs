@@ -1,5 +1,6 @@
-//! An SMTP server for tests. It can refuse, stall and reset like real servers, and speaks TLS from the first byte or after STARTTLS.
-//! Invariant: an e-mail is marked as taken only when the success was written completely, or when the test asked for `TakeAndReset`.
+//! An SMTP server for tests. It can reject, stall and reset like real servers, and supports implicit TLS and STARTTLS.
+//! Invariant: an email is marked as accepted only after the success reply was written completely, or if the test chose
+//! `AcceptAndReset`.
 //! Sources: RFC 5321, RFC 3207, RFC 8314.
 
 use std::net::SocketAddr;
@@ -14,56 +15,56 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 
-/// The longest e-mail, in bytes.
+/// The maximum size of an email, in bytes.
 const EMAIL_BYTES_MAX: usize = 4 << 20;
 
-/// How the server answers an e-mail.
+/// How the server responds to an email.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    Take,
-    /// Answers this instead of 250 after the text, e.g. `451 later`.
-    Say(&'static str),
-    /// Closes the connection after reading the text.
+    Accept,
+    /// Sends this reply instead of 250 after the content, for example `451 later`.
+    Reply(&'static str),
+    /// Closes the connection after reading the content.
     Reset,
-    /// Accepts the e-mail, but closes the connection before answering.
-    TakeAndReset,
-    /// Answers nothing for this time, then closes the connection.
+    /// Accepts the email, but closes the connection before replying.
+    AcceptAndReset,
+    /// Sends nothing for this long, then closes the connection.
     Stall(Duration),
-    /// Accepts the e-mail, but answers only after this time.
-    TakeLate(Duration),
+    /// Accepts the email, but delays the reply for this long.
+    AcceptLate(Duration),
 }
 
-/// An e-mail as it was received.
+/// A received email.
 #[derive(Debug, Clone)]
-pub struct Came {
+pub struct Incoming {
     pub from: String,
     pub to: Vec<String>,
     pub text: Vec<u8>,
-    pub taken: bool,
-    /// True when it came over TLS.
-    pub is_secret: bool,
+    pub accepted: bool,
+    /// Whether it arrived over TLS.
+    pub is_tls: bool,
 }
 
-/// When a server speaks TLS.
+/// The server's TLS mode.
 #[derive(Clone)]
 pub enum Tls {
     Never,
-    /// After the client sends STARTTLS.
+    /// TLS starts after the client sends STARTTLS.
     StartTls(Arc<ServerConfig>),
-    FromTheFirstByte(Arc<ServerConfig>),
+    Implicit(Arc<ServerConfig>),
 }
 
-type Decide = dyn Fn(&Came, usize) -> Verdict + Send + Sync;
+type Decide = dyn Fn(&Incoming, usize) -> Verdict + Send + Sync;
 
 /// State that all connections share.
 #[derive(Clone)]
 struct Shared {
-    came: Arc<Mutex<Vec<Came>>>,
+    received: Arc<Mutex<Vec<Incoming>>>,
     /// Commands that were sent without TLS.
-    open: Arc<Mutex<Vec<String>>>,
+    plaintext: Arc<Mutex<Vec<String>>>,
     decide: Arc<Mutex<Arc<Decide>>>,
-    /// The first four letters of a command that is refused, and the answer to it.
-    refuses: Arc<Mutex<Option<(&'static str, &'static str)>>>,
+    /// The first four letters of a command to reject, and the reply to it.
+    rejection: Arc<Mutex<Option<(&'static str, &'static str)>>>,
     tls: Tls,
 }
 
@@ -75,29 +76,30 @@ pub struct SmtpServer {
 }
 
 impl SmtpServer {
-    /// Listens on a free port of this machine and accepts every e-mail.
+    /// Listens on a free loopback port and accepts every email.
     /// # Errors
-    /// It cannot listen.
+    /// The port cannot be bound.
     pub async fn start() -> anyhow::Result<SmtpServer> {
         SmtpServer::start_with(Tls::Never).await
     }
 
     /// Like `start`, with TLS.
     /// # Errors
-    /// As `start`.
+    /// Same as `start`.
     pub async fn start_with(tls: Tls) -> anyhow::Result<SmtpServer> {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let address = listener.local_addr()?;
-        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Verdict::Take)));
-        let shared = Shared { came: Arc::default(), open: Arc::default(), decide, refuses: Arc::default(), tls };
+        let decide: Arc<Mutex<Arc<Decide>>> = Arc::new(Mutex::new(Arc::new(|_, _| Verdict::Accept)));
+        let shared =
+            Shared { received: Arc::default(), plaintext: Arc::default(), decide, rejection: Arc::default(), tls };
         let mut tasks = JoinSet::new();
-        let of_all = shared.clone();
+        let server_state = shared.clone();
         tasks.spawn(async move {
             let mut open = JoinSet::new();
             while let Ok((socket, _)) = listener.accept().await {
-                let shared = of_all.clone();
+                let shared = server_state.clone();
                 open.spawn(async move {
-                    // An error here only means that the client went away.
+                    // An error here only means that the client disconnected.
                     let _ = connection(socket, &shared).await;
                 });
             }
@@ -109,46 +111,46 @@ impl SmtpServer {
         format!("smtp-plain://{}", self.address)
     }
 
-    /// Sets how e-mails are answered from now on. `decide` gets the e-mail and the number of e-mails before it.
-    pub fn decide(&self, decide: impl Fn(&Came, usize) -> Verdict + Send + Sync + 'static) {
+    /// Sets the response to future emails. `decide` receives the email and the number of earlier emails.
+    pub fn decide(&self, decide: impl Fn(&Incoming, usize) -> Verdict + Send + Sync + 'static) {
         *self.shared.decide.lock() = Arc::new(decide);
     }
 
-    /// Sets the answer to one command, e.g. `MAIL`, from now on. `None`: all commands get their usual answers.
+    /// Overrides the reply to one command, such as `MAIL`. `None` restores the normal replies.
     pub fn refuse(&self, command: Option<(&'static str, &'static str)>) {
-        *self.shared.refuses.lock() = command;
+        *self.shared.rejection.lock() = command;
     }
 
-    /// All e-mails, in the order in which they came.
-    pub fn came(&self) -> Vec<Came> {
-        self.shared.came.lock().clone()
+    /// Returns all emails in order of arrival.
+    pub fn received(&self) -> Vec<Incoming> {
+        self.shared.received.lock().clone()
     }
 
-    pub fn taken(&self) -> Vec<Came> {
-        self.came().into_iter().filter(|came| came.taken).collect()
+    pub fn accepted(&self) -> Vec<Incoming> {
+        self.received().into_iter().filter(|email| email.accepted).collect()
     }
 
-    /// The commands that came without TLS, one line each.
-    pub fn said_openly(&self) -> Vec<String> {
-        self.shared.open.lock().clone()
+    /// Returns the command lines that arrived without TLS.
+    pub fn plaintext_commands(&self) -> Vec<String> {
+        self.shared.plaintext.lock().clone()
     }
 }
 
 async fn connection(socket: TcpStream, shared: &Shared) -> anyhow::Result<()> {
     match &shared.tls {
-        Tls::FromTheFirstByte(config) => {
+        Tls::Implicit(config) => {
             let socket = TlsAcceptor::from(config.clone()).accept(socket).await?;
-            let mut talk = Talk { socket: BufReader::new(socket), is_secret: true, shared };
-            talk.greet().await?;
-            talk.go_on().await?;
+            let mut session = SmtpSession { socket: BufReader::new(socket), is_tls: true, shared };
+            session.greet().await?;
+            session.serve().await?;
         }
         Tls::Never | Tls::StartTls(_) => {
-            let mut talk = Talk { socket: BufReader::new(socket), is_secret: false, shared };
-            talk.greet().await?;
-            if let (true, Tls::StartTls(config)) = (talk.go_on().await?, &shared.tls) {
-                // Bytes that the client sent after STARTTLS without waiting are dropped, because they were not under TLS.
-                let socket = TlsAcceptor::from(config.clone()).accept(talk.socket.into_inner()).await?;
-                Talk { socket: BufReader::new(socket), is_secret: true, shared }.go_on().await?;
+            let mut session = SmtpSession { socket: BufReader::new(socket), is_tls: false, shared };
+            session.greet().await?;
+            if let (true, Tls::StartTls(config)) = (session.serve().await?, &shared.tls) {
+                // Bytes that the client pipelined after STARTTLS are discarded, because they were not encrypted.
+                let socket = TlsAcceptor::from(config.clone()).accept(session.socket.into_inner()).await?;
+                SmtpSession { socket: BufReader::new(socket), is_tls: true, shared }.serve().await?;
             }
         }
     }
@@ -156,33 +158,33 @@ async fn connection(socket: TcpStream, shared: &Shared) -> anyhow::Result<()> {
 }
 
 /// One connection, with or without TLS.
-struct Talk<'a, S> {
+struct SmtpSession<'a, S> {
     socket: BufReader<S>,
-    is_secret: bool,
+    is_tls: bool,
     shared: &'a Shared,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Talk<'_, S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> SmtpSession<'_, S> {
     async fn greet(&mut self) -> anyhow::Result<()> {
         Ok(self.socket.write_all(b"220 sink.example ESMTP\r\n").await?)
     }
 
-    /// Answers commands until the connection ends. Returns true when the client starts TLS.
-    async fn go_on(&mut self) -> anyhow::Result<bool> {
-        // `at` is the index of the last e-mail of this connection.
+    /// Handles commands until the connection closes. Returns true if the client starts TLS.
+    async fn serve(&mut self) -> anyhow::Result<bool> {
+        // `at` is the index of the last email of this connection.
         let (mut from, mut to, mut at) = (String::new(), Vec::new(), 0);
-        let offers_tls = !self.is_secret && matches!(self.shared.tls, Tls::StartTls(_));
+        let offers_tls = !self.is_tls && matches!(self.shared.tls, Tls::StartTls(_));
         loop {
             let mut line = String::new();
             if self.socket.read_line(&mut line).await? == 0 {
                 return Ok(false);
             }
-            if !self.is_secret {
-                self.shared.open.lock().push(line.trim_end().to_owned());
+            if !self.is_tls {
+                self.shared.plaintext.lock().push(line.trim_end().to_owned());
             }
             let verb = line.get(..4).unwrap_or_default().to_ascii_uppercase();
-            let refusal = self.shared.refuses.lock().filter(|(command, _)| *command == verb).map(|(_, said)| said);
-            let said = match verb.as_str() {
+            let refusal = self.shared.rejection.lock().filter(|(command, _)| *command == verb).map(|(_, reply)| reply);
+            let reply = match verb.as_str() {
                 _ if refusal.is_some() => refusal.unwrap_or_default(),
                 "EHLO" if offers_tls => "250-sink.example\r\n250-8BITMIME\r\n250-STARTTLS\r\n250 SIZE 4194304",
                 "EHLO" => "250-sink.example\r\n250-8BITMIME\r\n250-AUTH PLAIN LOGIN\r\n250 SIZE 4194304",
@@ -202,12 +204,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<'_, S> {
                 "DATA" => {
                     self.socket.write_all(b"354 go on\r\n").await?;
                     let text = data(&mut self.socket).await?;
-                    let is_secret = self.is_secret;
-                    let came = Came { from: from.clone(), to: to.clone(), text, taken: false, is_secret };
-                    let (number, said) = verdict(came, self.shared).await;
+                    let is_tls = self.is_tls;
+                    let email = Incoming { from: from.clone(), to: to.clone(), text, accepted: false, is_tls };
+                    let (number, reply) = verdict(email, self.shared).await;
                     at = number;
-                    match said {
-                        Some(said) => said,
+                    match reply {
+                        Some(reply) => reply,
                         None => return Ok(false),
                     }
                 }
@@ -218,41 +220,41 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<'_, S> {
                 }
                 _ => "502 what?",
             };
-            self.socket.write_all(format!("{said}\r\n").as_bytes()).await?;
-            if said == TAKEN
-                && let Some(last) = self.shared.came.lock().get_mut(at)
+            self.socket.write_all(format!("{reply}\r\n").as_bytes()).await?;
+            if reply == ACCEPTED
+                && let Some(last) = self.shared.received.lock().get_mut(at)
             {
-                last.taken = true;
+                last.accepted = true;
             }
         }
     }
 }
 
-const TAKEN: &str = "250 taken";
+const ACCEPTED: &str = "250 taken";
 
-/// Stores the e-mail. Returns its index and the answer; `None` closes the connection without one.
-async fn verdict(came: Came, shared: &Shared) -> (usize, Option<&'static str>) {
+/// Stores the email. Returns its index and the reply, or `None` to close the connection without a reply.
+async fn verdict(email: Incoming, shared: &Shared) -> (usize, Option<&'static str>) {
     let decide = shared.decide.lock().clone();
     let (at, verdict) = {
-        let mut all = shared.came.lock();
-        let (at, verdict) = (all.len(), decide(&came, all.len()));
-        all.push(Came { taken: verdict == Verdict::TakeAndReset, ..came });
+        let mut all = shared.received.lock();
+        let (at, verdict) = (all.len(), decide(&email, all.len()));
+        all.push(Incoming { accepted: verdict == Verdict::AcceptAndReset, ..email });
         (at, verdict)
     };
-    let said = match verdict {
-        Verdict::Take => Some(TAKEN),
-        Verdict::Say(said) => Some(said),
-        Verdict::Reset | Verdict::TakeAndReset => None,
-        Verdict::TakeLate(time) => {
+    let reply = match verdict {
+        Verdict::Accept => Some(ACCEPTED),
+        Verdict::Reply(reply) => Some(reply),
+        Verdict::Reset | Verdict::AcceptAndReset => None,
+        Verdict::AcceptLate(time) => {
             tokio::time::sleep(time).await;
-            Some(TAKEN)
+            Some(ACCEPTED)
         }
         Verdict::Stall(time) => {
             tokio::time::sleep(time).await;
             None
         }
     };
-    (at, said)
+    (at, reply)
 }
 
 fn address(line: &str) -> anyhow::Result<String> {
@@ -265,12 +267,12 @@ async fn data<S: AsyncRead + Unpin>(socket: &mut BufReader<S>) -> anyhow::Result
     let mut text = Vec::new();
     loop {
         let mut line = Vec::new();
-        ensure!(socket.read_until(b'\n', &mut line).await? > 0, "it ended in the middle");
+        ensure!(socket.read_until(b'\n', &mut line).await? > 0, "the connection closed during DATA");
         if line == b".\r\n" {
             return Ok(text);
         }
         let line = line.strip_prefix(b".").unwrap_or(&line);
         text.extend_from_slice(line);
-        ensure!(text.len() <= EMAIL_BYTES_MAX, "it is too long");
+        ensure!(text.len() <= EMAIL_BYTES_MAX, "the email is too large");
     }
 }

@@ -1,4 +1,5 @@
-//! A plain WebSocket to one node that never reconnects. Invariant: callers get exactly what the node wrote, the close code included.
+//! A plain WebSocket to one node that never reconnects.
+//! Invariant: callers get exactly what the node sent, including the close code.
 
 use std::time::Duration;
 
@@ -15,17 +16,17 @@ use tokio_tungstenite::tungstenite::protocol::Message;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 
-/// What was received from the node.
+/// The result of reading from the socket.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Came {
+pub enum Incoming {
     Frame(Value),
     /// The connection was closed, with the code if there was one.
     Closed(Option<u16>),
-    /// Nothing came within the given time.
+    /// Nothing arrived before the timeout.
     Nothing,
 }
 
-/// One socket.
+/// A WebSocket connection to a node.
 pub struct Socket {
     stream: WebSocketStream<TcpStream>,
 }
@@ -33,22 +34,22 @@ pub struct Socket {
 impl Socket {
     /// Connects and upgrades to a WebSocket.
     /// # Errors
-    /// Nobody listens, or the node refuses the upgrade.
+    /// The connection fails, or the node refuses the upgrade.
     pub async fn open(addr: &str) -> anyhow::Result<Socket> {
         Socket::open_for(addr, None).await
     }
 
-    /// Like `open`, but as a proxy that names the client's address in `x-forwarded-for`.
+    /// Like `open`, but acts as a proxy that sends the client's address in `x-forwarded-for`.
     /// # Errors
-    /// As `open`.
+    /// Same as `open`.
     pub async fn open_for(addr: &str, client: Option<&str>) -> anyhow::Result<Socket> {
         let headers: Vec<_> = client.map(|client| ("x-forwarded-for", client)).into_iter().collect();
         Socket::open_with(addr, &headers).await
     }
 
-    /// Like `open`, with further headers.
+    /// Like `open`, with additional headers.
     /// # Errors
-    /// As `open`.
+    /// Same as `open`.
     pub async fn open_with(addr: &str, headers: &[(&'static str, &str)]) -> anyhow::Result<Socket> {
         let connecting = async {
             let stream = TcpStream::connect(addr).await?;
@@ -61,12 +62,12 @@ impl Socket {
             let (stream, _) = tokio_tungstenite::client_async(request, stream).await?;
             Ok(Socket { stream })
         };
-        tokio::time::timeout(CONNECT_WITHIN, connecting).await.context("no upgrade in time")?
+        tokio::time::timeout(CONNECT_WITHIN, connecting).await.context("the WebSocket upgrade timed out")?
     }
 
-    /// Connects and says hello, with at most one session to resume.
+    /// Connects and sends `hello`, with at most one session to resume.
     /// # Errors
-    /// As `open`, or the node sends no welcome.
+    /// Same as `open`, or the node sends no welcome.
     pub async fn hello(addr: &str, token: &str, resume: Option<(SessionId, u64)>) -> anyhow::Result<Socket> {
         let mut socket = Socket::open(addr).await?;
         let resume = resume.map(|(session, seq)| json!({"session": session.to_string(), "seq": seq}));
@@ -74,8 +75,8 @@ impl Socket {
         let device = format!("bare-{}", std::process::id());
         socket.send(&json!({"id": 1, "hello": {"token": token, "device": device, "resume": resume}})).await?;
         match socket.next(CONNECT_WITHIN).await? {
-            Came::Frame(frame) if !frame["welcome"].is_null() => Ok(socket),
-            other => bail!("no welcome: {other:?}"),
+            Incoming::Frame(frame) if !frame["welcome"].is_null() => Ok(socket),
+            other => bail!("expected a welcome, got {other:?}"),
         }
     }
 
@@ -104,7 +105,7 @@ impl Socket {
         Ok(self.stream.send(message).await?)
     }
 
-    /// Writes bytes below the WebSocket layer.
+    /// Writes raw bytes to the TCP stream, bypassing WebSocket framing.
     /// # Errors
     /// The socket is broken.
     pub async fn send_bytes(&mut self, bytes: &[u8]) -> anyhow::Result<()> {
@@ -113,34 +114,34 @@ impl Socket {
         Ok(self.stream.get_mut().write_all(bytes).await?)
     }
 
-    /// The next frame or close, or `Nothing` after `within`.
+    /// Returns the next frame or close, or `Nothing` after `within`.
     /// # Errors
     /// A frame is not JSON.
-    pub async fn next(&mut self, within: Duration) -> anyhow::Result<Came> {
+    pub async fn next(&mut self, within: Duration) -> anyhow::Result<Incoming> {
         let deadline = tokio::time::Instant::now() + within;
         loop {
             let Ok(message) = tokio::time::timeout_at(deadline, self.stream.next()).await else {
-                return Ok(Came::Nothing);
+                return Ok(Incoming::Nothing);
             };
             match message {
-                Some(Ok(Message::Text(text))) => return Ok(Came::Frame(serde_json::from_str(&text)?)),
-                Some(Ok(Message::Close(close))) => return Ok(Came::Closed(close.map(|close| close.code.into()))),
+                Some(Ok(Message::Text(text))) => return Ok(Incoming::Frame(serde_json::from_str(&text)?)),
+                Some(Ok(Message::Close(close))) => return Ok(Incoming::Closed(close.map(|close| close.code.into()))),
                 Some(Ok(_)) => {}
-                None | Some(Err(_)) => return Ok(Came::Closed(None)),
+                None | Some(Err(_)) => return Ok(Incoming::Closed(None)),
             }
         }
     }
 
-    /// Sends a request and waits for the answer with the same id. Pushes that come before it are added to `pushes`.
+    /// Sends a request and waits for the response with the same ID. Pushes that arrive first are added to `pushes`.
     /// # Errors
-    /// No answer in time, or the socket is closed.
+    /// The wait times out, or the socket is closed.
     pub async fn ask(&mut self, frame: &Value, within: Duration, pushes: &mut Vec<Value>) -> anyhow::Result<Value> {
         self.send(frame).await?;
         loop {
             match self.next(within).await? {
-                Came::Frame(answer) if answer["id"] == frame["id"] => return Ok(answer),
-                Came::Frame(push) => pushes.push(push),
-                other => bail!("instead of an answer to {frame}: {other:?}"),
+                Incoming::Frame(answer) if answer["id"] == frame["id"] => return Ok(answer),
+                Incoming::Frame(push) => pushes.push(push),
+                other => bail!("expected a response to {frame}, got {other:?}"),
             }
         }
     }

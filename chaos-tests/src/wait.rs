@@ -2,24 +2,24 @@
 
 use std::time::{Duration, Instant};
 
-/// Pause between two checks of the condition.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+/// The interval between checks of the condition.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Calls `look` until it returns a value.
+/// Calls `probe` until it returns a value.
 /// # Errors
-/// `look` returned nothing within `within`. The text names `what`.
-pub async fn until<T>(what: &str, within: Duration, mut look: impl AsyncFnMut() -> Option<T>) -> anyhow::Result<T> {
+/// The timeout `within` expires. The error includes `what`.
+pub async fn until<T>(what: &str, within: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> anyhow::Result<T> {
     let deadline = Instant::now() + within;
     loop {
-        if let Some(found) = look().await {
+        if let Some(found) = probe().await {
             return Ok(found);
         }
-        anyhow::ensure!(Instant::now() < deadline, "not within {within:?}: {what}");
-        pause(LOOK_EVERY).await;
+        anyhow::ensure!(Instant::now() < deadline, "timed out after {within:?} waiting for: {what}");
+        pause(POLL_INTERVAL).await;
     }
 }
 
-/// A pause that is part of a load or a fault. Never use it to wait for a condition.
+/// Sleeps as part of a workload or a fault. Never use it to wait for a condition.
 pub async fn pause(time: Duration) {
     tokio::time::sleep(time).await;
 }

@@ -1,5 +1,6 @@
-//! Runs the load of the cluster tests: visitors send without pause, and agents answer some messages. `oracle` checks the outcome.
-//! `talk` is the load of longer runs, in which people use every feature. Invariant: an operation is recorded before its request is sent.
+//! Runs the workload of the cluster tests: visitors send continuously, and agents reply to some messages. `oracle`
+//! checks the outcome. Longer runs use the workload in `talk`, which exercises every feature.
+//! Invariant: an operation is recorded before its request is sent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,36 +16,37 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::cluster::{Cluster, SITE};
-use crate::history::{self, Body, ClientId, DeviceId, OpId, Recorder, Reply, Seq, What, Who};
+use crate::history::{self, Actor, Body, ClientId, DeviceId, OpId, Recorder, Reply, Request, Seq};
 use crate::talk::number_of;
-use crate::talk::recording::{Told, ended, name};
+use crate::talk::recording::{ClientRecorder, name, record_result};
 use crate::wait;
 
 /// The password of every agent.
 pub const PASSWORD: &str = "a password of the tests";
-/// Most sends of one visitor that may be without an ack.
-const UNDER_WAY_MAX: usize = 4;
-/// After the load has stopped, all sends must be acked within this time.
+/// The maximum number of unacknowledged sends per visitor.
+const IN_FLIGHT_MAX: usize = 4;
+/// After the workload stops, all sends must be acked within this time.
 const LAST_ACKS_WITHIN: Duration = Duration::from_secs(60);
 
-/// Settings of the load.
+/// The settings of the workload.
 #[derive(Debug, Clone)]
 pub struct Shape {
     pub visitors: usize,
     pub agents: usize,
-    /// Write every frame twice.
+    /// Whether clients send every frame twice.
     pub send_twice: bool,
-    /// Move every client to another node this often.
+    /// How often every client reconnects to another node.
     pub hop_every: Option<Duration>,
-    /// Agents answer every n-th message of a visitor. 0: never.
+    /// Agents reply to every n-th message of a visitor, or never if this is 0.
     pub answer_every: u64,
-    /// An agent closes a conversation after so many messages of its visitor. 0: never.
+    /// An agent closes a conversation after this many visitor messages, or never if this is 0.
     pub close_after: u64,
-    /// Pause between two messages of all visitors together. It is not 0, because three nodes and their clients share few cores.
+    /// The interval between messages, across all visitors. It is not 0, because three nodes and their clients share a
+    /// few cores.
     pub send_every: Duration,
     /// The transport that every client uses.
     pub via: Via,
-    /// `host:port` of a proxy through which every client connects. `None`: clients connect to the nodes.
+    /// The `host:port` of a proxy for all clients. With `None`, clients connect directly to the nodes.
     pub proxy: Option<String>,
 }
 
@@ -76,7 +78,7 @@ pub struct Acked {
     pub session: SessionId,
     pub seq: u64,
     pub text: String,
-    /// From the send to its ack, reconnects included.
+    /// The time from the send to its ack, including reconnects.
     pub took: Duration,
 }
 
@@ -88,12 +90,12 @@ pub struct Visitor {
     pub party: Party,
 }
 
-/// The running load.
+/// The running workload.
 pub struct Workload {
     pub visitors: Vec<Visitor>,
     pub agents: Vec<AgentId>,
-    /// What every client did and was told.
-    pub book: Recorder,
+    /// The history of every client's requests and received events.
+    pub recorder: Recorder,
     clients: Vec<ChatClient>,
     stop: Arc<AtomicBool>,
     acked: Arc<Mutex<Vec<Acked>>>,
@@ -111,7 +113,7 @@ impl Workload {
         let mut load = Workload {
             visitors: Vec::new(),
             agents: Vec::new(),
-            book: Recorder::in_memory(move || since.elapsed().as_micros() as u64),
+            recorder: Recorder::in_memory(move || since.elapsed().as_micros() as u64),
             clients: Vec::new(),
             stop: Arc::default(),
             acked: Arc::default(),
@@ -146,9 +148,9 @@ impl Workload {
         let me = Party::Agent(login.agent);
         let config = Config { send_twice: shape.send_twice, via: shape.via, ..Config::new(nodes, login.token, me) };
         let (answers, answers_in) = mpsc::channel(4096);
-        let who = Who::Agent(history::AgentId::from(login.agent.to_string().as_str()));
+        let who = Actor::Agent(history::AgentId::from(login.agent.to_string().as_str()));
         let person = self.join(who, config, Some(answers));
-        self.senders.spawn(Desk { person, stop: self.stop.clone(), shape: shape.clone() }.answer(answers_in));
+        self.senders.spawn(Responder { person, stop: self.stop.clone(), shape: shape.clone() }.answer(answers_in));
         self.agents.push(login.agent);
         Ok(())
     }
@@ -161,7 +163,7 @@ impl Workload {
         let resume = vec![ResumePoint { session, seq: 0, last_n: 0 }];
         let (send_twice, via) = (shape.send_twice, shape.via);
         let config = Config { resume, send_twice, via, ..Config::new(nodes, new.token, party) };
-        let person = self.join(Who::Visitor(name(session)), config, None);
+        let person = self.join(Actor::Visitor(name(session)), config, None);
         let (stop, pace) = (self.stop.clone(), shape.send_every * shape.visitors as u32);
         self.senders.spawn(async move {
             let mut waiting = JoinSet::new();
@@ -172,7 +174,7 @@ impl Workload {
                     waiting.spawn(person.send(session, count, text).await.acked());
                     wait::pause(pace).await;
                 }
-                while waiting.len() >= UNDER_WAY_MAX || stopped {
+                while waiting.len() >= IN_FLIGHT_MAX || stopped {
                     let Some(done) = waiting.join_next().await else { return Ok(()) };
                     done?.with_context(|| format!("a message of visitor {number} in {session}"))?;
                 }
@@ -182,26 +184,26 @@ impl Workload {
         Ok(())
     }
 
-    /// Starts a client. An agent's new messages also go to `answers`.
-    fn join(&mut self, who: Who, config: Config, answers: Option<mpsc::Sender<Event<'static>>>) -> Person {
+    /// Starts a client. An agent's incoming events are also sent to `answers`.
+    fn join(&mut self, who: Actor, config: Config, answers: Option<mpsc::Sender<Event<'static>>>) -> Person {
         let id = ClientId(self.clients.len() as u64 + 1);
-        self.book.record(Body::Client { client: id, who });
+        self.recorder.record(Body::Client { client: id, who });
         let (client, mut items) = ChatClient::start(config);
         self.clients.push(client.clone());
-        let mut told = Told::new(self.book.clone(), id);
+        let mut client_recorder = ClientRecorder::new(self.recorder.clone(), id);
         self.readers.spawn(async move {
             while let Some(item) = items.recv().await {
-                told.record(&item, number_of);
+                client_recorder.record(&item, number_of);
                 if let (Item::Event(event), Some(answers)) = (item, &answers) {
-                    // When the queue is full, the agent only answers fewer messages.
+                    // If the queue is full, the agent just replies to fewer messages.
                     let _ = answers.try_send(event);
                 }
             }
         });
-        Person { client, id, book: self.book.clone(), acked: self.acked.clone() }
+        Person { client, id, recorder: self.recorder.clone(), acked: self.acked.clone() }
     }
 
-    /// Acks so far.
+    /// Returns the number of acks so far.
     pub fn acks(&self) -> u64 {
         self.acked.lock().len() as u64
     }
@@ -211,32 +213,32 @@ impl Workload {
         self.acked.lock().clone()
     }
 
-    /// Waits until `more` further acks have come.
+    /// Waits for `more` additional acks.
     /// # Errors
-    /// They do not come in time: the load is stuck.
-    pub async fn talk(&self, more: u64, within: Duration) -> anyhow::Result<()> {
+    /// The wait times out, which means that the workload is stuck.
+    pub async fn wait_for_acks(&self, more: u64, within: Duration) -> anyhow::Result<()> {
         let goal = self.acks() + more;
-        let what = format!("{more} further acks");
+        let what = format!("{more} more acks");
         wait::until(&what, within, async || (self.acks() >= goal).then_some(())).await
     }
 
-    /// Stops the load: no new message is sent, and every open send gets its ack.
+    /// Stops sending new messages, and waits for the acks of all pending sends.
     /// # Errors
-    /// A send was refused for good, or is not acked in time.
+    /// A send is permanently rejected, or is not acked in time.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
         self.stop.store(true, Ordering::Relaxed);
-        let ended = async {
+        let finished = async {
             while let Some(done) = self.senders.join_next().await {
                 done??;
             }
             while self.hops.join_next().await.is_some() {}
             Ok(())
         };
-        tokio::time::timeout(LAST_ACKS_WITHIN, ended).await.context("sends without an ack")?
+        tokio::time::timeout(LAST_ACKS_WITHIN, finished).await.context("timed out waiting for the last acks")?
     }
 
-    /// How long sends waited for their acks: the 99th percentile, and the longest.
-    pub fn waits(&self) -> (Duration, Duration) {
+    /// Returns the 99th percentile and the maximum of the time from send to ack.
+    pub fn ack_latencies(&self) -> (Duration, Duration) {
         let mut took: Vec<Duration> = self.acked.lock().iter().map(|acked| acked.took).collect();
         took.sort_unstable();
         let at = |part: usize| took.get(took.len() * part / 1000).or(took.last()).copied().unwrap_or_default();
@@ -249,16 +251,16 @@ impl Workload {
     }
 }
 
-/// A client of the load, which records what it does.
+/// A workload client that records its operations.
 #[derive(Clone)]
 struct Person {
     client: ChatClient,
     id: ClientId,
-    book: Recorder,
+    recorder: Recorder,
     acked: Arc<Mutex<Vec<Acked>>>,
 }
 
-/// A message whose ack has not come yet.
+/// A message that is waiting for its ack.
 struct Sending {
     by: Person,
     op: OpId,
@@ -272,18 +274,19 @@ impl Person {
     /// Sends the client's `n`-th message to this session. Messages arrive in the order of these calls.
     async fn send(&self, session: SessionId, n: u64, text: String) -> Sending {
         let device = DeviceId::from(format!("device-{}", self.id).as_str());
-        let op =
-            self.book.invoke(self.id, What::Send { session: name(session), device, n, text: text.as_str().into() });
+        let op = self
+            .recorder
+            .invoke(self.id, Request::Send { session: name(session), device, n, text: text.as_str().into() });
         let since = Instant::now();
         let pending = self.client.enqueue(session, text.clone()).await;
         Sending { by: self.clone(), op, session, text, since, pending }
     }
 
-    /// Closes the conversation that has the event `seen`.
+    /// Closes the conversation that contains the event `seen`.
     async fn close(&self, session: SessionId, seen: u64) -> Result<(), ClientError> {
-        let op = self.book.invoke(self.id, What::Close { session: name(session), seen: Some(seen) });
+        let op = self.recorder.invoke(self.id, Request::Close { session: name(session), seen: Some(seen) });
         let closed = self.client.close_seen(session, seen).await;
-        ended(&self.book, op, closed.clone().map(|()| None));
+        record_result(&self.recorder, op, closed.clone().map(|()| None));
         closed
     }
 }
@@ -296,7 +299,7 @@ impl Sending {
             Err(error) => Err(error),
         };
         let reply = acked.clone().map(|ack| Some(Reply::Sent { seq: Seq(ack.seq), ts: ack.ts, dup: ack.dup }));
-        ended(&by.book, op, reply);
+        record_result(&by.recorder, op, reply);
         let seq = acked?.seq;
         by.acked.lock().push(Acked { session, seq, text, took: since.elapsed() });
         Ok(())
@@ -304,21 +307,21 @@ impl Sending {
 }
 
 /// An agent that answers messages and closes conversations.
-struct Desk {
+struct Responder {
     person: Person,
     stop: Arc<AtomicBool>,
     shape: Shape,
 }
 
-impl Desk {
+impl Responder {
     async fn answer(self, mut events: mpsc::Receiver<Event<'static>>) -> anyhow::Result<()> {
-        let (mut heard, mut sent) = (BTreeMap::<SessionId, u64>::new(), BTreeMap::<SessionId, u64>::new());
+        let (mut received, mut sent) = (BTreeMap::<SessionId, u64>::new(), BTreeMap::<SessionId, u64>::new());
         while !self.stop.load(Ordering::Relaxed) {
             let Ok(event) = tokio::time::timeout(Duration::from_millis(200), events.recv()).await else { continue };
             let Some(event) = event else { break };
             let EventKind::Message { from: Party::Visitor(_), .. } = event.kind else { continue };
             let session = event.session;
-            let count = heard.entry(session).or_default();
+            let count = received.entry(session).or_default();
             *count += 1;
             let done = if self.shape.close_after > 0 && *count >= self.shape.close_after {
                 *count = 0;
@@ -331,7 +334,7 @@ impl Desk {
                 continue;
             };
             match done {
-                // The conversation ended meanwhile, or another agent has it now. The checkers judge whether that is so.
+                // The conversation was closed or reassigned in the meantime. The checkers verify that.
                 Err(ClientError::Refused(_)) if self.shape.close_after > 0 => {}
                 done => done.with_context(|| format!("an agent in {session}"))?,
             }

@@ -1,5 +1,5 @@
-//! Runs a cluster of real `everdesk` processes: founds it, lets nodes join, and ends and restarts them.
-//! Invariant: dropping it ends every process that it started, by its id.
+//! Runs a cluster of real `everdesk` processes: bootstraps it, joins nodes, and stops and restarts them.
+//! Invariant: dropping the cluster kills every process that it started, by PID.
 
 mod places;
 mod process;
@@ -18,14 +18,14 @@ pub use places::{binary, directory, free_port, is_in_memory, start_args};
 pub use process::{NodeProcess, cpu_of, rss_bytes_of, steal_time};
 pub use status::{ReplicaStatus, ShardStatus, Status};
 
-use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};
+use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
 use crate::{http, wait};
 
 /// A node must be ready within this time.
 const READY_WITHIN: Duration = Duration::from_secs(60);
 /// A new cluster must have all its voters and evenly spread leaders within this time.
 const SETTLED_WITHIN: Duration = Duration::from_secs(60);
-/// One call of the command line must end within this time.
+/// The timeout for one CLI command.
 const COMMAND_WITHIN: Duration = Duration::from_secs(60);
 
 /// The site that a new cluster has.
@@ -33,12 +33,12 @@ pub const SITE: &str = "demo";
 
 /// One node, running or not.
 pub struct Node {
-    /// The node's number, from 1 like the cluster's own ids.
+    /// The node's number. It starts at 1, like the cluster's own IDs.
     pub number: u64,
     pub data_dir: PathBuf,
     /// Everything that the process printed and logged.
     pub log: PathBuf,
-    /// `host:port` for clients.
+    /// The `host:port` for clients.
     pub client: String,
     pub peer: String,
     pub admin: String,
@@ -46,7 +46,7 @@ pub struct Node {
     binary: PathBuf,
     /// The value of `--zone`.
     zone: String,
-    /// The node was removed from the cluster, so nothing is asked of it.
+    /// Whether the node was removed from the cluster, so that it gets no more requests.
     removed: bool,
 }
 
@@ -61,51 +61,51 @@ pub struct Cluster {
     nodes: Vec<Node>,
     binary: PathBuf,
     pub args: Vec<String>,
-    /// A command before the node's program that replaces itself by it, such as `env`.
+    /// A wrapper command that execs the node's binary, such as `env`.
     prefix: Vec<String>,
-    /// The network in which each node has its own address. `None`: all nodes listen on 127.0.0.1.
+    /// The network in which each node has its own address. With `None`, all nodes listen on 127.0.0.1.
     network: Option<Network>,
-    // Last, because the directory must be dropped after the processes that write into it.
+    // This field is last, because the directory must be dropped after the processes that write to it.
     dir: tempfile::TempDir,
 }
 
 impl Cluster {
-    /// Starts `count` nodes: the first founds the cluster, and the others join with a token each. Returns once all are voters everywhere.
+    /// Starts `count` nodes. The first bootstraps the cluster, and the others join. Returns once it has settled.
     /// # Errors
-    /// A node does not start or settle in time. The text contains the end of its log.
+    /// A node does not start or settle in time. The error includes the end of its log.
     pub async fn start(count: usize) -> anyhow::Result<Cluster> {
         Self::start_with(count, &[]).await
     }
 
-    /// Like `start`, with further arguments for `everdesk start`.
+    /// Like `start`, with additional arguments for `everdesk start`.
     /// # Errors
-    /// As `start`.
+    /// Same as `start`.
     pub async fn start_with(count: usize, args: &[&str]) -> anyhow::Result<Cluster> {
         let mut cluster = Self::empty(args)?;
-        cluster.found(count).await?;
+        cluster.bootstrap(count).await?;
         Ok(cluster)
     }
 
     /// Like `start`, with another build of `everdesk`.
     /// # Errors
-    /// As `start`.
+    /// Same as `start`.
     pub async fn start_build(binary: PathBuf, count: usize, args: &[&str]) -> anyhow::Result<Cluster> {
         let mut cluster = Cluster { binary, ..Self::empty(args)? };
-        cluster.found(count).await?;
+        cluster.bootstrap(count).await?;
         Ok(cluster)
     }
 
     /// Like `start`, in a network namespace that can lose packets.
     /// # Errors
-    /// As `start`, or the reason from `Network::available`.
+    /// Same as `start`, or `Network::available` fails.
     pub async fn start_in(network: Network) -> anyhow::Result<Cluster> {
         let count = network.nodes() as usize;
         let mut cluster = Cluster { network: Some(network), ..Self::empty(&[])? };
-        cluster.found(count).await?;
+        cluster.bootstrap(count).await?;
         Ok(cluster)
     }
 
-    async fn found(&mut self, count: usize) -> anyhow::Result<()> {
+    async fn bootstrap(&mut self, count: usize) -> anyhow::Result<()> {
         for _ in 0..count {
             let number = self.add_node(None)?;
             self.run(number).await?;
@@ -128,17 +128,17 @@ impl Cluster {
         Ok(Cluster { nodes: Vec::new(), binary: binary()?, args, prefix: Vec::new(), network: None, dir: directory()? })
     }
 
-    /// Starts a single node with `variable`, a `NAME=value`, in its environment.
+    /// Starts a single node with `variable`, given as `NAME=value`, in its environment.
     /// # Errors
-    /// As `start`.
-    pub async fn start_one_where(variable: &str, args: &[&str]) -> anyhow::Result<Cluster> {
-        Self::start_one_behind(&["/usr/bin/env", variable], args).await
+    /// Same as `start`.
+    pub async fn start_one_with_env(variable: &str, args: &[&str]) -> anyhow::Result<Cluster> {
+        Self::start_one_with_prefix(&["/usr/bin/env", variable], args).await
     }
 
-    /// Starts a single node behind a command that replaces itself by it.
+    /// Starts a single node through a wrapper command that execs it.
     /// # Errors
-    /// As `start`.
-    pub async fn start_one_behind(prefix: &[&str], args: &[&str]) -> anyhow::Result<Cluster> {
+    /// Same as `start`.
+    pub async fn start_one_with_prefix(prefix: &[&str], args: &[&str]) -> anyhow::Result<Cluster> {
         let mut cluster = Self::empty(args)?;
         cluster.prefix = prefix.iter().map(|&part| part.to_owned()).collect();
         let number = cluster.add_node(None)?;
@@ -147,7 +147,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Adds a node without starting it. `data_dir` replaces its default directory below the cluster's.
+    /// Adds a node without starting it. `data_dir` overrides its default directory inside the cluster's.
     /// # Errors
     /// There is no free port.
     pub fn add_node(&mut self, data_dir: Option<PathBuf>) -> anyhow::Result<u64> {
@@ -173,9 +173,9 @@ impl Cluster {
         Ok(number)
     }
 
-    /// Adds a node with `data_dir` and the addresses of node `number` of another cluster. That node must not run.
+    /// Adds a node with `data_dir` and the addresses of node `number` of another cluster, which must be stopped.
     /// # Errors
-    /// As `add_node`.
+    /// Same as `add_node`.
     pub fn add_in_place_of(&mut self, data_dir: PathBuf, other: &Cluster, number: u64) -> anyhow::Result<u64> {
         let added = self.add_node(Some(data_dir))?;
         let (client, peer, admin) = {
@@ -194,7 +194,7 @@ impl Cluster {
 
     /// Runs a command that needs no node, and returns what it prints.
     /// # Errors
-    /// The command fails. The text contains its output.
+    /// The command fails. The error includes its output.
     pub async fn offline(&self, args: &[&str], input: &str) -> anyhow::Result<String> {
         let mut child = tokio::process::Command::new(&self.binary)
             .args(args)
@@ -208,15 +208,15 @@ impl Cluster {
             let _ = stdin.write_all(input.as_bytes()).await;
         }
         let out = tokio::time::timeout(COMMAND_WITHIN, child.wait_with_output()).await;
-        let out = out.with_context(|| format!("`everdesk {}` hangs", args.join(" ")))??;
-        let (said, printed) = (String::from_utf8_lossy(&out.stderr), String::from_utf8_lossy(&out.stdout));
-        anyhow::ensure!(out.status.success(), "`everdesk {}`: {}: {printed}{said}", args.join(" "), out.status);
-        Ok(printed.into_owned())
+        let out = out.with_context(|| format!("`everdesk {}` timed out", args.join(" ")))??;
+        let (stderr, stdout) = (String::from_utf8_lossy(&out.stderr), String::from_utf8_lossy(&out.stdout));
+        anyhow::ensure!(out.status.success(), "`everdesk {}`: {}: {stdout}{stderr}", args.join(" "), out.status);
+        Ok(stdout.into_owned())
     }
 
     /// Starts another node in a zone, and waits until it is ready.
     /// # Errors
-    /// As `run`.
+    /// Same as `run`.
     pub async fn run_in(&mut self, zone: &str) -> anyhow::Result<u64> {
         let number = self.add_node(None)?;
         zone.clone_into(&mut self.node_mut(number).zone);
@@ -226,7 +226,7 @@ impl Cluster {
 
     /// Starts a node and waits until it is ready. A node with a new data directory gets a join token.
     /// # Errors
-    /// The node ends, or is not ready in time.
+    /// The node exits, or is not ready in time.
     pub async fn run(&mut self, number: u64) -> anyhow::Result<()> {
         self.spawn(number).await?;
         self.wait_ready(number).await
@@ -234,7 +234,7 @@ impl Cluster {
 
     /// Starts a node without waiting for it.
     /// # Errors
-    /// The binary cannot be executed, or node 1 gives no token.
+    /// The binary cannot be executed, or node 1 fails to issue a token.
     pub async fn spawn(&mut self, number: u64) -> anyhow::Result<()> {
         let is_new = !self.node(number).data_dir.join(".member").exists();
         let token = match is_new && number > 1 {
@@ -246,7 +246,7 @@ impl Cluster {
 
     /// Creates a token with which one node may join.
     /// # Errors
-    /// Node 1 gives no token.
+    /// Node 1 fails to issue a token.
     pub async fn join_token(&self) -> anyhow::Result<String> {
         let token = self.command(&["token", "create"], "").await?;
         Ok(token.lines().last().context("no token was printed")?.to_owned())
@@ -272,22 +272,22 @@ impl Cluster {
         let prefix = self
             .network
             .as_ref()
-            .map(|network| network.exec_in(End::Node(number)))
+            .map(|network| network.exec_in(Endpoint::Node(number)))
             .unwrap_or_else(|| self.prefix.clone());
         let node = self.node(number);
-        let process = NodeProcess::start_behind(&prefix, &node.binary, &args, &node.log)?;
+        let process = NodeProcess::start_with_prefix(&prefix, &node.binary, &args, &node.log)?;
         self.node_mut(number).process = Some(process);
         Ok(())
     }
 
-    /// Makes a node run this binary from its next start on.
+    /// Sets the binary that a node uses from its next start.
     pub fn use_binary(&mut self, number: u64, binary: &Path) {
         binary.clone_into(&mut self.node_mut(number).binary);
     }
 
     /// Waits for `/health/ready?all=1`.
     /// # Errors
-    /// The node ended or is not ready in time. The text contains the end of its log.
+    /// The node exits or is not ready in time. The error includes the end of its log.
     pub async fn wait_ready(&mut self, number: u64) -> anyhow::Result<()> {
         let client = self.node(number).client.clone();
         let node = self.node_mut(number);
@@ -301,11 +301,11 @@ impl Cluster {
         });
         let why = match ready.await {
             Ok(Ok(())) => {
-                // This file marks the data directory as a member's: such a node starts again without a token.
+                // This file marks the node as a member, so that it restarts without a token.
                 std::fs::write(self.node(number).data_dir.join(".member"), "")?;
                 return Ok(());
             }
-            Ok(Err(status)) => format!("node {number} ended with {status} before it was ready"),
+            Ok(Err(status)) => format!("node {number} exited with {status} before it was ready"),
             Err(error) => error.to_string(),
         };
         bail!("{why}; the end of its log:\n{}", self.log_tail(number))
@@ -313,7 +313,7 @@ impl Cluster {
 
     /// Waits until every group has a leader and all its voters, and the leaders are spread evenly.
     /// # Errors
-    /// This takes too long. The text contains the last status.
+    /// The wait times out. The error includes the last status.
     pub async fn wait_settled(&self) -> anyhow::Result<()> {
         let count = self.nodes.len();
         let mut last = String::from("no answer");
@@ -355,7 +355,7 @@ impl Cluster {
     /// # Errors
     /// The node does not answer.
     pub async fn status(&self, number: u64) -> anyhow::Result<Status> {
-        // Asked many times while a cluster starts, and a process of the command line takes longer than the answer.
+        // This is polled often during startup, and starting a CLI process takes longer than the HTTP request.
         let bearer = format!("Bearer {}", self.admin_token()?);
         let answer = http::get(&self.node(number).admin, "/admin/v1/cluster", &[("Authorization", &bearer)]).await?;
         let text = answer.text();
@@ -363,9 +363,9 @@ impl Cluster {
         Status::read(serde_json::from_str(&text).with_context(|| format!("not JSON: {text}"))?)
     }
 
-    /// Runs an administrator's command against node 1 and returns what it prints.
+    /// Runs an admin command against node 1 and returns its output.
     /// # Errors
-    /// The command fails. The text contains its output.
+    /// The command fails. The error includes its output.
     pub async fn command(&self, args: &[&str], input: &str) -> anyhow::Result<String> {
         let admin = format!("http://{}", self.node(1).admin);
         // The credential is in the founder's data directory, and every node accepts it.
@@ -384,7 +384,7 @@ impl Cluster {
             stdin.write_all(input.as_bytes()).await?;
         }
         let out = tokio::time::timeout(COMMAND_WITHIN, child.wait_with_output()).await;
-        let out = out.with_context(|| format!("`everdesk {}` hangs", args.join(" ")))??;
+        let out = out.with_context(|| format!("`everdesk {}` timed out", args.join(" ")))??;
         if !out.status.success() {
             bail!("`everdesk {}`: {}: {}", args.join(" "), out.status, String::from_utf8_lossy(&out.stderr).trim());
         }
@@ -425,7 +425,7 @@ impl Cluster {
     }
 
     /// Marks a node as removed from the cluster.
-    pub fn forget(&mut self, number: u64) {
+    pub fn mark_removed(&mut self, number: u64) {
         self.node_mut(number).removed = true;
     }
 
@@ -438,21 +438,21 @@ impl Cluster {
         self.node_mut(number).process.as_mut()
     }
 
-    /// The ids of the running processes.
+    /// The PIDs of the running processes.
     pub fn pids(&self) -> Vec<u32> {
         self.nodes.iter().filter_map(|node| node.process.as_ref()).map(NodeProcess::pid).collect()
     }
 
-    /// The addresses for clients, `host:port`, beginning with the node at index `first`.
+    /// Returns the client addresses as `host:port`, starting with the node at index `first`.
     pub fn clients_from(&self, first: usize) -> Vec<String> {
         let count = self.nodes.len();
         (0..count).map(|step| self.nodes[(first + step) % count].client.clone()).collect()
     }
 
-    /// A metric of a node, summed over its labels. 0 while it does not exist.
+    /// Returns a node's metric, summed over its labels, or 0 if it does not exist yet.
     /// # Errors
     /// The node does not answer.
-    pub async fn figure(&self, number: u64, name: &str) -> anyhow::Result<f64> {
+    pub async fn metric(&self, number: u64, name: &str) -> anyhow::Result<f64> {
         let text = http::get(&self.node(number).client, "/metrics", &[("Connection", "close")]).await?.text();
         let of_name = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
         let values = text.lines().filter(of_name).filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok());
@@ -468,7 +468,7 @@ impl Cluster {
         status.data_shards().find(|shard| shard.shard == of).and_then(|shard| shard.leader).context("no leader")
     }
 
-    /// The node's sockets from the admin API, which no cut between clients and the node interrupts.
+    /// Returns the node's sockets from the admin API, which stays reachable when its clients are cut off.
     /// # Errors
     /// The node does not answer.
     pub async fn sockets(&self, number: u64) -> anyhow::Result<serde_json::Value> {

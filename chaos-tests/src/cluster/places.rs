@@ -1,5 +1,5 @@
 //! Finds directories on a real disk, free ports and the binary for test clusters.
-//! Invariant: no directory is in memory, because an fsync there costs nothing and proves nothing.
+//! Invariant: directories are never in memory, where an fsync is free and proves nothing.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use anyhow::{Context, bail};
 pub fn binary() -> anyhow::Result<PathBuf> {
     if let Some(path) = std::env::var_os("EVERDESK_BIN").filter(|path| !path.is_empty()) {
         let path = PathBuf::from(path);
-        anyhow::ensure!(path.is_file(), "EVERDESK_BIN names {}, which is not a file", path.display());
+        anyhow::ensure!(path.is_file(), "EVERDESK_BIN is {}, which is not a file", path.display());
         return Ok(path);
     }
     let own = std::env::current_exe()?;
@@ -22,7 +22,7 @@ pub fn binary() -> anyhow::Result<PathBuf> {
     beside.with_context(|| format!("no `everdesk` beside {}: build it, or set EVERDESK_BIN", own.display()))
 }
 
-/// Creates a directory on a disk, which is removed when dropped. `$EVERDESK_TEST_DIR` names another parent.
+/// Creates a directory on a disk, which is removed when dropped. `$EVERDESK_TEST_DIR` overrides the parent.
 /// # Errors
 /// No directory on a disk can be written.
 pub fn directory() -> anyhow::Result<tempfile::TempDir> {
@@ -51,21 +51,22 @@ pub fn is_in_memory(path: &Path) -> bool {
     nearest.is_some_and(|(_, kind)| matches!(kind, "tmpfs" | "ramfs"))
 }
 
-/// Below the range of the kernel's ephemeral ports. Otherwise a client's connection could occupy the port of a node that restarts.
+/// These ports are below the kernel's ephemeral range. Otherwise a client connection could take the port of a
+/// restarting node.
 const PORTS: std::ops::Range<u16> = 18_000..32_000;
-/// Ports per block. The process that listens on the first port of a block may give out the others.
-/// So processes that run at the same time never give out the same port, even while its node is down.
+/// The number of ports per block. The process that listens on a block's first port may allocate the others.
+/// This way, concurrent processes never allocate the same port, even while its node is down.
 const BLOCK: u16 = 50;
 
-struct Given {
-    /// The listeners on the first ports, held until this process ends.
-    firsts: Vec<TcpListener>,
-    left: std::ops::Range<u16>,
+struct PortPool {
+    /// The listeners on the first port of each block, held until this process exits.
+    block_locks: Vec<TcpListener>,
+    remaining: std::ops::Range<u16>,
 }
 
-static GIVEN: Mutex<Given> = Mutex::new(Given { firsts: Vec::new(), left: 0..0 });
+static PORT_POOL: Mutex<PortPool> = Mutex::new(PortPool { block_locks: Vec::new(), remaining: 0..0 });
 
-/// The arguments that start a node by itself, on free ports.
+/// Returns the arguments that start a standalone node on free ports.
 /// # Errors
 /// All ports are taken.
 pub fn start_args(data_dir: &Path) -> anyhow::Result<Vec<String>> {
@@ -76,20 +77,20 @@ pub fn start_args(data_dir: &Path) -> anyhow::Result<Vec<String>> {
     Ok(args)
 }
 
-/// Finds a port of 127.0.0.1 on which nobody listens, and which neither this process nor another test has given out.
+/// Finds a free port on 127.0.0.1 that neither this process nor another test has allocated.
 /// # Errors
 /// All ports are taken.
 pub fn free_port() -> anyhow::Result<u16> {
-    let mut given = GIVEN.lock().map_err(|_| anyhow::anyhow!("another thread failed while it took a port"))?;
+    let mut pool = PORT_POOL.lock().map_err(|_| anyhow::anyhow!("another thread panicked while allocating a port"))?;
     loop {
         let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
-        if let Some(port) = given.left.find(is_free) {
+        if let Some(port) = pool.remaining.find(is_free) {
             return Ok(port);
         }
         let mut blocks = PORTS.step_by(usize::from(BLOCK));
         let taken = blocks.find_map(|first| Some((first, TcpListener::bind(("127.0.0.1", first)).ok()?)));
         let (first, listener) = taken.with_context(|| format!("no free port in {PORTS:?}"))?;
-        given.firsts.push(listener);
-        given.left = first + 1..first + BLOCK;
+        pool.block_locks.push(listener);
+        pool.remaining = first + 1..first + BLOCK;
     }
 }

@@ -1,5 +1,5 @@
-//! One running node process, with the kernel's figures about it.
-//! Invariant: after this is dropped the process is dead and reaped. Signals go to its id, never to a name.
+//! A running node process, and the kernel's statistics about it.
+//! Invariant: dropping it kills and reaps the process. Signals are sent by PID, never by name.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -28,23 +28,30 @@ impl NodeProcess {
     /// # Errors
     /// The binary cannot be executed.
     pub fn start(binary: &Path, args: &[String], log: &Path) -> anyhow::Result<NodeProcess> {
-        Self::start_behind(&[], binary, args, log)
+        Self::start_with_prefix(&[], binary, args, log)
     }
 
-    /// Like `start`, behind a `prefix`: programs that replace themselves by the rest of the command, such as `env` and `nsenter`.
-    /// The calling thread must outlive the process: the kernel kills the process when that thread ends, even if this program goes on.
+    /// Like `start`, with a `prefix` of wrapper programs that exec the rest of the command, such as `env` and
+    /// `nsenter`.
+    /// The calling thread must outlive the process, because the kernel kills the process when that thread exits.
     /// # Errors
     /// The first program of the command cannot be executed.
-    pub fn start_behind(prefix: &[String], binary: &Path, args: &[String], log: &Path) -> anyhow::Result<NodeProcess> {
+    pub fn start_with_prefix(
+        prefix: &[String],
+        binary: &Path,
+        args: &[String],
+        log: &Path,
+    ) -> anyhow::Result<NodeProcess> {
         let open = || OpenOptions::new().create(true).append(true).open(log);
-        // If this program is killed, the kernel kills the node too. `setpriv` replaces itself by the node, so the process id stays the same.
+        // If this program is killed, the kernel kills the node too. `setpriv` execs the node, so the PID stays the
+        // same.
         let guard = ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"];
         let guard = if Path::new(guard[0]).is_file() { guard.as_slice() } else { &[] };
         let before = guard.iter().map(OsString::from).chain(prefix.iter().map(OsString::from));
         let mut line = before.chain([binary.as_os_str().to_owned()]).chain(args.iter().map(OsString::from));
         let child = Command::new(line.next().unwrap_or_default())
             .args(line)
-            // Tests and benchmarks write far faster than people. `--rate-limits` overrides this.
+            // Tests and benchmarks send far faster than people do. `--rate-limits` overrides this.
             .env("EVERDESK_RATE_LIMITS", "off")
             // A busy test machine must not switch features off. `--load-shedding` overrides this.
             .env("EVERDESK_LOAD_SHEDDING", "0")
@@ -60,22 +67,22 @@ impl NodeProcess {
         self.child.id()
     }
 
-    /// The exit status, once the process has ended.
+    /// Returns the exit status, if the process has exited.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok().flatten()
     }
 
-    /// Waits until the process has ended.
+    /// Waits until the process exits.
     /// # Errors
-    /// The process still runs after `within`.
+    /// The process is still running after `within`.
     pub async fn wait(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
-        let what = format!("the end of process {}", self.pid());
+        let what = format!("the exit of process {}", self.pid());
         wait::until(&what, within, async || self.ended()).await
     }
 
-    /// Sends SIGTERM and waits until the process has ended.
+    /// Sends SIGTERM and waits until the process exits.
     /// # Errors
-    /// The process had ended before, or still runs after `within`.
+    /// The process had already exited, or is still running after `within`.
     pub async fn terminate(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
         self.signal("TERM")?;
         self.wait(within).await
@@ -83,16 +90,17 @@ impl NodeProcess {
 
     /// Kills the process with `kill -9` and reaps it.
     pub fn kill(&mut self) {
-        // An error means that the process has ended already.
+        // An error means that the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
     /// Sends a signal by name, e.g. `STOP`.
     /// # Errors
-    /// The process has ended.
+    /// The process has exited.
     pub fn signal(&self, name: &str) -> anyhow::Result<()> {
-        // Uses the shell's built-in `kill`. The system call needs `unsafe`, which this workspace denies, and some machines have no `kill` program.
+        // Uses the shell's built-in `kill`. The system call needs `unsafe`, which this workspace denies, and some
+        // machines have no `kill` program.
         let pid = self.pid().to_string();
         let status = Command::new("sh").args(["-c", r#"kill -"$0" "$1""#, name, &pid]).status()?;
         anyhow::ensure!(status.success(), "kill -{name} {} failed", self.pid());
@@ -104,8 +112,8 @@ impl NodeProcess {
         cpu_of(self.pid())
     }
 
-    /// The remote ports of the established connections to `port` in this process's network.
-    pub fn callers_of(&self, port: u16) -> BTreeSet<u16> {
+    /// Returns the remote ports of the established connections to `port` in this process's network namespace.
+    pub fn remote_ports_of(&self, port: u16) -> BTreeSet<u16> {
         let text = std::fs::read_to_string(format!("/proc/{}/net/tcp", self.pid())).unwrap_or_default();
         let port_in = |field: &str| u16::from_str_radix(field.rsplit_once(':')?.1, 16).ok();
         let open = text.lines().filter_map(|line| {
@@ -121,7 +129,8 @@ impl NodeProcess {
         rss_bytes_of(self.pid())
     }
 
-    /// Resident memory without the pages of files, in bytes. The system drops those when it likes, the program's own code among them.
+    /// Returns the resident anonymous memory in bytes. This excludes file-backed pages, such as the program's code,
+    /// which the kernel may evict at any time.
     pub fn anonymous_bytes(&self) -> u64 {
         memory_of(self.pid(), "RssAnon:")
     }
@@ -143,7 +152,7 @@ impl Drop for NodeProcess {
     }
 }
 
-/// User and system CPU time of a process. Zero once the process has ended.
+/// Returns the user and system CPU time of a process, or zero if it has exited.
 pub fn cpu_of(pid: u32) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The name in parentheses may contain spaces, so the fields are counted from the closing parenthesis.
@@ -152,13 +161,14 @@ pub fn cpu_of(pid: u32) -> Duration {
     TICK * ticks
 }
 
-/// Steal time of all cores since the boot: they had work, but the host of this virtual machine ran something else.
+/// Returns the steal time of all cores since boot: the time in which they had work, but the hypervisor ran something
+/// else.
 pub fn steal_time() -> Duration {
     let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
     TICK * stat.split_whitespace().nth(8).and_then(|field| field.parse::<u32>().ok()).unwrap_or(0)
 }
 
-/// Resident memory of a process in bytes. Zero once the process has ended.
+/// Returns the resident memory of a process in bytes, or zero if it has exited.
 pub fn rss_bytes_of(pid: u32) -> u64 {
     memory_of(pid, "VmRSS:")
 }

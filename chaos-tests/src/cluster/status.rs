@@ -1,4 +1,4 @@
-//! Reads the answer to `GET /admin/v1/cluster`. Invariant: a missing figure is `None`, never 0.
+//! Parses the response of `GET /admin/v1/cluster`. Invariant: a missing value is `None`, never 0.
 
 use anyhow::Context;
 use serde_json::Value;
@@ -10,7 +10,7 @@ pub struct Status {
     pub node: u64,
     /// The Raft groups. Group 0 is the meta group.
     pub shards: Vec<ShardStatus>,
-    /// The answer as it was received.
+    /// The raw response.
     pub raw: Value,
 }
 
@@ -41,7 +41,7 @@ pub struct ReplicaStatus {
 
 impl Status {
     /// # Errors
-    /// The JSON is not an answer of the admin API.
+    /// The JSON is not a cluster status.
     pub fn read(raw: Value) -> anyhow::Result<Status> {
         let node = number(&raw["node"]).with_context(|| format!("no node in {raw}"))?;
         let shards = raw["shards"].as_array().with_context(|| format!("no shards in {raw}"))?;
@@ -59,14 +59,15 @@ impl Status {
         self.data_shards().filter(|shard| shard.leader == Some(node)).map(|shard| shard.shard).collect()
     }
 
-    /// Whether every group has a leader and as many voters as a cluster of `nodes` nodes needs. Data shards must have no further replicas.
+    /// Whether every group has a leader and the number of voters that a cluster of `nodes` nodes requires. Data shards
+    /// must have no additional replicas.
     pub fn has_voters(&self, nodes: usize) -> bool {
         !self.shards.is_empty()
             && self.shards.iter().all(|shard| {
                 let wanted = if shard.shard == 0 && nodes >= 5 { 5 } else { nodes.min(3) };
                 let voters = shard.replicas.iter().filter(|replica| replica.voter).count();
-                let is_bare = shard.shard == 0 || nodes < 3 || shard.replicas.len() == wanted;
-                shard.leader.is_some() && voters == wanted && is_bare
+                let has_no_extras = shard.shard == 0 || nodes < 3 || shard.replicas.len() == wanted;
+                shard.leader.is_some() && voters == wanted && has_no_extras
             })
     }
 
@@ -75,7 +76,7 @@ impl Status {
         self.data_shards().flat_map(|shard| &shard.replicas).filter(|replica| replica.node == node).count()
     }
 
-    /// Whether every data shard is led by one of the first `nodes` nodes, and the numbers of shards that they lead differ by at most one.
+    /// Whether the first `nodes` nodes lead all data shards, and their leader counts differ by at most one.
     pub fn is_balanced(&self, nodes: usize) -> bool {
         let counts: Vec<usize> = (1..=nodes as u64).map(|node| self.led_by(node).len()).collect();
         let led: usize = counts.iter().sum();
@@ -85,7 +86,8 @@ impl Status {
 
 fn read_shard(raw: &Value) -> anyhow::Result<ShardStatus> {
     let replicas = raw["replicas"].as_array().into_iter().flatten();
-    // A node without a replica of the shard knows where the replicas are, but not which of them vote. Another node has to tell.
+    // A node without a replica of the shard knows where the replicas are, but not which are voters. That information
+    // must come from another node.
     let replicas = replicas.filter(|raw| !raw["voter"].is_null());
     let replicas = replicas.map(|raw| {
         Ok(ReplicaStatus {
