@@ -51,6 +51,10 @@ impl Plan {
             // Sometimes the next fault comes during this one, or before the cluster is whole again.
             at += Duration::from_millis(dice.next() % 3_000) + if dice.once_in(3) { Duration::ZERO } else { lasts };
         }
+        // A loss of data needs a whole cluster, which is rare later in a run.
+        if let Some(first) = faults.first_mut().filter(|_| dice.once_in(3)) {
+            first.kind = Kind::PartsLost;
+        }
         Plan { faults, ends, dice }
     }
 
@@ -299,8 +303,10 @@ impl Faults {
             Kind::Wipe => self.replace(world, node, id),
             Kind::PartsLost => {
                 self.crash(world, node, Crash::Kill);
-                // Every subset except none and all, which is a wipe.
-                let lost = machine.lose_parts(1 + self.plan.dice.below((1 << PARTS.len()) - 2));
+                // One part, or any subset except none and all, which is a wipe.
+                let dice = &mut self.plan.dice;
+                let (one, any) = (1 << dice.below(PARTS.len()), 1 + dice.below((1 << PARTS.len()) - 2));
+                let lost = machine.lose_parts(if dice.once_in(2) { one } else { any });
                 self.repair = Some(Repair::Start { machine: node, id, lost });
             }
             _ => {
