@@ -1,5 +1,6 @@
-//! The state of one data shard, and `apply`, the only way to change it. `checkpoint.rs` turns changes into rows.
-//! Invariant: an outcome depends on the commands before it and on nothing else.
+//! The state of one data shard, and `apply`, which is the only way to change it. `state/checkpoint.rs` turns the
+//! changes into rows.
+//! Invariant: an outcome depends only on the commands that were applied before it.
 
 use crate::agent::Agent;
 use crate::archive::orphans::Objects;
@@ -8,9 +9,9 @@ use crate::delivery::email::Emails;
 use crate::delivery::feed::Feed;
 use crate::delivery::outbox::Outbox;
 use crate::desk::queue::Queue;
-use crate::desk::{Desk, Wants};
+use crate::desk::{Desk, Requests};
 use crate::inbox::index::{self, Index};
-use crate::limits::{DUE_PER_COMMAND_MAX, SWEEPS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
+use crate::limits::{SWEEPS_PER_COMMAND_MAX, TIMERS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
 use crate::reports::rollup::{Rollups, Tallies};
 use crate::reports::sla::{self, Slas};
@@ -21,7 +22,7 @@ use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
 use crate::state::keys;
 use crate::state::rows::{
-    self, AgentTimeRow, ChainRow, DueRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, VersionRow, WebhookRow,
+    self, AgentTimeRow, ChainRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, TimerRow, VersionRow, WebhookRow,
 };
 use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
@@ -43,30 +44,31 @@ pub struct Shard {
     pub(crate) sessions: Table<SessionId, Session>,
     pub(crate) agents: Table<AgentId, Agent>,
     pub(crate) desks: Table<SiteId, Desk>,
-    /// The conversations at each desk, by session.
-    pub(crate) wants: Wants,
+    /// The routing request of each conversation at a desk, by site and session.
+    pub(crate) requests: Requests,
     /// Waiting conversations by lane and ticket.
     pub(crate) queue: Queue,
     /// The timers of the shard.
-    pub(crate) dues: TimerQueue,
-    /// The index behind the lists of conversations.
+    pub(crate) timers: TimerQueue,
+    /// The index that serves the inbox lists.
     pub(crate) inbox_index: Index,
-    /// Its section of customers who never had a conversation. After an upgrade, the next checkpoint completes it.
+    /// The index section for customers who never had a conversation. After an upgrade, the next checkpoint fills it.
     pub(crate) contact_index: Index,
-    /// How far each webhook got; `None`: the webhook was removed.
+    /// The delivery progress of each webhook. `None` marks a removed webhook.
     pub(crate) webhooks: Table<WebhookId, Option<WebhookRow>>,
-    /// The resources of sites; `None`: it was deleted. `resource_usage` has their number and size.
+    /// The resources of all sites. `None` marks a deleted one. `resource_usage` holds their count and size.
     pub(crate) items: Table<ItemKey, Option<ItemRow>>,
     pub(crate) resource_usage: Table<(SiteId, ItemKind), ResourceUsageRow>,
     /// The heads of the audit chains, and their newest entries.
     pub(crate) chains: Table<SiteId, ChainRow>,
     pub(crate) audits: Entries,
-    /// Files that go with messages.
+    /// The files that are attached to messages.
     pub(crate) attachments: Attachments,
-    /// The figures for reports, and the current states of agents. `None`: deleted, or offline without conversations.
+    /// The report statistics and the current state of each agent. `None` marks a deleted rollup, or an agent who is
+    /// offline and has no conversations.
     pub(crate) rollups: Rollups,
     pub(crate) agent_times: Table<AgentId, Option<AgentTimeRow>>,
-    /// Archive objects that nothing refers to; `None`: it was deleted, or something refers to it now.
+    /// Unreferenced archive objects. `None` marks an object that was deleted or is referenced again.
     pub(crate) objects: Objects,
     pub(crate) emails: Emails,
     /// The seq of the last applied mail from each shard.
@@ -76,27 +78,27 @@ pub struct Shard {
     pub(crate) writing: bool,
 }
 
-/// What every command needs besides the objects that it changes.
+/// The context that every command needs in addition to the objects that it changes.
 pub(crate) struct Work {
     shards: u32,
     pub clock_ms: u64,
-    /// The version in force for this shard, which limits what may be written.
+    /// The active format version of this shard, which limits what may be written.
     pub version: u16,
     /// Counts commands. The cache uses it as a clock.
     pub tick: u64,
     pub journal: Journal,
     pub outbox: Outbox,
     pub feed: Feed,
-    /// What this command has counted for reports.
+    /// The report counts of the current command.
     pub tallies: Tallies,
     pub slas: Slas,
-    /// Before this command, there were no roll-ups from this hour on.
+    /// The first hour that had no rollups before the current command.
     pub fresh_hour: u32,
     effects: Vec<Effect>,
 }
 
 impl Work {
-    /// Sends a mail through the outbox, even to an actor of this shard, so that all mails take the same way.
+    /// Sends a mail through the outbox, even to an actor of this shard, so that all mail takes the same path.
     pub(crate) fn mail(&mut self, mail: Mail) {
         let to = mail.target().shard(self.shards);
         let seq = self.outbox.push(to, mail.clone());
@@ -120,7 +122,7 @@ impl Work {
         self.effect(Effect::Event { session, event });
     }
 
-    /// This shard's share of a limit for the whole cluster.
+    /// Returns this shard's share of a cluster-wide limit.
     pub(crate) fn share(&self, all: u64) -> u64 {
         all.div_ceil(u64::from(self.shards.max(1)))
     }
@@ -135,13 +137,13 @@ impl Work {
 }
 
 impl Shard {
-    /// Opens the shard as of its last checkpoint. Apart from the feed's last block and the SLAs, only the header and version rows are read. A shard without a
-    /// header is new.
+    /// Opens the shard at its last checkpoint. Only the header, the version, the feed's last block and the SLAs are
+    /// read. A shard without a header is new.
     /// # Errors
     /// `ApplyError` when the header cannot be read.
     pub fn open(me: ShardId, shards: u32, rows: &dyn Rows) -> Result<Shard, ApplyError> {
         let header: HeaderRow = rows::read(rows, "header", keys::HEADER)?.unwrap_or_default();
-        header.inbox.iter().try_for_each(|(_, seen)| rows::counted("header", &[*seen]))?;
+        header.inbox.iter().try_for_each(|(_, seen)| rows::check_counters("header", &[*seen]))?;
         let version =
             rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version);
         check_version(version)?;
@@ -150,9 +152,9 @@ impl Shard {
             sessions: Table::new(),
             agents: Table::new(),
             desks: Table::new(),
-            wants: Table::new(),
+            requests: Table::new(),
             queue: Table::new(),
-            dues: TimerQueue::new(),
+            timers: TimerQueue::new(),
             inbox_index: Index::load(version >= index::VERSION),
             contact_index: Index::load(version >= index::CONTACTS_SINCE),
             webhooks: Table::new(),
@@ -183,18 +185,18 @@ impl Shard {
         })
     }
 
-    /// Applies one committed command. `now_ms`: the leader's clock, from the log.
+    /// Applies one committed command. `now_ms` is the leader's clock, as recorded in the log.
     /// # Errors
-    /// `ApplyError` if this replica cannot apply the command. It must stop, and its state must not be used any more. A command that is merely not
-    /// allowed gets `Reply::Rejected`.
+    /// `ApplyError` if this replica cannot apply the command. The replica must then stop, and its state must not be
+    /// used again. A command that is simply not allowed returns `Reply::Rejected`.
     pub fn apply(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<Outcome, ApplyError> {
         let reply = self.run(rows, now_ms, command)?;
         Ok(Outcome { reply, effects: std::mem::take(&mut self.work.effects) })
     }
 
-    /// As [`Shard::apply`] for a follower, which tells nobody of the outcome and so needs no memory for it.
+    /// Like [`Shard::apply`], but for a follower, which does not report the outcome and so does not allocate it.
     /// # Errors
-    /// Those of [`Shard::apply`].
+    /// The same as for [`Shard::apply`].
     pub fn apply_as_follower(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<(), ApplyError> {
         self.run(rows, now_ms, command)?;
         self.work.effects.clear();
@@ -275,7 +277,7 @@ impl Shard {
                 self.attachment_done(rows, session, by, attachment, (source, sha256))?
             }
             Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
-            Command::Dismiss { agent, session, seq } => self.agent_dismisses(rows, agent, session, seq)?,
+            Command::Dismiss { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
             Command::Identify { session, site, visitor, token, proof, until_ms } => {
                 self.identify(rows, session, (site, visitor, token), proof, until_ms)?
             }
@@ -317,7 +319,7 @@ impl Shard {
         }
     }
 
-    /// Begins a command. The clock never goes back, even if a new leader's clock is behind.
+    /// Starts a command. The clock never moves backward, even if a new leader's clock is behind.
     fn begin(&mut self, now_ms: u64) {
         self.work.fresh_hour = hour_of(self.work.clock_ms).saturating_add(1);
         self.work.clock_ms = self.work.clock_ms.max(now_ms);
@@ -325,7 +327,7 @@ impl Shard {
         self.work.journal.begin(self.work.clock_ms);
     }
 
-    /// Puts a version in force, if it is newer.
+    /// Activates a format version if it is newer than the active one.
     fn set_version(&mut self, rows: &dyn Rows, version: u16) -> Result<Reply, ApplyError> {
         check_version(version)?;
         if self.work.version < index::VERSION && version >= index::VERSION {
@@ -340,14 +342,14 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Removes mails from the outbox that have arrived.
+    /// Removes the delivered mails from the outbox.
     fn outbox_acked(&mut self, to: ShardId, upto: u64) -> Reply {
         let acked = self.work.outbox.acked(to, upto);
         self.work.journal.note(Note::Acked, &[u64::from(to.0), acked]);
         Reply::Done
     }
 
-    /// The version in force for this shard.
+    /// The active version for this shard.
     pub fn version(&self) -> u16 {
         self.work.version
     }
@@ -357,42 +359,45 @@ impl Shard {
         if target == self.me { Ok(()) } else { Err(ApplyError::Misrouted { here: self.me, target }) }
     }
 
-    /// Runs the timers that are due by the time of the log, up to a limit.
+    /// Runs a limited number of the timers that are due according to the log's clock.
     fn run_due_timers(&mut self, rows: &dyn Rows) -> Result<Reply, ApplyError> {
         let mut unsent = 0;
-        for _ in 0..DUE_PER_COMMAND_MAX {
+        for _ in 0..TIMERS_PER_COMMAND_MAX {
             if unsent >= UNSENT_PER_COMMAND_MAX {
                 break;
             }
-            let Some((due, what)) = self.dues.pop(rows, self.work.clock_ms, self.work.tick)? else { break };
+            let Some((due, timer)) = self.timers.pop(rows, self.work.clock_ms, self.work.tick)? else { break };
             self.work.journal.note_session(Note::Due, due.session, &[due.due_ms, u64::from(due.site.0)]);
-            match what {
-                DueRow::Wake { conversation, part } => self.wake_due(rows, due.session, conversation, part)?,
-                DueRow::Unsent { session } => {
+            match timer {
+                TimerRow::Wake { conversation, part } => self.wake_due(rows, due.session, conversation, part)?,
+                TimerRow::Unsent { session } => {
                     unsent += 1;
-                    let tables = (&mut self.dues, &mut self.objects);
+                    let tables = (&mut self.timers, &mut self.objects);
                     self.attachments.unsent_due(rows, &mut self.work, tables, due, session)?;
                 }
-                DueRow::Sweep => {
+                TimerRow::Sweep => {
                     unsent += UNSENT_PER_COMMAND_MAX / SWEEPS_PER_COMMAND_MAX;
                     self.sweep(rows, due.site)?;
                 }
-                DueRow::Bot { .. } => self.bot_due(rows, due.session)?,
-                DueRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
-                DueRow::Channel { .. } => {}
-                DueRow::AgentTime => self.agent_time_due(rows, due)?,
-                DueRow::Missed { .. } | DueRow::Again | DueRow::Absent { .. } => self.desk_due(rows, due, what)?,
+                TimerRow::Bot { .. } => self.bot_due(rows, due.session)?,
+                TimerRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
+                TimerRow::Channel { .. } => {}
+                TimerRow::AgentTime => self.agent_time_due(rows, due)?,
+                TimerRow::Missed { .. } | TimerRow::Again | TimerRow::Absent { .. } => {
+                    self.desk_due(rows, due, timer)?
+                }
             }
         }
         Ok(Reply::Done)
     }
 
-    /// When the next timer is due, in milliseconds since 1970: propose a `Tick` then. 0 until the timers are loaded by the first `Tick`.
+    /// Returns when the next timer is due, in milliseconds since 1970. The leader should propose a `Tick` at that time.
+    /// Returns 0 until the first `Tick` has loaded the timers.
     pub fn next_due_ms(&self) -> Option<u64> {
-        self.dues.next_ms()
+        self.timers.next_ms()
     }
 
-    /// Applies a mail from another actor, once and in the order of the sender's outbox.
+    /// Applies a mail from another actor exactly once, in the order of the sender's outbox.
     fn receive(&mut self, rows: &dyn Rows, from: ShardId, seq: u64, mail: Mail) -> Result<Reply, ApplyError> {
         let seen = self.inbox.entry(from).or_insert(0);
         if seq <= *seen && !Mutant::OutboxTwice.is_on() {
@@ -461,7 +466,7 @@ impl Shard {
     }
 }
 
-/// Stops a replica whose build does not speak the version in force, because it must not skip what it cannot read.
+/// Stops a replica whose build does not support the active version, because it must not skip data that it cannot read.
 fn check_version(version: u16) -> Result<(), ApplyError> {
     if version <= Versions::MINE.max { Ok(()) } else { Err(ApplyError::Version { version, speaks: Versions::MINE }) }
 }

@@ -1,5 +1,5 @@
-//! Shared by this crate's tests and those of other crates: rows in memory, and a decoder for all types of rows.
-//! Invariant: see `proto::testing::fuzzing`; rows in memory behave like those of the real store.
+//! Test support for this crate and others: an in-memory row store, and a decoder forevery row type.
+//! Invariant: the in-memory rows behave like those of the real store. See also `proto::testing::fuzzing`.
 
 use crate::reports::departures::DepartureRow;
 use crate::reports::sla::SlaRow;
@@ -9,7 +9,7 @@ use crate::{Changes, Rows, RowsError};
 use proto::codec::CodecError;
 use std::collections::BTreeMap;
 
-/// Rows in memory.
+/// An in-memory row store.
 pub type RowMap = BTreeMap<Vec<u8>, Vec<u8>>;
 
 impl Rows for RowMap {
@@ -48,14 +48,14 @@ pub fn write(rows: &mut RowMap, changes: Changes) {
 
 /// Decodes the value of a row of any type.
 /// # Errors
-/// `CodecError` if it is no valid row.
+/// `CodecError` if the bytes are not a valid row.
 pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
     proto::same_by_tag!(bytes =>
-        HeaderRow, FeedBlockRow, SessionRow, BlockRow, DeviceRow, PageRow, SentRow, AgentRow, DeskRow, QueuedRow, WantRow, VersionRow, DueRow, TeamRow, SeatRow, LaneRow,
+        HeaderRow, FeedBlockRow, SessionRow, BlockRow, DeviceRow, PageRow, SentRow, AgentRow, DeskRow, QueuedRow, RequestRow, VersionRow, TimerRow, TeamRow, SeatRow, LaneRow,
         WebhookRow, ItemRow, ResourceUsageRow, AuditRow, ChainRow, ArchivedRow, ObjectRow,
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
-        RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
+        RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuartersRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
         crate::session::encrypted::EncryptedSessionRow,
     )

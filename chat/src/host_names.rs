@@ -1,12 +1,12 @@
-//! Reads host names with other characters than ASCII: browsers say `xn--mller-kva`, people write `müller`.
-//! Invariant: no table of characters is used, because two builds may have different ones.
+//! Decodes internationalized host names. Browsers send `xn--mller-kva`, while people write `müller`.
+//! Invariant: no Unicode tables are used, because they can differ between builds.
 
-/// How the ASCII form of such a name begins.
+/// The prefix of a Punycode label.
 pub(crate) const PUNYCODE: &str = "xn--";
-/// The longest name between two dots of a host, in bytes.
+/// The maximum length of one dot-separated label of a host name, in bytes.
 const LABEL_BYTES_MAX: usize = 63;
 
-/// Replaces each `xn--` name of an address by what it stands for. One that stands for nothing stays.
+/// Replaces each `xn--` label in an address with its Unicode form. Invalid labels are left unchanged.
 pub fn with_unicode_names(address: &str) -> String {
     let (mut out, mut rest) = (String::with_capacity(address.len()), address);
     while let Some(at) = rest.find(PUNYCODE) {
@@ -22,17 +22,18 @@ pub fn with_unicode_names(address: &str) -> String {
     out
 }
 
-/// The name for which an ASCII form without its `xn--` stands, such as `müller` for `mller-kva`. Source: RFC 3492, section 6.2.
+/// Decodes a Punycode label without its `xn--` prefix, for example `mller-kva` to `müller`. Source: RFC 3492, section
+/// 6.2.
 fn unicode_name(ascii: &str) -> Option<String> {
     let (plain, digits) = ascii.rsplit_once('-').unwrap_or(("", ascii));
     let mut name: Vec<char> = plain.chars().collect();
     let mut digits = digits.bytes();
-    let (mut code, mut place, mut bias) = (128_u32, 0_u32, 72_u32);
+    let (mut code, mut position, mut bias) = (128_u32, 0_u32, 72_u32);
     while digits.len() > 0 {
-        let (before, mut weight, mut step) = (place, 1_u32, 36_u32);
+        let (before, mut weight, mut step) = (position, 1_u32, 36_u32);
         loop {
             let digit = digit(digits.next()?)?;
-            place = place.checked_add(digit.checked_mul(weight)?)?;
+            position = position.checked_add(digit.checked_mul(weight)?)?;
             let threshold = step.saturating_sub(bias).clamp(1, 26);
             if digit < threshold {
                 break;
@@ -41,11 +42,11 @@ fn unicode_name(ascii: &str) -> Option<String> {
             step += 36;
         }
         let count = u32::try_from(name.len()).ok()? + 1;
-        bias = next_bias(place - before, count, before == 0);
-        code = code.checked_add(place / count)?;
-        place %= count;
-        name.insert(usize::try_from(place).ok()?, char::from_u32(code)?);
-        place += 1;
+        bias = next_bias(position - before, count, before == 0);
+        code = code.checked_add(position / count)?;
+        position %= count;
+        name.insert(usize::try_from(position).ok()?, char::from_u32(code)?);
+        position += 1;
     }
     Some(name.into_iter().collect())
 }
@@ -76,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_as_the_standard_says() {
+    fn punycode_labels_decode_as_in_rfc_3492() {
         for (ascii, name) in [
             ("mller-kva", Some("müller")),
             ("fiq228c", Some("中文")),

@@ -1,6 +1,7 @@
-//! The rules of the chat: sessions, messages, agents and assignment, as one deterministic state machine per shard. It has no I/O, no clock and no
-//! randomness.
-//! Invariant: the same commands give the same outcomes and the same state hash on every replica, whenever checkpoints and evictions happen.
+//! The chat's business rules for sessions, messages, agents and assignment, as one deterministic state machine per
+//! shard. This crate uses no I/O, clock or randomness.
+//! Invariant: the same commands produce the same outcomes and the same state hash on every replica, regardless of when
+//! checkpoints and evictions happen.
 
 mod agent;
 mod apply;

@@ -1,5 +1,5 @@
-//! A command and a row field that stand for the next release in tests of upgrades. They are not part of a released build.
-//! Invariant: nothing of them is written before version 6 is in force.
+//! A command and a row field that simulate the next release in upgrade tests. They are not part of a released build.
+//! Invariant: neither is written before version 6 is active.
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Reply};
@@ -23,7 +23,7 @@ pub(crate) struct TalliedRow {
 proto::frozen!(TalliedRow = 240);
 
 impl Shard {
-    /// At most `max` sessions in memory that can be counted; none before version 6.
+    /// Returns up to `max` cached sessions that can be tallied. Returns none before version 6.
     pub fn to_tally(&self, max: usize) -> Vec<SessionId> {
         if self.work.version < VERSION {
             return Vec::new();

@@ -1,5 +1,5 @@
-//! What `apply` returns: replies, refusals, effects and errors.
-//! Invariant: a refusal is a reply; an error means that this replica must stop.
+//! The results of `apply`: replies, rejections, effects and errors.
+//! Invariant: a rejection is a reply, while an error means that this replica must stop.
 
 use crate::state::rows::RowsError;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
@@ -12,16 +12,17 @@ use std::sync::Arc;
 /// The result of one command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
-    /// The answer to the proposer.
+    /// The reply to the proposer.
     pub reply: Reply,
-    /// What the leader must do after apply; followers drop it.
+    /// The work that the leader must do after applying the command. Followers discard it.
     pub effects: Vec<Effect>,
 }
 
-/// The answer to the proposer.
+/// The reply to the proposer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply {
-    /// The seq and time of the message. `dup`: this request repeats one that was already stored, and these are the first seq and time.
+    /// The seq and time of the message. `dup` is true if the request was a retry, in which case these are the values of
+    /// the original.
     Sent {
         seq: u64,
         ts_ms: u64,
@@ -30,12 +31,12 @@ pub enum Reply {
     Opened {
         session: SessionId,
     },
-    /// Where the party's cursor stands now.
+    /// The party's current cursor.
     Cursor {
         received: u64,
         read: u64,
     },
-    /// `None`: no conversation was open.
+    /// `seq` is `None` if no conversation was open.
     Closed {
         seq: Option<u64>,
     },
@@ -48,7 +49,7 @@ pub enum Reply {
     Rejected(Rejection),
 }
 
-/// Why a command changed nothing. Every replica refuses it for the same reason.
+/// The reason why a command changed nothing. Every replica rejects the command for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rejection {
     /// The session does not exist: open it first.
@@ -65,9 +66,9 @@ pub enum Rejection {
     },
     TextTooLarge,
     TextEmpty,
-    /// Empty, too long, or with control characters.
+    /// The cid is empty, too long, or contains control characters.
     CidInvalid,
-    /// Empty, too long, or with control characters.
+    /// The device name is empty, too long, or contains control characters.
     DeviceInvalid,
     /// Mails from a shard must arrive without gaps: send `expected` first.
     InboxGap {
@@ -75,39 +76,39 @@ pub enum Rejection {
     },
     /// The session or agent belongs to another site or visitor.
     SiteMismatch,
-    /// A limit is reached; the text names it.
+    /// A limit was reached. The text names it.
     LimitReached(&'static str),
-    /// The conversation was closed or reassigned since the caller looked.
+    /// The conversation was closed or reassigned since the caller last saw it.
     Changed,
     /// The conversation is no longer offered to this agent, or never was.
     OfferGone,
-    /// The agent has as many conversations as the seat allows.
+    /// The agent's seat is at capacity.
     SeatFull,
     /// The agent is not online.
     NotThere,
-    /// There is no such message, or this cannot be done to it.
+    /// The message does not exist, or the operation does not apply to it.
     TargetInvalid,
-    /// The time limit for this has passed.
+    /// The time limit for this operation has passed.
     TooLate,
-    /// A part of an act is empty, too long, or out of range.
+    /// A field of the act is empty, too long, or out of range.
     ActInvalid,
-    /// The visitor is blocked, or this message is.
+    /// The visitor or this message is blocked.
     Blocked,
     /// The visitor's proof of identity was already used.
     ProofUsed,
-    /// A part of the rules is empty, too long, unordered or out of range; the text names it.
+    /// A field of the rules is empty, too long, unsorted or out of range. The text names it.
     RulesInvalid(&'static str),
     /// There is no such attachment, it is not finished, or this sender may not use it in this message.
     AttachmentInvalid,
-    /// The session has reached its limit of uploads for a day.
+    /// The session has reached its daily upload limit.
     DayFull,
-    /// The site has reached its limit of attachments.
+    /// The site has reached its attachment limit.
     SiteFull,
-    /// Somebody already talks with the visitor, or is about to.
+    /// The visitor already has an open conversation.
     Talking,
-    /// An invitation to the visitor is open.
+    /// The visitor already has an open invitation.
     Invited,
-    /// Triggers or agents wrote first too often, or the visitor has just declined an invitation.
+    /// The visitor was prompted or invited too often, or has just declined an invitation.
     TooOften,
     /// The text must be end-to-end encrypted.
     PlainText,
@@ -116,7 +117,7 @@ pub enum Rejection {
 }
 
 impl Rejection {
-    /// The number and detail for the state hash, and the refusal that the caller gets. Numbers are never reused.
+    /// Returns the code and detail for the state hash, and the refusal for the caller. Codes are never reused.
     fn parts(&self) -> (u8, u64, Refused) {
         match self {
             Rejection::UnknownSession => (1, 0, Refused::UnknownSession),
@@ -154,19 +155,19 @@ impl Rejection {
         }
     }
 
-    /// The number and detail for the state hash.
+    /// Returns the code and detail for the state hash.
     pub(crate) fn code(&self) -> (u8, u64) {
         let (code, detail, _) = self.parts();
         (code, detail)
     }
 
-    /// The refusal that the caller gets.
-    pub fn told(&self) -> Refused {
+    /// Converts this into the refusal that is sent to the caller.
+    pub fn to_refused(&self) -> Refused {
         self.parts().2
     }
 }
 
-/// What the leader must tell others, after apply and never before.
+/// A notification that the leader must send after applying a command, never before.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// A new numbered event: push it to the session's subscribers.
@@ -183,18 +184,19 @@ pub enum Effect {
     AgentLoggedOut { agent: AgentId, gone: Vec<TokenHash> },
     /// The session's bot has a new question, or has lost the conversation.
     Bot { session: SessionId },
-    /// New mail waits in the outbox for this shard.
+    /// The outbox has new mail for this shard.
     Outbox { to: ShardId },
 }
 
-/// Why this replica cannot apply or read. It must stop and be repaired, because skipping a command would make replicas differ.
+/// The reason why this replica cannot apply a command or read its state. It must stop and be repaired, because skipping
+/// a command would make the replicas diverge.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {
     #[error("state rows cannot be read: {0}")]
     Rows(#[from] RowsError),
     #[error("the {row} row is corrupt: {why}")]
     Corrupt { row: &'static str, why: String },
-    /// Only reads return this: load the object, and read again.
+    /// Only reads return this. Load the object and retry the read.
     #[error("the events are archived in {}", .0.name)]
     Archived(Box<ArchivedObject>),
     #[error("the cluster is at version {version}, but this build supports {speaks}")]

@@ -1,8 +1,9 @@
-//! Reads percent-encoded texts, as addresses and headers hold them. Source: RFC 3986, section 2.1.
+//! Decodes percent-encoded text in URLs and headers. Source: RFC 3986, section 2.1.
 
 use std::borrow::Cow;
 
-/// The text that people read, such as `鞋` for `%E9%9E%8B`. Escapes that are no UTF-8, as older Chinese shops have them in queries, stay as they are.
+/// Decodes to readable text, for example `%E9%9E%8B` to `鞋`. Escapes that are not valid UTF-8 stay encoded. They occur
+/// in the query strings of older Chinese shops.
 pub fn text(encoded: &str) -> Cow<'_, str> {
     if !encoded.contains('%') {
         return Cow::Borrowed(encoded);
@@ -18,7 +19,7 @@ pub fn text(encoded: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// The bytes that a text stands for. A percent sign without two hexadecimal digits stands for itself.
+/// Decodes to bytes. A percent sign that is not followed by two hexadecimal digits is kept as is.
 pub fn decoded(text: &str) -> Vec<u8> {
     let bytes = text.as_bytes();
     let digit = |at: usize| bytes.get(at).and_then(|byte| char::from(*byte).to_digit(16));
@@ -43,11 +44,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_escapes_are_decoded() {
+    fn only_complete_escapes_are_decoded() {
         assert_eq!(decoded("%E9%9E%8b 100%, 5%2 %+1"), "鞋 100%, 5%2 %+1".as_bytes());
         assert_eq!(decoded("%ff%"), b"\xff%");
         assert_eq!((text("a%20b"), text("100%")), ("a b".into(), "100%".into()));
-        // 退 in GBK.
+        // `%CD%CB` is 退 in GBK.
         assert_eq!(text("/%E9%9E%8B?q=%CD%cb&x=%20"), "/鞋?q=%CD%CB&x= ");
     }
 }

@@ -1,29 +1,30 @@
-//! Gives texts one form, so that people find them however they write: `Café`, `CAFE` and `ｃａｆｅ` are one word.
-//! Invariant: only reads use this. Two builds may know different characters, so nothing that is replicated may depend on it.
+//! Normalizes text for searching, so that `Café`, `CAFE` and `ｃａｆｅ` all match.
+//! Invariant: only reads use this module. Unicode tables can differ between builds, so replicated state must not depend
+//! on it.
 
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use std::borrow::Cow;
 
-/// Splits letters from their accents, and replaces full-width and similar forms by the usual ones.
-const PARTS: DecomposingNormalizerBorrowed<'static> = DecomposingNormalizerBorrowed::new_nfkd();
+/// NFKD: separates letters from their accents, and replaces compatibility forms such as full-width letters.
+const NFKD: DecomposingNormalizerBorrowed<'static> = DecomposingNormalizerBorrowed::new_nfkd();
 
-/// Joins letters and their accents, and replaces full-width and similar forms by the usual ones.
-const WHOLE: ComposingNormalizerBorrowed<'static> = ComposingNormalizerBorrowed::new_nfkc();
+/// NFKC: joins letters with their accents, and replaces compatibility forms such as full-width letters.
+const NFKC: ComposingNormalizerBorrowed<'static> = ComposingNormalizerBorrowed::new_nfkc();
 
-/// The text with the usual form of each character, and with its accents: `ｃａｆé` becomes `café`.
-pub fn usual(text: &str) -> Cow<'_, str> {
-    WHOLE.normalize(text)
+/// Normalizes the text to NFKC, which keeps accents: `ｃａｆé` becomes `café`.
+pub fn normalized(text: &str) -> Cow<'_, str> {
+    NFKC.normalize(text)
 }
 
-/// The text in lower case, without accents, and with the usual form of each character.
+/// Normalizes the text, converts it to lower case, and removes accents.
 pub fn folded(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
     let mut out = String::with_capacity(text.len());
-    for c in PARTS.normalize_iter(text.chars()).flat_map(char::to_lowercase) {
+    for c in NFKD.normalize_iter(text.chars()).flat_map(char::to_lowercase) {
         match c {
-            // In Cyrillic, й is a letter of its own, but ё is usually written as е.
+            // In Cyrillic, й is a separate letter, but ё is usually written as е.
             '\u{306}' if out.ends_with('и') => out.push(c),
             _ if is_accent(c) => {}
             'ß' => out.push_str("ss"),
@@ -41,17 +42,21 @@ pub fn folded(text: &str) -> String {
     out
 }
 
-/// Whether two names or labels are the same to people: letter case has no meaning.
+/// Compares two names or labels case-insensitively.
 pub fn is_same(one: &str, other: &str) -> bool {
     one == other || one.chars().flat_map(char::to_lowercase).eq(other.chars().flat_map(char::to_lowercase))
 }
 
-/// The name among `names` that people mean by `name`. Two that differ only in letter case may come from earlier releases; then the exact one counts.
-pub fn known<'a>(names: impl Iterator<Item = &'a str> + Clone, name: &str) -> Option<&'a str> {
-    names.clone().find(|known| *known == name).or_else(|| names.clone().find(|known| is_same(known, name)))
+/// Finds `name` in `names`, ignoring case. An exact match wins, because earlier releases allowed names that differ only
+/// in case.
+pub fn find_name<'a>(names: impl Iterator<Item = &'a str> + Clone, name: &str) -> Option<&'a str> {
+    names
+        .clone()
+        .find(|candidate| *candidate == name)
+        .or_else(|| names.clone().find(|candidate| is_same(candidate, name)))
 }
 
-/// As `folded`, and numbers have no blanks or dashes: `+49 170-12 34` becomes `+491701234`.
+/// Like `folded`, but also removes separators inside numbers: `+49 170-12 34` becomes `+491701234`.
 pub fn folded_with_whole_numbers(text: &str) -> String {
     let folded = folded(text);
     let mut out = String::with_capacity(folded.len());
@@ -67,7 +72,7 @@ pub fn folded_with_whole_numbers(text: &str) -> String {
     out
 }
 
-/// Whether people write this character between the digits of one number.
+/// Whether this character is commonly used to group the digits of a number.
 pub fn is_inside_number(c: char) -> bool {
     matches!(
         c,
@@ -75,14 +80,14 @@ pub fn is_inside_number(c: char) -> bool {
     )
 }
 
-/// Whether a character belongs to the letter before it, as accents do and what joins letters in Persian and Hindi.
+/// Whether a character modifies the preceding letter, like an accent or a joiner in Persian or Hindi.
 pub fn is_part_of_letter(c: char) -> bool {
-    // The virama and the nukta have the same place in each block of an Indian script.
-    let is_indian = matches!(c, '\u{900}'..='\u{dff}') && matches!(c as u32 & 0x7f, 0x3c | 0x4d);
-    is_accent(c) || is_indian || c == '\u{dca}'
+    // The virama and the nukta have the same offset in the Unicode block of each Indic script.
+    let is_indic = matches!(c, '\u{900}'..='\u{dff}') && matches!(c as u32 & 0x7f, 0x3c | 0x4d);
+    is_accent(c) || is_indic || c == '\u{dca}'
 }
 
-/// Whether a character can be left out: accents, the vowel points of Arabic and Hebrew, and invisible characters.
+/// Whether a character is ignored in comparisons: accents, Arabic and Hebrew vowel points, and invisible characters.
 fn is_accent(c: char) -> bool {
     matches!(
         c,
@@ -102,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_has_one_form_however_it_is_written() {
+    fn spelling_variants_fold_to_the_same_text() {
         for (folded_form, written) in [
             ("cafe", &["café", "CAFÉ", "cafe\u{301}", "Cafe", "ｃａｆé", "ＣＡＦＥ"][..]),
             ("strasse", &["Straße", "STRASSE", "STRAẞE"]),
@@ -121,21 +126,21 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_known_in_any_letter_case_and_the_exact_one_first() {
+    fn find_name_ignores_case_and_prefers_an_exact_match() {
         let names = ["vip", "Refund", "refund"];
-        let found = |name: &str| known(names.into_iter(), name);
+        let found = |name: &str| find_name(names.into_iter(), name);
         assert_eq!((found("VIP"), found("refund"), found("REFUND")), (Some("vip"), Some("refund"), Some("Refund")));
         assert_eq!(found("vips"), None);
     }
 
     #[test]
-    fn letter_case_has_no_meaning_in_names() {
+    fn names_compare_case_insensitively() {
         assert!(is_same("VIP", "vip") && is_same("Größe", "GRÖßE") && is_same("退款", "退款"));
         assert!(!is_same("vip", "vi") && !is_same("café", "cafe"));
     }
 
     #[test]
-    fn a_number_is_whole_however_it_is_grouped() {
+    fn folding_removes_separators_inside_numbers() {
         for text in ["+49 170 12-34", "+49 (170) 1234", "+49 170/1234", "+４９ １７０ １２３４"] {
             assert_eq!(folded_with_whole_numbers(text), "+491701234", "{text}");
         }

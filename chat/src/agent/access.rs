@@ -1,5 +1,6 @@
-//! An agent's logins, whether they may have conversations, and whether they are unreachable.
-//! Invariant: the nodes with the agent's sockets learn of every login that ends. A barred agent loses their conversations soon.
+//! An agent's logins, whether the agent is barred from conversations, and whether they are unreachable.
+//! Invariant: the nodes that hold the agent's sockets are notified of every login that ends. A barred agent soon loses
+//! their conversations.
 
 use crate::agent::{self, Agent};
 use crate::apply::Shard;
@@ -44,8 +45,8 @@ impl Agent {
         self.access.as_ref().is_some_and(|access| access.is_unreachable)
     }
 
-    /// Records that the agent has a socket again.
-    pub(crate) fn is_back(&mut self) {
+    /// Records that the agent has reconnected.
+    pub(crate) fn mark_reachable(&mut self) {
         if let Some(access) = &mut self.access {
             access.is_unreachable = false;
         }
@@ -61,7 +62,7 @@ impl Agent {
 }
 
 impl Shard {
-    /// Applies a change of an agent's logins or seat.
+    /// Applies a change to an agent's logins or seat.
     pub(crate) fn agent_change(
         &mut self,
         rows: &dyn Rows,
@@ -69,15 +70,15 @@ impl Shard {
         change: AgentChange,
     ) -> Result<Reply, ApplyError> {
         match change {
-            AgentChange::LogIn { site, name, token, device } => self.agent_logs_in(rows, id, site, name, token, device),
-            AgentChange::LogOut { login } => self.agent_logs_out(rows, id, login),
+            AgentChange::LogIn { site, name, token, device } => self.log_agent_in(rows, id, site, name, token, device),
+            AgentChange::LogOut { login } => self.log_agent_out(rows, id, login),
             AgentChange::Seen { token } => self.touch_login(rows, id, token),
             AgentChange::Barred { barred } => self.bar_agent(rows, id, barred),
             AgentChange::Unreachable => self.agent_unreachable(rows, id),
         }
     }
 
-    fn agent_logs_in(
+    fn log_agent_in(
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
@@ -101,39 +102,39 @@ impl Shard {
             let device = device[..end].to_owned();
             logins.push(Login { token, made_ms: now_ms, seen_ms: now_ms, device });
         }
-        let gone = before.into_iter().filter(|known| !agent.tokens.contains(known)).collect();
+        let revoked = before.into_iter().filter(|known| !agent.tokens.contains(known)).collect();
         drop(held);
-        self.emit_logged_out(id, gone);
+        self.emit_logged_out(id, revoked);
         Ok(reply)
     }
 
     /// Ends a login and closes its sockets.
-    fn agent_logs_out(&mut self, rows: &dyn Rows, id: AgentId, login: u64) -> Result<Reply, ApplyError> {
+    fn log_agent_out(&mut self, rows: &dyn Rows, id: AgentId, login: u64) -> Result<Reply, ApplyError> {
         let Some(mut held) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
-        let gone: Vec<TokenHash> = held.tokens.iter().filter(|known| login_name(known) == login).copied().collect();
-        if !gone.is_empty() {
+        let revoked: Vec<TokenHash> = held.tokens.iter().filter(|known| login_name(known) == login).copied().collect();
+        if !revoked.is_empty() {
             let agent = held.change();
-            agent.tokens.retain(|known| !gone.contains(known));
+            agent.tokens.retain(|known| !revoked.contains(known));
             agent.prune_logins();
         }
         drop(held);
-        self.emit_logged_out(id, gone);
+        self.emit_logged_out(id, revoked);
         Ok(Reply::Done)
     }
 
-    fn emit_logged_out(&mut self, agent: AgentId, gone: Vec<TokenHash>) {
-        if gone.is_empty() {
+    fn emit_logged_out(&mut self, agent: AgentId, revoked: Vec<TokenHash>) {
+        if revoked.is_empty() {
             return;
         }
-        for token in &gone {
+        for token in &revoked {
             self.work.journal.note_bytes(Note::Login, agent.0, token);
         }
-        self.work.effect(Effect::AgentLoggedOut { agent, gone });
+        self.work.effect(Effect::AgentLoggedOut { agent, gone: revoked });
     }
 
-    /// Updates when a login was last used. A login of version 1 gets its details here.
+    /// Updates when a login was last used. A login from version 1 gets its details here.
     fn touch_login(&mut self, rows: &dyn Rows, id: AgentId, token: TokenHash) -> Result<Reply, ApplyError> {
         let now_ms = self.work.clock_ms;
         let Some(mut agent) = self.hold_agent(rows, id)?.filter(|agent| agent.tokens.contains(&token)) else {
@@ -157,22 +158,22 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Sets whether the agent may have conversations. If not, a mail for each open one returns it to the desk.
+    /// Sets whether the agent is barred. If so, each open conversation is returned to the desk by mail.
     fn bar_agent(&mut self, rows: &dyn Rows, id: AgentId, barred: bool) -> Result<Reply, ApplyError> {
         let Some(mut agent) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
-        let (is_news, before) = (agent.is_barred() != barred, agent::seat_state(&agent));
-        if is_news {
+        let (has_changed, before) = (agent.is_barred() != barred, agent::seat_state(&agent));
+        if has_changed {
             agent.change().access().is_barred = barred;
         }
         // A repeated command also returns conversations that reached the agent in the meantime.
         let (site, state, open) = (agent.site, agent::seat_state(&agent), agent.open.clone());
         drop(agent);
-        if is_news {
+        if has_changed {
             self.work.journal.note(Note::Presence, &[id.0, 16 + u64::from(barred)]);
         }
-        // An agent who was offline anyway has no state to change at the desk.
+        // The desk needs no update for an agent who was already offline.
         if state != before {
             self.work.mail(Mail::AgentState { site, agent: id, state });
         }

@@ -1,5 +1,5 @@
-//! An agent: logins, presence, and the conversations that they have.
-//! Invariant: `open` follows the mails of the sessions in their order; `version` grows with each change.
+//! An agent's logins, presence and assigned conversations.
+//! Invariant: `open` reflects the mails from sessions in order, and `version` increases with each change.
 
 pub(crate) mod access;
 
@@ -15,7 +15,7 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Mail, TokenHash};
 use proto::model::desk::SeatState;
 
-/// An agent in memory: their row, and since version 2 a second one for logins and access.
+/// A cached agent: the main row and, since version 2, a second row for logins and access.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Agent {
     pub row: AgentRow,
@@ -43,7 +43,7 @@ impl Weight for Agent {
     }
 }
 
-/// The row of an agent who has never logged in.
+/// Creates the row for an agent who has never logged in.
 pub(crate) fn new(site: SiteId, name: String) -> AgentRow {
     let (open, offers, mentions) = (Vec::new(), Vec::new(), Vec::new());
     AgentRow {
@@ -59,7 +59,7 @@ pub(crate) fn new(site: SiteId, name: String) -> AgentRow {
     }
 }
 
-/// The agent's state for the desk.
+/// Returns the agent's state as the desk sees it.
 pub(crate) fn seat_state(agent: &Agent) -> SeatState {
     match agent.online && !agent.is_barred() {
         false => SeatState::Offline,
@@ -70,7 +70,7 @@ pub(crate) fn seat_state(agent: &Agent) -> SeatState {
 
 pub(crate) fn load(rows: &dyn Rows, agent: AgentId) -> Result<Option<Agent>, ApplyError> {
     let Some(row) = rows::read::<AgentRow>(rows, "agent", &keys::agent(agent))? else { return Ok(None) };
-    rows::counted("agent", &[row.version])?;
+    rows::check_counters("agent", &[row.version])?;
     Ok(Some(Agent { row, access: access::load(rows, agent)? }))
 }
 
@@ -117,7 +117,7 @@ impl Shard {
         if agent.online != online || online && agent.is_unreachable() {
             let changed = agent.change();
             changed.online = online;
-            changed.is_back();
+            changed.mark_reachable();
             let (site, state) = (agent.site, seat_state(&agent));
             drop(agent);
             self.record_agent_activity(rows, id)?;
@@ -128,7 +128,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Sets the state that the agent chose. A repetition also counts, because it brings back an agent who missed an offer.
+    /// Sets the state that the agent chose. Setting the same state again also counts, because it reactivates an agent
+    /// who missed an offer.
     pub(crate) fn agent_state(&mut self, rows: &dyn Rows, id: AgentId, state: SeatState) -> Result<Reply, ApplyError> {
         let Some(mut agent) = self.hold_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
@@ -152,7 +153,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Adds an offer of the desk, which ends at `until_ms`.
+    /// Adds an offer from the desk, which expires at `until_ms`.
     pub(crate) fn agent_offered(
         &mut self,
         rows: &dyn Rows,
@@ -165,7 +166,7 @@ impl Shard {
         if let Err(at) = agent.offers.binary_search_by_key(&(session, offer), |known| (known.0, known.1)) {
             agent.change().offers.insert(at, (session, offer, until_ms));
             drop(agent);
-            return self.set_changed(rows, id, session, [offer, until_ms]);
+            return self.bump_version(rows, id, session, [offer, until_ms]);
         }
         Ok(())
     }
@@ -190,27 +191,27 @@ impl Shard {
             drop(agent);
             if missed {
                 self.record_agent_activity(rows, id)?;
-                // The agent may have chosen another state in the meantime, which the desk already knows. Report the final one.
+                // The desk may know another state that the agent chose in the meantime, so send it the final one.
                 self.work.mail(Mail::AgentState { site, agent: id, state });
             }
-            return self.set_changed(rows, id, session, [offer, u64::from(missed)]);
+            return self.bump_version(rows, id, session, [offer, u64::from(missed)]);
         }
         Ok(())
     }
 
     /// Records that the agent's conversations or offers have changed.
-    fn set_changed(
+    fn bump_version(
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
         session: SessionId,
-        how: [u64; 2],
+        details: [u64; 2],
     ) -> Result<(), ApplyError> {
         let Some(mut agent) = self.hold_agent(rows, id)? else { return Ok(()) };
         agent.change().version += 1;
         let version = agent.version;
         drop(agent);
-        self.work.journal.note_session(Note::Open, session, &[how[0], id.0, version, how[1]]);
+        self.work.journal.note_session(Note::Open, session, &[details[0], id.0, version, details[1]]);
         self.work.effect(Effect::AgentSessions { agent: id, version });
         Ok(())
     }
@@ -246,11 +247,11 @@ impl Shard {
         mentions.push((session, seq));
         drop(agent);
         self.work.journal.note_session(Note::Mention, session, &[id.0, seq]);
-        self.set_changed(rows, id, session, [seq, 2])
+        self.bump_version(rows, id, session, [seq, 2])
     }
 
-    /// The agent dismisses a mention.
-    pub(crate) fn agent_dismisses(
+    /// Dismisses one of the agent's mentions.
+    pub(crate) fn dismiss_mention(
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
@@ -263,27 +264,27 @@ impl Shard {
         if agent.mentions.contains(&(session, seq)) {
             agent.change().mentions.retain(|known| *known != (session, seq));
             drop(agent);
-            self.set_changed(rows, id, session, [seq, 3])?;
+            self.bump_version(rows, id, session, [seq, 3])?;
         }
         Ok(Reply::Done)
     }
 
-    /// A session reports that a conversation now belongs to the agent (`theirs`), or no longer does.
+    /// Records that a conversation was assigned to the agent (`is_assigned`) or unassigned.
     pub(crate) fn agent_assigned(
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
         session: SessionId,
         conversation: u64,
-        theirs: bool,
+        is_assigned: bool,
     ) -> Result<(), ApplyError> {
         let Some(mut held) = self.hold_agent(rows, id)? else { return Ok(()) };
-        let place = held.open.binary_search(&(session, conversation));
-        if place.is_ok() == theirs {
+        let position = held.open.binary_search(&(session, conversation));
+        if position.is_ok() == is_assigned {
             return Ok(());
         }
         let agent = held.change();
-        match place {
+        match position {
             Err(at) => agent.open.insert(at, (session, conversation)),
             Ok(at) => {
                 agent.open.remove(at);
@@ -291,6 +292,6 @@ impl Shard {
         }
         drop(held);
         self.record_agent_activity(rows, id)?;
-        self.set_changed(rows, id, session, [conversation, u64::from(theirs)])
+        self.bump_version(rows, id, session, [conversation, u64::from(is_assigned)])
     }
 }

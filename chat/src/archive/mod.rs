@@ -1,5 +1,6 @@
-//! Records which events of a session were moved to the archive, and which object holds them. The node reads and writes the objects.
-//! Invariant: the archive holds the oldest events of a session, without a gap; applying a command never needs an object.
+//! Records which events of a session were moved to the archive, and which objects hold them. The node reads and writes
+//! the objects.
+//! Invariant: the archive holds the oldest events of a session without gaps. Applying a command never needs an object.
 
 pub(crate) mod orphans;
 pub(crate) mod read;
@@ -22,22 +23,22 @@ use proto::model::archive::{ArchiveChange, ArchivedRange};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// An object of the archive, as a reader has loaded it.
+/// An archive object that a reader has loaded.
 #[derive(Debug, Clone)]
 pub enum Archived {
     Events(Arc<Vec<Arc<Event>>>),
-    /// The object does not exist any more. Its events are shown as if they were erased.
+    /// The object no longer exists. Its events are shown as erased.
     Lost,
 }
 
-/// The events of a session that could be moved: all after `after`, up to `upto`.
+/// The range of a session's events that can be archived: those after `after`, up to and including `upto`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Movable {
     pub after: u64,
     pub upto: u64,
 }
 
-/// Some of these events, and their size in bytes.
+/// A page of movable events, and its size in bytes.
 pub type MovablePage = (Vec<Arc<Event>>, usize);
 
 /// The archived events of one session.
@@ -45,10 +46,10 @@ pub type MovablePage = (Vec<Arc<Event>>, usize);
 pub(crate) struct ArchivedLog {
     row: ArchivedRow,
     mark: Mark,
-    /// First seqs of blocks whose events were archived, but whose rows may still exist.
-    leaving: Vec<u64>,
-    /// How many of them the current checkpoint deletes.
-    leaving_now: usize,
+    /// The first seqs of archived blocks whose rows may still exist.
+    stale_blocks: Vec<u64>,
+    /// How many of those blocks the current checkpoint deletes.
+    deleting: usize,
 }
 
 impl ArchivedLog {
@@ -62,12 +63,12 @@ impl ArchivedLog {
         Ok(ArchivedLog { row, ..ArchivedLog::default() })
     }
 
-    /// The seq of the last archived event; 0: none is.
+    /// The seq of the last archived event, or 0 if there is none.
     pub(crate) fn last(&self) -> u64 {
         self.row.ranges.last().map_or(0, |range| range.last)
     }
 
-    /// When the last event was stored that is in the archive, milliseconds since 1970; 0: none is.
+    /// The time of the last archived event in milliseconds since 1970, or 0 if there is none.
     pub(crate) fn last_ms(&self) -> u64 {
         self.row.ranges.last().and_then(|range| times(range).last()).map_or(0, |(_, ts_ms)| ts_ms)
     }
@@ -86,20 +87,20 @@ impl ArchivedLog {
         self.row.ranges.get(at).filter(|range| range.first <= seq)
     }
 
-    /// True if there is a message at `seq` that can be answered.
+    /// True if the event at `seq` is a message that can be replied to.
     pub(crate) fn is_message(&self, seq: u64) -> bool {
         let Some(range) = self.at(seq).filter(|range| range.object.is_some()) else { return false };
         usize::try_from(seq - range.first).ok().and_then(|at| range.marks.get(at)).is_some_and(|mark| mark & 1 == 1)
     }
 
-    /// The events of the range with `seq`. Erased events need no object.
+    /// Returns the events of the range that contains `seq`. Erased events need no object.
     pub(crate) fn events(&self, rows: &dyn Rows, seq: u64) -> Result<Arc<Vec<Arc<Event>>>, ApplyError> {
         let range = self.at(seq).ok_or_else(|| rows::corrupt("archived", "events below the head are missing"))?;
         match &range.object {
-            None => Ok(places(range)),
+            None => Ok(placeholders(range)),
             Some(object) => match rows.archived(&object.name) {
                 Some(Archived::Events(events)) => Ok(events),
-                Some(Archived::Lost) => Ok(places(range)),
+                Some(Archived::Lost) => Ok(placeholders(range)),
                 None => Err(ApplyError::Archived(Box::new(object.clone()))),
             },
         }
@@ -111,24 +112,24 @@ impl ArchivedLog {
     }
 
     /// Marks the rows of these blocks for deletion.
-    pub(crate) fn leave(&mut self, blocks: impl IntoIterator<Item = u64>) {
-        self.leaving.extend(blocks);
+    pub(crate) fn delete_blocks(&mut self, blocks: impl IntoIterator<Item = u64>) {
+        self.stale_blocks.extend(blocks);
         self.mark.touch();
     }
 
     /// Call this before the blocks are saved.
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.mark.begin() {
-            self.leaving_now = self.leaving.len();
-            out.extend(self.leaving.iter().map(|first| (keys::block(session, *first), None)));
+            self.deleting = self.stale_blocks.len();
+            out.extend(self.stale_blocks.iter().map(|first| (keys::block(session, *first), None)));
             rows::save(out, keys::archived(session), &self.row);
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        let now = std::mem::take(&mut self.leaving_now);
+        let now = std::mem::take(&mut self.deleting);
         if written {
-            self.leaving.drain(..now);
+            self.stale_blocks.drain(..now);
         }
         self.mark.end(written);
     }
@@ -140,7 +141,7 @@ impl ArchivedLog {
                 + 24 * range.files.len()
                 + range.object.as_ref().map_or(0, |object| object.name.len())
         };
-        self.row.ranges.iter().map(of).sum::<usize>() + 8 * self.leaving.len()
+        self.row.ranges.iter().map(of).sum::<usize>() + 8 * self.stale_blocks.len()
     }
 }
 
@@ -153,8 +154,8 @@ fn times(range: &ArchivedRange) -> impl Iterator<Item = (u64, u64)> + '_ {
     })
 }
 
-/// A range whose events were erased: only their seqs and times remain.
-fn places(range: &ArchivedRange) -> Arc<Vec<Arc<Event>>> {
+/// Returns placeholders for the erased events of a range. Only their seqs and times remain.
+fn placeholders(range: &ArchivedRange) -> Arc<Vec<Arc<Event>>> {
     Arc::new(times(range).map(|(seq, ts_ms)| Arc::new(Event { seq, ts_ms, body: EventBody::Gone })).collect())
 }
 
@@ -169,7 +170,7 @@ fn is_well_formed(ranges: &[ArchivedRange], after: u64) -> bool {
     })
 }
 
-/// What the log keeps of archived events. The caller adds `object`.
+/// Builds the metadata that the log keeps for archived events. The caller adds `object`.
 pub fn archived_range(events: &[Arc<Event>]) -> Option<ArchivedRange> {
     let (first, last) = (events.first()?.seq, events.last()?.seq);
     let mut before_ms = 0;
@@ -183,7 +184,7 @@ pub fn archived_range(events: &[Arc<Event>]) -> Option<ArchivedRange> {
     Some(ArchivedRange { first, last, object: None, marks, files: events.iter().flat_map(named).collect() })
 }
 
-/// True if any of the events is worth an object. The others hold no text.
+/// True if the events include a message. Other events hold no text and are not worth an object.
 pub fn is_worth_archiving(events: &[Arc<Event>]) -> bool {
     events.iter().any(|event| is_message(&event.body))
 }
@@ -204,22 +205,24 @@ pub(crate) fn files_of(body: &EventBody) -> impl Iterator<Item = AttachmentId> {
 }
 
 impl Session {
-    /// Erases the next archived ranges up to `upto`. Returns the objects and files to delete, and the last erased seq. A range that `upto` only
-    /// reaches partly stays, and so does everything after it. With `whole` such a range is erased as a whole.
+    /// Erases the next archived ranges up to `upto`. Returns the objects and files to delete, and the last erased seq.
+    /// A range that `upto` covers only partly is kept, along with everything after it, unless `whole` is set. In that
+    /// case the whole range is erased.
     pub(crate) fn erase_archived(&mut self, upto: u64, whole: bool) -> (Vec<String>, Vec<AttachmentId>, u64) {
-        let goes =
+        let should_erase =
             |range: &&ArchivedRange| range.object.is_none() || upto >= if whole { range.first } else { range.last };
-        // One object at a time, so that no command takes long and the search index learns of each.
+        // Erase one object at a time, so that each command stays short and the search index is notified of each object.
         let mut taken = 0;
         let is_first = |range: &&ArchivedRange| {
             taken += usize::from(range.object.is_some());
             taken <= 1
         };
-        let gone: Vec<&ArchivedRange> = self.log.cold.ranges().iter().take_while(goes).take_while(is_first).collect();
-        let last = gone.last().map_or(0, |range| range.last);
+        let erasable: Vec<&ArchivedRange> =
+            self.log.archived.ranges().iter().take_while(should_erase).take_while(is_first).collect();
+        let last = erasable.last().map_or(0, |range| range.last);
         let (mut objects, mut files) = (Vec::new(), Vec::new());
-        if gone.iter().any(|range| range.object.is_some()) {
-            for range in self.log.cold.change().iter_mut().take_while(|range| range.last <= last) {
+        if erasable.iter().any(|range| range.object.is_some()) {
+            for range in self.log.archived.change().iter_mut().take_while(|range| range.last <= last) {
                 objects.extend(range.object.take().map(|object| object.name));
                 files.extend(std::mem::take(&mut range.files).into_iter().map(|(_, file)| file));
             }
@@ -247,7 +250,7 @@ impl Shard {
             }
             ArchiveChange::Deleted { object } => {
                 note_object(&mut self.work, id, &object, 0);
-                self.name_object(id, &object);
+                self.untrack_object(id, &object);
                 Ok(Reply::Done)
             }
             ArchiveChange::BeginFile { file, objects } => self.archive_begin_file(rows, id, file, objects),
@@ -256,13 +259,13 @@ impl Shard {
     }
 
     fn archive_begin(&mut self, rows: &dyn Rows, id: SessionId, objects: Vec<String>) -> Result<Reply, ApplyError> {
-        // An object that a range already uses must not be begun again.
+        // An object that a range already uses must not be announced again.
         let named = |session: &Session| {
-            let mut known = session.log.cold.ranges().iter().flat_map(|range| &range.object);
+            let mut known = session.log.archived.ranges().iter().flat_map(|range| &range.object);
             known.any(|object| objects.contains(&object.name))
         };
-        let is_named = self.with_session(rows, id, named)?.unwrap_or(true);
-        if is_named { Ok(Reply::Rejected(Rejection::Changed)) } else { self.begin_objects(rows, id, objects) }
+        let is_referenced = self.with_session(rows, id, named)?.unwrap_or(true);
+        if is_referenced { Ok(Reply::Rejected(Rejection::Changed)) } else { self.begin_objects(rows, id, objects) }
     }
 
     fn archive_moved(
@@ -278,9 +281,10 @@ impl Shard {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let cold = &session.log.cold;
-        let fits = is_well_formed(&ranges, cold.last()) && cold.ranges().len() + ranges.len() <= ARCHIVE_RANGES_MAX;
-        // Every change of an event appends another one, so the same head means the same content.
+        let archived = &session.log.archived;
+        let fits =
+            is_well_formed(&ranges, archived.last()) && archived.ranges().len() + ranges.len() <= ARCHIVE_RANGES_MAX;
+        // Every change to an event appends another event, so an unchanged head means unchanged content.
         let is_same = ranges.last().is_some_and(|range| range.last == session.log.head());
         if session.open.is_some() || !fits || !is_same {
             return Ok(Reply::Rejected(Rejection::Changed));
@@ -290,7 +294,7 @@ impl Shard {
         work.journal.note_session(Note::Archive, id, &[2, session.log.head(), ranges.len() as u64]);
         let names: Vec<String> =
             ranges.iter().flat_map(|range| &range.object).map(|object| object.name.clone()).collect();
-        session.log.cold.change().extend(ranges);
+        session.log.archived.change().extend(ranges);
         for name in names {
             self.objects.put((id, xxh3_128(name.as_bytes())), work.tick, None);
         }
@@ -321,27 +325,27 @@ impl Shard {
         let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let old = held.log.cold.ranges().iter().position(|old| old.last == range.last && old.object.is_some());
+        let old = held.log.archived.ranges().iter().position(|old| old.last == range.last && old.object.is_some());
         let Some(at) = old.filter(|_| held.open.is_none()) else { return Ok(Reply::Rejected(Rejection::Changed)) };
-        let before = &held.log.cold.ranges()[at];
+        let before = &held.log.archived.ranges()[at];
         let is_part = before.first < range.first && is_well_formed(std::slice::from_ref(&range), range.first - 1);
-        let is_full = held.log.cold.ranges().len() >= ARCHIVE_RANGES_MAX;
+        let is_full = held.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX;
         if !is_part || is_full {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         let session = held.change();
         let (site, upto) = (session.site, range.first - 1);
-        let (old_object, files) = cut(session.log.cold.change(), at, range.clone());
+        let (old_object, files) = cut(session.log.archived.change(), at, range.clone());
         session.erased = session.erased.max(upto);
         work.journal.note_session(Note::Archive, id, &[3, range.first, range.last]);
         let event = session.log.append(work.clock_ms, EventBody::Erased { upto });
         work.event(site, id, event);
         drop(held);
         for file in files {
-            self.attachments.remove(rows, &mut self.work, &mut self.dues, &mut self.objects, (id, file))?;
+            self.attachments.remove(rows, &mut self.work, &mut self.timers, &mut self.objects, (id, file))?;
         }
         if let Some(object) = range.object {
-            self.name_object(id, &object.name);
+            self.untrack_object(id, &object.name);
         }
         if let Some(name) = old_object {
             self.drop_object(id, name);
@@ -349,8 +353,9 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// The events of a session that could be archived. No conversation may be open, and the last event must be older than `before_ms`. `None` also if
-    /// there are more than `events_max`. This reads only the last event: `movable_page` reads them all.
+    /// Returns the range of a session's events that can be archived. Returns `None` if a conversation is open, the last
+    /// event is not older than `before_ms`, or there are more than `events_max` events. This reads only the last event.
+    /// Use `movable_page` to read them all.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn movable(
@@ -361,21 +366,22 @@ impl Shard {
         events_max: usize,
     ) -> Result<Option<Movable>, ApplyError> {
         let read = |session: &Session| {
-            let (head, cold) = (session.log.head(), session.log.cold.last());
-            let is_full = session.log.cold.ranges().len() >= ARCHIVE_RANGES_MAX / 2;
-            if session.open.is_some() || is_full || head == cold || head - cold > events_max as u64 {
+            let (head, archived) = (session.log.head(), session.log.archived.last());
+            let is_full = session.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX / 2;
+            if session.open.is_some() || is_full || head == archived || head - archived > events_max as u64 {
                 return Ok(None);
             }
             let last = history::read(rows, id, &session.log, HistoryRange::Latest, 1, usize::MAX)?;
             if last.events.iter().any(|event| event.ts_ms >= before_ms) {
                 return Ok(None);
             }
-            Ok(Some(Movable { after: cold, upto: head }))
+            Ok(Some(Movable { after: archived, upto: head }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }
 
-    /// Events of `of` after `seq`: about `bytes_max` bytes, but at least one event; `None`: the session has changed since.
+    /// Reads the events of the range `of` that follow `seq`: about `bytes_max` bytes, but at least one event. Returns
+    /// `None` if the session has changed in the meantime.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn movable_page(
@@ -387,7 +393,7 @@ impl Shard {
         bytes_max: usize,
     ) -> Result<Option<MovablePage>, ApplyError> {
         let read = |session: &Session| {
-            let is_same = session.log.head() == of.upto && session.log.cold.last() == of.after;
+            let is_same = session.log.head() == of.upto && session.log.archived.last() == of.after;
             if session.open.is_some() || !is_same || seq < of.after {
                 return Ok(None);
             }
@@ -398,7 +404,8 @@ impl Shard {
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }
 
-    /// An archived range of which only a part is older than `before_ms`, and the last seq of that part. `None` also if a conversation is open.
+    /// Finds an archived range that is only partly older than `before_ms`, and returns it with the last seq of the old
+    /// part. Returns `None` while a conversation is open.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn cuttable(
@@ -408,7 +415,7 @@ impl Shard {
         before_ms: u64,
     ) -> Result<Option<(ArchivedRange, u64)>, ApplyError> {
         let find = |session: &Session| {
-            let range = session.log.cold.ranges().iter().find(|range| range.object.is_some())?;
+            let range = session.log.archived.ranges().iter().find(|range| range.object.is_some())?;
             let old = times(range).take_while(|(_, ts_ms)| *ts_ms < before_ms).last()?.0;
             let is_part = session.open.is_none() && old < range.last && old > session.erased;
             is_part.then(|| (range.clone(), old))
@@ -416,10 +423,10 @@ impl Shard {
         Ok(self.with_session(rows, id, find)?.flatten())
     }
 
-    /// The last event of the archived ranges that are completely older than `before_ms` and not erased.
+    /// Returns the last seq of the unerased archived ranges that are entirely older than `before_ms`.
     pub(crate) fn old_archived(session: &Session, before_ms: u64) -> Option<u64> {
         let is_old = |range: &&ArchivedRange| times(range).last().is_some_and(|(_, ts_ms)| ts_ms < before_ms);
-        let old = session.log.cold.ranges().iter().take_while(is_old).filter(|range| range.object.is_some());
+        let old = session.log.archived.ranges().iter().take_while(is_old).filter(|range| range.object.is_some());
         old.map(|range| range.last).last()
     }
 
@@ -427,11 +434,12 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn archived(&self, rows: &dyn Rows, id: SessionId) -> Result<Vec<ArchivedRange>, ApplyError> {
-        Ok(self.with_session(rows, id, |session| session.log.cold.ranges().to_vec())?.unwrap_or_default())
+        Ok(self.with_session(rows, id, |session| session.log.archived.ranges().to_vec())?.unwrap_or_default())
     }
 }
 
-/// Replaces the end of the range at `at` by `range`, and erases the rest of it. Returns the object and the files to delete.
+/// Replaces the end of the range at index `at` with `range`, and erases the rest. Returns the object and the files to
+/// delete.
 fn cut(ranges: &mut Vec<ArchivedRange>, at: usize, range: ArchivedRange) -> (Option<String>, Vec<AttachmentId>) {
     let old = &mut ranges[at];
     let object = old.object.take().map(|object| object.name);
@@ -444,7 +452,7 @@ fn cut(ranges: &mut Vec<ArchivedRange>, at: usize, range: ArchivedRange) -> (Opt
     (object, files)
 }
 
-/// Joins the erased range at `at` with the one before it, because retention cuts ranges again and again.
+/// Merges the erased range at index `at` into the previous one, because retention splits ranges repeatedly.
 fn join_erased(ranges: &mut Vec<ArchivedRange>, at: usize) {
     let Some(before) = at.checked_sub(1).map(|before| &ranges[before]) else { return };
     if before.object.is_some() || before.marks.len() + ranges[at].marks.len() > ARCHIVE_EVENTS_MAX {

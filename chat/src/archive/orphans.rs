@@ -1,5 +1,6 @@
-//! Tracks archive objects that nothing refers to: those that are being written, and those that must be deleted.
-//! Invariant: an object is tracked from before it is written until something refers to it, or until the archive has confirmed its deletion.
+//! Tracks unreferenced archive objects: those that are being written, and those that must be deleted.
+//! Invariant: an object is tracked from before it is written until it is referenced, or until the archive has confirmed
+//! its deletion.
 
 use crate::apply::{Shard, Work};
 use crate::limits::ARCHIVE_RANGES_MAX;
@@ -14,15 +15,15 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The session of an object, and the hash of its name.
 pub(crate) type ObjectKey = (SessionId, u128);
-/// Objects that nothing refers to; `None`: it was deleted, or something refers to it now.
+/// Unreferenced objects. `None` marks an object that was deleted or is referenced again.
 pub(crate) type Objects = Table<ObjectKey, Option<ObjectRow>>;
 
-/// An archive object that may exist, but that nothing refers to.
+/// An archive object that may exist but is not referenced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrphanObject {
     pub session: SessionId,
     pub name: String,
-    /// Since when, in milliseconds since 1970 by the clock of the log.
+    /// When it entered this state according to the log's clock, in milliseconds since 1970.
     pub since_ms: u64,
     /// True if it must be deleted. Otherwise it is being written, or its writer failed.
     pub is_dropped: bool,
@@ -59,13 +60,13 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Marks an object for deletion, because nothing refers to it any more.
+    /// Marks an object for deletion, because it is no longer referenced.
     pub(crate) fn drop_object(&mut self, id: SessionId, name: String) {
         drop_object(&mut self.objects, &mut self.work, id, name);
     }
 
-    /// Stops tracking an object, because something refers to it now or it was deleted.
-    pub(crate) fn name_object(&mut self, id: SessionId, name: &str) {
+    /// Stops tracking an object, because it is referenced or was deleted.
+    pub(crate) fn untrack_object(&mut self, id: SessionId, name: &str) {
         self.objects.put((id, xxh3_128(name.as_bytes())), self.work.tick, None);
     }
 
@@ -77,41 +78,41 @@ impl Shard {
         }
     }
 
-    /// Up to `limit` objects that may exist, but that nothing refers to.
+    /// Returns up to `limit` objects that may exist but are not referenced.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn orphan_objects(&self, rows: &dyn Rows, limit: usize) -> Result<Vec<OrphanObject>, ApplyError> {
         let mut found: BTreeMap<ObjectKey, ObjectRow> = BTreeMap::new();
-        let mut broken = None;
+        let mut failure = None;
         rows.scan(keys::OBJECTS, None, false, &mut |key, value| {
             match (keys::read_object(key), rows::decode::<ObjectRow>("object", value)) {
                 // An entry in memory is newer than its row.
                 (Some(key), Ok(row)) if self.objects.peek(&key).is_none() => drop(found.insert(key, row)),
                 (Some(_), Ok(_)) => {}
-                (_, Err(error)) => broken = Some(error),
-                (None, Ok(_)) => broken = Some(rows::corrupt("object", "its key is too short")),
+                (_, Err(error)) => failure = Some(error),
+                (None, Ok(_)) => failure = Some(rows::corrupt("object", "its key is too short")),
             }
-            broken.is_none() && found.len() < limit
+            failure.is_none() && found.len() < limit
         })?;
-        if let Some(error) = broken {
+        if let Some(error) = failure {
             return Err(error);
         }
         let in_memory = self.objects.range((SessionId(0), 0)).filter_map(|(key, row)| Some((*key, row.clone()?)));
         found.extend(in_memory.take(limit));
-        let loose = |((session, _), row): (ObjectKey, ObjectRow)| OrphanObject {
+        let to_orphan = |((session, _), row): (ObjectKey, ObjectRow)| OrphanObject {
             session,
             name: row.name,
             since_ms: row.since_ms,
             is_dropped: row.is_dropped,
         };
-        Ok(found.into_iter().take(limit).map(loose).collect())
+        Ok(found.into_iter().take(limit).map(to_orphan).collect())
     }
 
     /// True if the archive has, or may have, any objects of this shard.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn has_archived(&self, rows: &dyn Rows) -> Result<bool, ApplyError> {
-        let mut found = self.sessions.range(SessionId(0)).any(|(_, session)| session.log.cold.last() > 0);
+        let mut found = self.sessions.range(SessionId(0)).any(|(_, session)| session.log.archived.last() > 0);
         rows.scan(keys::ARCHIVED, None, false, &mut |_, _| {
             found = true;
             false
@@ -120,13 +121,13 @@ impl Shard {
     }
 }
 
-/// Marks an object for deletion, because nothing refers to it any more.
+/// Marks an object for deletion, because it is no longer referenced.
 pub(crate) fn drop_object(objects: &mut Objects, work: &mut Work, id: SessionId, name: String) {
     note_object(work, id, &name, 4);
     let row = ObjectRow { since_ms: work.clock_ms, is_dropped: true, name };
     objects.put((id, xxh3_128(row.name.as_bytes())), work.tick, Some(row));
 }
 
-pub(crate) fn note_object(work: &mut Work, id: SessionId, name: &str, what: u64) {
-    work.journal.note_session(Note::Archive, id, &[what, xxh3_64(name.as_bytes())]);
+pub(crate) fn note_object(work: &mut Work, id: SessionId, name: &str, operation: u64) {
+    work.journal.note_session(Note::Archive, id, &[operation, xxh3_64(name.as_bytes())]);
 }

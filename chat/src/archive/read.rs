@@ -1,5 +1,5 @@
-//! Gives a read access to archive objects that the caller has loaded.
-//! Invariant: `into_lost` names exactly the lost objects that the read asked for.
+//! Makes the archive objects that the caller has loaded available to a read.
+//! Invariant: `into_lost` returns exactly the lost objects that the read requested.
 
 use crate::archive::Archived;
 use crate::state::rows::{Rows, RowsError};
@@ -18,7 +18,7 @@ impl<'a> WithObjects<'a> {
         WithObjects { rows, objects, lost: RefCell::default() }
     }
 
-    /// The names of the objects that the read asked for and that are lost.
+    /// Returns the names of the lost objects that the read requested.
     pub fn into_lost(self) -> BTreeSet<String> {
         self.lost.into_inner()
     }

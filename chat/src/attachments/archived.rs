@@ -1,6 +1,7 @@
-//! Records which files of messages were moved to the archive, and which objects hold them. The node reads and writes the objects.
-//! Invariant: the bytes of a finished file are in the shard, or in objects that were read back successfully. A move that comes too late changes
-//! nothing.
+//! Records which attachments were moved to the archive, and which objects hold them. The node reads and writes the
+//! objects.
+//! Invariant: the bytes of a finished file are either in the shard or in objects that were read back successfully. An
+//! outdated move changes nothing.
 
 use crate::apply::Shard;
 use crate::archive::orphans::note_object;
@@ -17,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The site, the time of the message, the session and the file.
 pub(crate) type LocalFileKey = (SiteId, u64, SessionId, AttachmentId);
 
-/// A file that could be moved to the archive.
+/// A file that can be moved to the archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LocalFile {
     pub session: SessionId,
@@ -33,8 +34,8 @@ impl Weight for StoredFileRow {
 }
 
 impl AttachmentRow {
-    /// Its key among the files whose bytes are in the shard.
-    pub(crate) fn here(&self, (session, id): AttachmentKey) -> LocalFileKey {
+    /// Returns the file's key in the list of locally stored files.
+    pub(crate) fn local_key(&self, (session, id): AttachmentKey) -> LocalFileKey {
         (self.site, self.sent_ms, session, id)
     }
 
@@ -43,7 +44,7 @@ impl AttachmentRow {
         self.objects.iter().map(of).sum()
     }
 
-    /// True if a message names the file, and its bytes are in the shard.
+    /// True if the file was sent in a message and its bytes are in the shard.
     fn is_movable(&self) -> bool {
         self.done.is_some() && self.seq.is_some() && self.objects.is_empty()
     }
@@ -51,18 +52,18 @@ impl AttachmentRow {
     /// True if the objects match the file and its thumbnail, in this order.
     fn is_held_by(&self, objects: &[FileObject]) -> bool {
         let Some(done) = &self.done else { return false };
-        let forms = [done.attachment.bytes, u64::from(done.attachment.thumbnail)];
-        let forms: Vec<u64> = forms.into_iter().filter(|bytes| *bytes > 0).collect();
-        let is_form = |(object, bytes): (&FileObject, &u64)| {
+        let sizes = [done.attachment.bytes, u64::from(done.attachment.thumbnail)];
+        let sizes: Vec<u64> = sizes.into_iter().filter(|bytes| *bytes > 0).collect();
+        let matches_size = |(object, bytes): (&FileObject, &u64)| {
             u64::from(object.bytes) == *bytes && object.parts.len() as u64 == bytes.div_ceil(FILE_PART_BYTES as u64)
         };
         let names: BTreeSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
-        objects.len() == forms.len() && names.len() == forms.len() && objects.iter().zip(&forms).all(is_form)
+        objects.len() == sizes.len() && names.len() == sizes.len() && objects.iter().zip(&sizes).all(matches_size)
     }
 }
 
 impl Attachments {
-    /// Deletes the rows of the file's pieces.
+    /// Deletes the rows of the file's chunks.
     pub(crate) fn forget_pieces(&mut self, tick: u64, (session, id): AttachmentKey, row: &AttachmentRow) {
         for piece in &row.pieces {
             self.put_chunk(tick, (session, id, piece.variant, piece.number), None);
@@ -96,7 +97,7 @@ impl Shard {
         file: AttachmentId,
         objects: Vec<String>,
     ) -> Result<Reply, ApplyError> {
-        // The objects of a moved file are in use. If they were begun again, they would be deleted some day.
+        // The objects of a moved file are in use. Announcing them again would eventually get them deleted.
         if !self.attachments.row(rows, (id, file))?.is_some_and(|row| row.is_movable()) {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
@@ -124,17 +125,17 @@ impl Shard {
         self.work.journal.note_session(Note::Archive, id, &[5, (file.0 >> 64) as u64, file.0 as u64]);
         for object in &objects {
             note_object(&mut self.work, id, &object.name, 6);
-            self.name_object(id, &object.name);
+            self.untrack_object(id, &object.name);
         }
         self.attachments.forget_pieces(tick, key, &row);
         self.attachments.usage.put(row.site, tick, usage);
-        self.attachments.here.put(row.here(key), tick, None);
+        self.attachments.local.put(row.local_key(key), tick, None);
         row.objects = objects;
-        self.attachments.known.put(key, tick, Some(row));
+        self.attachments.metadata.put(key, tick, Some(row));
         Ok(Reply::Done)
     }
 
-    /// Up to `limit` files of a site that were sent by `upto_ms` and whose bytes are in the shard, the oldest first.
+    /// Returns up to `limit` locally stored files of a site that were sent by `upto_ms`, oldest first.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn local_files(
@@ -144,29 +145,29 @@ impl Shard {
         upto_ms: u64,
         limit: usize,
     ) -> Result<Vec<LocalFile>, ApplyError> {
-        let here = &self.attachments.here;
+        let local = &self.attachments.local;
         let mut found: BTreeMap<LocalFileKey, StoredFileRow> = BTreeMap::new();
-        let mut broken = None;
-        rows.scan(&keys::all_here(site), None, false, &mut |key, value| {
-            match (keys::read_here(key), rows::decode::<StoredFileRow>("here", value)) {
+        let mut failure = None;
+        rows.scan(&keys::local_files(site), None, false, &mut |key, value| {
+            match (keys::read_local_file(key), rows::decode::<StoredFileRow>("here", value)) {
                 (Some((sent_ms, _)), _) if sent_ms > upto_ms => return false,
                 (Some((sent_ms, (session, file))), Ok(row)) => {
                     let key = (site, sent_ms, session, file);
                     // An entry in memory is newer than its row.
-                    if here.peek(&key).is_none() {
+                    if local.peek(&key).is_none() {
                         found.insert(key, row);
                     }
                 }
-                (_, Err(error)) => broken = Some(error),
-                (None, Ok(_)) => broken = Some(rows::corrupt("here", "its key has the wrong length")),
+                (_, Err(error)) => failure = Some(error),
+                (None, Ok(_)) => failure = Some(rows::corrupt("here", "its key has the wrong length")),
             }
-            broken.is_none() && found.len() < limit
+            failure.is_none() && found.len() < limit
         })?;
-        if let Some(error) = broken {
+        if let Some(error) = failure {
             return Err(error);
         }
         let first = (site, 0, SessionId(0), AttachmentId(0));
-        let of_site = here.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
+        let of_site = local.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
         found.extend(of_site.filter_map(|(key, row)| Some((*key, (*row)?))).take(limit));
         let file =
             |((.., session, file), row): (LocalFileKey, StoredFileRow)| LocalFile { session, file, bytes: row.bytes };

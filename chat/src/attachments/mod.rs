@@ -1,6 +1,7 @@
-//! Attachments: stores their pieces, checks who may send them, enforces the limits, and deletes them. The node has checked their contents.
-//! Invariant: an attachment is sent with one message, in its own session and by its uploader, or is deleted after a day. Nothing of a deleted
-//! attachment remains.
+//! Stores attachments in chunks, checks who may send them, enforces their limits, and deletes them. The node has
+//! already validated their contents.
+//! Invariant: an attachment is either sent by its uploader in one message of its own session, or deleted after a day. A
+//! deleted attachment leaves no data behind.
 
 pub(crate) mod archived;
 mod row;
@@ -17,10 +18,10 @@ use crate::session;
 use crate::state::cache::{Table, Weight};
 use crate::state::keys;
 use crate::state::rows::{
-    self, AttachmentRow, Changes, ChunkRow, DayRow, DoneRow, DueRow, PieceRow, Rows, StoredFileRow, UsageRow,
+    self, AttachmentRow, Changes, ChunkRow, DayRow, DoneRow, PieceRow, Rows, StoredFileRow, TimerRow, UsageRow,
 };
 use crate::state::state_hash::Note;
-use crate::state::timers::{Due, TimerQueue};
+use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
@@ -30,14 +31,14 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The session and the attachment.
 pub(crate) type AttachmentKey = (SessionId, AttachmentId);
-/// One piece of an attachment.
+/// One chunk of an attachment.
 pub(crate) type ChunkKey = (SessionId, AttachmentId, Variant, u32);
 
-/// No site has this number. Timers of attachments use it, with the attachment's id in place of a session's.
-pub(crate) const OF_ATTACHMENTS: SiteId = SiteId(u32::MAX);
+/// A site ID that no real site has. Attachment timers use it, with the attachment ID in place of the session ID.
+pub(crate) const ATTACHMENT_SITE: SiteId = SiteId(u32::MAX);
 const DAY_MS: u64 = 86_400_000;
 
-/// A piece that must be written to its row, or whose row must be deleted. After that, it is dropped from memory.
+/// A chunk whose row must be written or deleted. After that, the chunk is dropped from memory.
 #[derive(Default)]
 pub(crate) struct Chunk(Option<ChunkRow>);
 
@@ -69,8 +70,8 @@ impl Weight for UsageRow {
     }
 }
 
-/// The approximate size of an attachment's JSON, including its two URLs, in bytes. It counts towards the size of a page of events. In memory an
-/// attachment is smaller.
+/// The approximate size of an attachment's JSON, including its two URLs, in bytes. It counts towards the size of a page
+/// of events. In memory an attachment is smaller.
 const ATTACHMENT_JSON_BYTES: usize = 512;
 
 /// The size of an attachment's description, without its file.
@@ -80,18 +81,18 @@ pub(crate) fn attachment_bytes(attachment: &Attachment) -> usize {
 
 /// The attachments of a shard's sessions.
 pub(crate) struct Attachments {
-    pub(crate) known: Table<AttachmentKey, Option<AttachmentRow>>,
+    pub(crate) metadata: Table<AttachmentKey, Option<AttachmentRow>>,
     chunks: Table<ChunkKey, Chunk>,
-    /// The uploads of each session in a day.
+    /// The daily upload totals of each session.
     days: Table<SessionId, DayRow>,
     /// The number and size of each site's files in this shard.
     pub(crate) usage: Table<SiteId, UsageRow>,
-    /// Sent files whose bytes are in the shard; `None`: the file was deleted or archived.
-    pub(crate) here: Table<LocalFileKey, Option<StoredFileRow>>,
+    /// Sent files whose bytes are stored in the shard. `None` marks a deleted or archived file.
+    pub(crate) local: Table<LocalFileKey, Option<StoredFileRow>>,
 }
 
-/// A piece that somebody uploads.
-struct Piece {
+/// An uploaded chunk.
+struct UploadedChunk {
     site: SiteId,
     by: Party,
     of: (Variant, u32),
@@ -101,16 +102,16 @@ struct Piece {
 impl Attachments {
     pub(crate) fn new() -> Attachments {
         Attachments {
-            known: Table::new(),
+            metadata: Table::new(),
             chunks: Table::new(),
             days: Table::new(),
             usage: Table::new(),
-            here: Table::new(),
+            local: Table::new(),
         }
     }
 
     pub(crate) fn row(&self, rows: &dyn Rows, key: AttachmentKey) -> Result<Option<AttachmentRow>, ApplyError> {
-        match self.known.peek(&key) {
+        match self.metadata.peek(&key) {
             Some(known) => Ok(known.clone()),
             None => rows::read(rows, "attachment", &keys::attachment(key)),
         }
@@ -122,7 +123,7 @@ impl Attachments {
             None => rows::read(rows, "attachment day", &keys::attachment_day(session))?,
         };
         let row = row.unwrap_or_default();
-        rows::counted("attachment day", &[row.files, row.bytes])?;
+        rows::check_counters("attachment day", &[row.files, row.bytes])?;
         Ok(if row.day == day { row } else { DayRow { day, files: 0, bytes: 0 } })
     }
 
@@ -132,20 +133,20 @@ impl Attachments {
             None => rows::read(rows, "attachment usage", &keys::attachment_usage(site))?,
         };
         let row = row.unwrap_or_default();
-        rows::counted("attachment usage", &[row.files, row.bytes, row.moved])?;
+        rows::check_counters("attachment usage", &[row.files, row.bytes, row.moved])?;
         Ok(row)
     }
 
-    /// Stores a piece. The first one begins the upload.
-    fn take(
+    /// Stores a chunk. The first chunk starts the upload.
+    fn store_chunk(
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         key: AttachmentKey,
-        piece: Piece,
+        piece: UploadedChunk,
     ) -> Result<Reply, ApplyError> {
-        let Piece { site, by, of: (variant, number), bytes } = piece;
+        let UploadedChunk { site, by, of: (variant, number), bytes } = piece;
         let (len, hash) = (bytes.len(), xxh3_64(&bytes));
         let before = self.row(rows, key)?;
         let is_new = before.is_none();
@@ -172,19 +173,19 @@ impl Attachments {
             return Ok(Reply::Rejected(Rejection::SiteFull));
         }
         if is_new {
-            dues.put(unsent(&row, key), work.tick, DueRow::Unsent { session: key.0 });
+            timers.put(unsent_timer(&row, key), work.tick, TimerRow::Unsent { session: key.0 });
         }
         row.pieces.push(PieceRow { variant, number, bytes: len as u32, hash });
         let tick = work.tick;
         note(work, key, &[1, variant as u64, u64::from(number), len as u64, hash]);
         self.days.put(key.0, tick, day);
         self.usage.put(site, tick, usage);
-        self.known.put(key, tick, Some(row));
+        self.metadata.put(key, tick, Some(row));
         self.put_chunk(tick, (key.0, key.1, variant, number), Some(ChunkRow { bytes }));
         Ok(Reply::Done)
     }
 
-    /// `Table::put` would not count the bytes for the next checkpoint.
+    /// Avoids `Table::put`, which would not count the bytes toward the next checkpoint.
     pub(crate) fn put_chunk(&mut self, tick: u64, key: ChunkKey, row: Option<ChunkRow>) {
         let Ok(held) = self.chunks.hold::<std::convert::Infallible>(key, tick, || Ok(Some(Chunk::default())));
         if let Some(mut chunk) = held {
@@ -192,7 +193,7 @@ impl Attachments {
         }
     }
 
-    /// Finishes an upload after all pieces have arrived.
+    /// Finishes an upload after all chunks have arrived.
     fn finish(
         &mut self,
         rows: &dyn Rows,
@@ -205,23 +206,24 @@ impl Attachments {
         let invalid = Ok(Reply::Rejected(Rejection::AttachmentInvalid));
         let Some(mut row) = self.row(rows, key)?.filter(|row| row.by == by) else { return invalid };
         if let Some(known) = &row.done {
-            // Each try has a new secret, and the first one stays.
+            // Each attempt carries a new secret, but the first secret is kept.
             return if known.is_same(&done) { Ok(Reply::Done) } else { invalid };
         }
         let Attachment { bytes, thumbnail, .. } = done.attachment;
-        let is_whole = row.is_whole(Variant::Whole, bytes) && row.is_whole(Variant::Thumbnail, u64::from(thumbnail));
-        if !is_whole || !is_well_formed(&done.attachment) {
+        let is_complete =
+            row.is_complete(Variant::Whole, bytes) && row.is_complete(Variant::Thumbnail, u64::from(thumbnail));
+        if !is_complete || !is_well_formed(&done.attachment) {
             return invalid;
         }
         note(work, key, &[2]);
         work.journal.note_bytes(Note::Attachment, u64::from(row.site.0), &proto::codec::encode_bare(&done));
         row.done = Some(done);
-        self.known.put(key, work.tick, Some(row));
+        self.metadata.put(key, work.tick, Some(row));
         Ok(Reply::Done)
     }
 
-    /// The attachments that a message names; `None`: the sender may not send them.
-    pub(crate) fn named(
+    /// Looks up the attachments that a message refers to. Returns `None` if the sender may not send them.
+    pub(crate) fn resolve(
         &self,
         rows: &dyn Rows,
         session: SessionId,
@@ -241,22 +243,22 @@ impl Attachments {
         Ok(Some(found))
     }
 
-    /// Records that the message at `seq` names these attachments.
-    pub(crate) fn sent(
+    /// Records that these attachments were sent in the message at `seq`.
+    pub(crate) fn mark_sent(
         &mut self,
         rows: &dyn Rows,
         work: &Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         (session, seq): (SessionId, u64),
         attachments: &[Attachment],
     ) -> Result<(), ApplyError> {
         for attachment in attachments {
             let key = (session, attachment.id);
             if let Some(row) = self.row(rows, key)? {
-                dues.remove(unsent(&row, key), work.tick);
+                timers.remove(unsent_timer(&row, key), work.tick);
                 let row = AttachmentRow { seq: Some(seq), sent_ms: work.clock_ms, ..row };
-                self.here.put(row.here(key), work.tick, Some(StoredFileRow { bytes: row.bytes() }));
-                self.known.put(key, work.tick, Some(row));
+                self.local.put(row.local_key(key), work.tick, Some(StoredFileRow { bytes: row.bytes() }));
+                self.metadata.put(key, work.tick, Some(row));
             }
         }
         Ok(())
@@ -267,15 +269,15 @@ impl Attachments {
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         objects: &mut Objects,
         key: AttachmentKey,
     ) -> Result<(), ApplyError> {
         let Some(row) = self.row(rows, key)? else { return Ok(()) };
         if row.seq.is_none() {
-            dues.remove(unsent(&row, key), work.tick);
+            timers.remove(unsent_timer(&row, key), work.tick);
         } else if row.objects.is_empty() {
-            self.here.put(row.here(key), work.tick, None);
+            self.local.put(row.local_key(key), work.tick, None);
         }
         let mut usage = self.usage(rows, row.site)?;
         usage.files = usage.files.saturating_sub(1);
@@ -289,28 +291,28 @@ impl Attachments {
             drop_object(objects, work, key.0, object.name);
         }
         self.usage.put(row.site, work.tick, usage);
-        self.known.put(key, work.tick, None);
+        self.metadata.put(key, work.tick, None);
         Ok(())
     }
 
-    /// Deletes an upload that no message has named in time.
+    /// Deletes an upload that was not sent in time.
     pub(crate) fn unsent_due(
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        (dues, objects): (&mut TimerQueue, &mut Objects),
-        due: Due,
+        (timers, objects): (&mut TimerQueue, &mut Objects),
+        due: TimerKey,
         of: SessionId,
     ) -> Result<(), ApplyError> {
         let key = (of, AttachmentId(due.session.0));
         match self.row(rows, key)? {
-            Some(row) if row.seq.is_none() => self.remove(rows, work, dues, objects, key),
+            Some(row) if row.seq.is_none() => self.remove(rows, work, timers, objects, key),
             _ => Ok(()),
         }
     }
 
     pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.known.begin_checkpoint(|key, row| {
+        self.metadata.begin_checkpoint(|key, row| {
             out.push((keys::attachment(key), row.as_ref().map(proto::codec::encode)));
         });
         self.chunks.begin_checkpoint(|key, chunk| {
@@ -318,49 +320,50 @@ impl Attachments {
         });
         self.days.begin_checkpoint(|session, row| rows::save(out, keys::attachment_day(session), row));
         self.usage.begin_checkpoint(|site, row| rows::save(out, keys::attachment_usage(site), row));
-        self.here.begin_checkpoint(|key, row| out.push((keys::here(key), row.as_ref().map(proto::codec::encode))));
+        self.local
+            .begin_checkpoint(|key, row| out.push((keys::local_file(key), row.as_ref().map(proto::codec::encode))));
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.known.end_checkpoint(written, |_| ());
+        self.metadata.end_checkpoint(written, |_| ());
         self.chunks.end_checkpoint(written, |_| ());
         self.days.end_checkpoint(written, |_| ());
         self.usage.end_checkpoint(written, |_| ());
-        self.here.end_checkpoint(written, |_| ());
+        self.local.end_checkpoint(written, |_| ());
     }
 
     pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        self.known.droppable(uses);
+        self.metadata.droppable(uses);
         self.days.droppable(uses);
         self.usage.droppable(uses);
-        self.here.droppable(uses);
+        self.local.droppable(uses);
     }
 
     pub(crate) fn drop_unused(&mut self, used: u64) {
-        self.known.drop_unused(used, |_| ());
+        self.metadata.drop_unused(used, |_| ());
         self.days.drop_unused(used, |_| ());
         self.usage.drop_unused(used, |_| ());
-        self.here.drop_unused(used, |_| ());
+        self.local.drop_unused(used, |_| ());
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {
-        let files = self.known.dirty_bytes() + self.chunks.dirty_bytes() + self.here.dirty_bytes();
+        let files = self.metadata.dirty_bytes() + self.chunks.dirty_bytes() + self.local.dirty_bytes();
         files + self.days.dirty_bytes() + self.usage.dirty_bytes()
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.known.bytes() + self.chunks.bytes() + self.here.bytes() + self.days.bytes() + self.usage.bytes()
+        self.metadata.bytes() + self.chunks.bytes() + self.local.bytes() + self.days.bytes() + self.usage.bytes()
     }
 
     #[cfg(test)]
     pub(crate) fn recount(&self) -> usize {
-        let files = self.known.recount() + self.chunks.recount() + self.here.recount();
+        let files = self.metadata.recount() + self.chunks.recount() + self.local.recount();
         files + self.days.recount() + self.usage.recount()
     }
 }
 
-fn unsent(row: &AttachmentRow, (_, id): AttachmentKey) -> Due {
-    Due { due_ms: row.made_ms + ATTACHMENT_UNSENT_MS, site: OF_ATTACHMENTS, session: SessionId(id.0) }
+fn unsent_timer(row: &AttachmentRow, (_, id): AttachmentKey) -> TimerKey {
+    TimerKey { due_ms: row.made_ms + ATTACHMENT_UNSENT_MS, site: ATTACHMENT_SITE, session: SessionId(id.0) }
 }
 
 fn note(work: &mut Work, (session, id): AttachmentKey, numbers: &[u64]) {
@@ -381,7 +384,7 @@ impl Shard {
         let Some(site) = session::hold(&mut self.sessions, rows, key.0, work.tick)?.map(|session| session.site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        self.attachments.take(rows, work, &mut self.dues, key, Piece { site, by, of, bytes })
+        self.attachments.store_chunk(rows, work, &mut self.timers, key, UploadedChunk { site, by, of, bytes })
     }
 
     pub(crate) fn attachment_done(
@@ -395,7 +398,7 @@ impl Shard {
         self.attachments.finish(rows, &mut self.work, session, by, DoneRow { attachment, source, sha256 })
     }
 
-    /// A finished attachment; `None`: there is none with this id, or it is not finished.
+    /// Returns a finished attachment, or `None` if it does not exist or is not finished.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn attachment(
@@ -426,7 +429,7 @@ impl Shard {
         Ok((files, bytes))
     }
 
-    /// The bytes of one piece of an attachment.
+    /// The bytes of one chunk of an attachment.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn attachment_piece(

@@ -1,4 +1,4 @@
-//! Computes the size of an attachment from its rows, and checks that all pieces have arrived.
+//! Computes the size of an attachment from its rows, and checks that all chunks have arrived.
 
 use crate::limits::{ATTACHMENT_BYTES_MAX, ATTACHMENT_NAME_BYTES_MAX, ATTACHMENT_THUMBNAIL_BYTES_MAX};
 use crate::state::rows::{AttachmentRow, DoneRow, PieceRow};
@@ -12,7 +12,7 @@ impl AttachmentRow {
         AttachmentRow { site, by, made_ms, pieces, done: None, seq: None, sent_ms: 0, objects }
     }
 
-    /// The size of the file and its thumbnail, wherever they are.
+    /// The combined size of the file and its thumbnail, wherever they are stored.
     pub(super) fn bytes(&self) -> u64 {
         self.pieces.iter().map(|piece| u64::from(piece.bytes)).sum()
     }
@@ -21,8 +21,8 @@ impl AttachmentRow {
         self.pieces.iter().filter(|piece| piece.variant == variant).map(|piece| u64::from(piece.bytes)).sum()
     }
 
-    /// True if the pieces have `bytes` bytes in all, are numbered from 0 without gaps, and all but the last are full.
-    pub(super) fn is_whole(&self, variant: Variant, bytes: u64) -> bool {
+    /// True if the chunks total `bytes` bytes, are numbered from 0 without gaps, and are all full except the last.
+    pub(super) fn is_complete(&self, variant: Variant, bytes: u64) -> bool {
         let pieces: Vec<&PieceRow> = self.pieces.iter().filter(|piece| piece.variant == variant).collect();
         let full = bytes / CHUNK_BYTES_MAX as u64;
         let is_in_place = |piece: &&PieceRow| {

@@ -1,6 +1,7 @@
-//! The e-mails that wait in a shard, their progress, and who has unsubscribed. The leader writes and sends them, and logs the results.
-//! Invariant: each event of the feed is checked once. An e-mail stays until it was delivered, became unnecessary or is dead. Once it is sealed, its
-//! content does not change.
+//! A shard's pending emails, their progress, and unsubscriptions. The leader composes and sends the emails, and logs
+//! the results.
+//! Invariant: each feed event is checked once. An email is kept until it is delivered, becomes unnecessary or is dead.
+//! Its content does not change once it is sealed.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
@@ -25,12 +26,12 @@ const HOUR_MS: u64 = 3_600_000;
 /// Session, kind and number.
 pub(crate) type EmailKey = (SessionId, EmailKind, u64);
 
-/// How far a shard has searched its feed for events to e-mail.
+/// How far a shard has searched its feed for events to email.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EmailProgress {
-    /// The number of the last step, and how far it read the feed; `None`: there was no step yet.
-    pub stands: Option<(u64, u64)>,
-    /// The last number of the feed.
+    /// The number of the last step and its position in the feed, or `None` before the first step.
+    pub position: Option<(u64, u64)>,
+    /// The number of the feed's last entry.
     pub head: u64,
     pub missed: u64,
 }
@@ -47,16 +48,16 @@ impl Weight for EmailProgressRow {
     }
 }
 
-/// The e-mails of a shard. After the first use all that wait are in memory; there are not many.
+/// The emails of a shard. Pending emails are few, so all of them are loaded on first use.
 pub(crate) struct Emails {
     waiting: Table<EmailKey, Option<EmailRow>>,
-    pub(super) stands: Table<SessionId, Option<EmailKeyRow>>,
+    pub(super) settings: Table<SessionId, Option<EmailKeyRow>>,
     pub(super) legacy: Table<(), LegacyEmailRow>,
-    course: Table<(), EmailProgressRow>,
+    progress: Table<(), EmailProgressRow>,
     is_loaded: bool,
-    /// The number of e-mails by site.
+    /// The number of emails by site.
     counts: BTreeMap<SiteId, usize>,
-    /// The number of all e-mails, kept because every new one must be checked against the limit.
+    /// The total number of emails. It is cached because every new email is checked against the limit.
     count: usize,
 }
 
@@ -64,9 +65,9 @@ impl Emails {
     pub(crate) fn new() -> Emails {
         Emails {
             waiting: Table::new(),
-            stands: Table::new(),
+            settings: Table::new(),
             legacy: Table::new(),
-            course: Table::new(),
+            progress: Table::new(),
             is_loaded: false,
             counts: BTreeMap::new(),
             count: 0,
@@ -77,23 +78,23 @@ impl Emails {
         if self.is_loaded {
             return Ok(());
         }
-        let mut broken = None;
+        let mut failure = None;
         rows.scan(keys::EMAILS, None, false, &mut |_, value| {
             match rows::decode::<EmailRow>("email", value) {
                 Ok(row) => {
                     let key = (row.email.session, row.email.kind, row.email.number);
                     self.waiting.fill(key, tick, Some(row));
                 }
-                Err(error) => broken = Some(error),
+                Err(error) => failure = Some(error),
             }
-            broken.is_none()
+            failure.is_none()
         })?;
         let mut counts = BTreeMap::new();
         self.live().for_each(|email| *counts.entry(email.site).or_default() += 1);
         self.count = counts.values().sum();
         self.counts = counts;
-        self.is_loaded = broken.is_none();
-        broken.map_or(Ok(()), Err)
+        self.is_loaded = failure.is_none();
+        failure.map_or(Ok(()), Err)
     }
 
     fn live(&self) -> impl Iterator<Item = &Email> {
@@ -128,31 +129,31 @@ impl Emails {
         }
     }
 
-    /// True if there is no room for another e-mail of the site. The limit per site leaves room for the others.
+    /// True if the site cannot queue another email. The per-site limit leaves room for other sites.
     fn is_full(&self, site: SiteId) -> bool {
         let of_site = self.counts.get(&site).copied().unwrap_or(0);
         of_site >= EMAILS_OF_SITE_MAX || self.count >= EMAILS_MAX
     }
 
-    pub(super) fn course(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
-        if let Some(known) = self.course.peek(&()) {
+    pub(super) fn progress(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
+        if let Some(known) = self.progress.peek(&()) {
             return Ok(Some(*known));
         }
         let row: Option<EmailProgressRow> = rows::read(rows, "email course", keys::EMAIL_PROGRESS)?;
-        let counted = row.map_or([0; 4], |row| [row.version, row.after, row.numbers, row.missed]);
-        rows::counted("email course", &counted)?;
+        let counters = row.map_or([0; 4], |row| [row.version, row.after, row.numbers, row.missed]);
+        rows::check_counters("email course", &counters)?;
         Ok(row)
     }
 
-    pub(crate) fn stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailKeyRow, ApplyError> {
-        if let Some(known) = self.stands.peek(&session) {
+    pub(crate) fn settings(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailKeyRow, ApplyError> {
+        if let Some(known) = self.settings.peek(&session) {
             return Ok(known.clone().unwrap_or_default());
         }
         rows.get(&keys::email_preferences(session))?
             .map_or(Ok(EmailKeyRow::default()), |bytes| EmailKeyRow::decode(&bytes))
     }
 
-    /// Deletes the visitor's e-mails and settings.
+    /// Deletes the visitor's emails and settings.
     pub(crate) fn forget(&mut self, rows: &dyn Rows, work: &mut Work, session: SessionId) -> Result<(), ApplyError> {
         self.load(rows, work.tick)?;
         let keys: Vec<EmailKey> = self.of_session(session).map(|email| (session, email.kind, email.number)).collect();
@@ -160,47 +161,50 @@ impl Emails {
             work.journal.note_session(Note::Email, session, &[key.2]);
             self.remove(work.tick, key);
         }
-        if self.stand(rows, session)? != EmailKeyRow::default() {
-            self.stands.put(session, work.tick, None);
+        if self.settings(rows, session)? != EmailKeyRow::default() {
+            self.settings.put(session, work.tick, None);
         }
         Ok(())
     }
 
     pub(crate) fn save(&mut self, out: &mut Changes) {
         self.waiting.begin_checkpoint(|key, row| out.push((keys::email(key), row.as_ref().map(proto::codec::encode))));
-        self.stands.begin_checkpoint(|session, row| {
+        self.settings.begin_checkpoint(|session, row| {
             out.push((keys::email_preferences(session), row.as_ref().map(EmailKeyRow::encode)));
         });
         self.legacy.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_LEGACY.to_vec(), row));
-        self.course.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_PROGRESS.to_vec(), row));
+        self.progress.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_PROGRESS.to_vec(), row));
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
         self.waiting.end_checkpoint(written, |_| ());
-        self.stands.end_checkpoint(written, |_| ());
+        self.settings.end_checkpoint(written, |_| ());
         self.legacy.end_checkpoint(written, |_| ());
-        self.course.end_checkpoint(written, |_| ());
+        self.progress.end_checkpoint(written, |_| ());
     }
 
     pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        self.stands.droppable(uses);
+        self.settings.droppable(uses);
     }
 
     pub(crate) fn drop_unused(&mut self, used: u64) {
-        self.stands.drop_unused(used, |_| ());
+        self.settings.drop_unused(used, |_| ());
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.waiting.bytes() + self.stands.bytes() + self.legacy.bytes() + self.course.bytes()
+        self.waiting.bytes() + self.settings.bytes() + self.legacy.bytes() + self.progress.bytes()
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {
-        self.waiting.dirty_bytes() + self.stands.dirty_bytes() + self.legacy.dirty_bytes() + self.course.dirty_bytes()
+        self.waiting.dirty_bytes()
+            + self.settings.dirty_bytes()
+            + self.legacy.dirty_bytes()
+            + self.progress.dirty_bytes()
     }
 
     #[cfg(test)]
     pub(crate) fn recount(&self) -> usize {
-        self.waiting.recount() + self.stands.recount() + self.legacy.recount() + self.course.recount()
+        self.waiting.recount() + self.settings.recount() + self.legacy.recount() + self.progress.recount()
     }
 }
 
@@ -210,28 +214,30 @@ impl Shard {
         self.emails.load(rows, tick)?;
         match change {
             EmailChange::Step(step) => self.email_step(rows, *step),
-            EmailChange::Told(told) => {
-                for one in told {
-                    self.record_email_result(rows, one)?;
+            EmailChange::Told(results) => {
+                for result in results {
+                    self.record_email_result(rows, result)?;
                 }
                 Ok(Reply::Done)
             }
-            EmailChange::Ask { session, id, to, limited } => self.email_asked(rows, session, id, (to, None), limited),
+            EmailChange::Ask { session, id, to, limited } => {
+                self.request_transcript(rows, session, id, (to, None), limited)
+            }
             EmailChange::AskPart { session, id, to, limited, first, upto } => {
-                self.email_asked(rows, session, id, (to, Some((first, upto))), limited)
+                self.request_transcript(rows, session, id, (to, Some((first, upto))), limited)
             }
             EmailChange::Unsubscribe { session, secret } => {
-                let mut stand = self.emails.stand(rows, session)?;
-                if !stand.is_unsubscribe_key(&secret) {
+                let mut settings = self.emails.settings(rows, session)?;
+                if !settings.is_unsubscribe_key(&secret) {
                     return Ok(Reply::Rejected(Rejection::TargetInvalid));
                 }
-                stand.preferences.unsubscribed = true;
-                self.put_preferences(session, stand);
+                settings.preferences.unsubscribed = true;
+                self.put_preferences(session, settings);
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
-            EmailChange::Again { session, number } => self.email_dead(session, number, true),
-            EmailChange::Forget { session, number } => self.email_dead(session, number, false),
+            EmailChange::Again { session, number } => self.resolve_dead_email(session, number, true),
+            EmailChange::Forget { session, number } => self.resolve_dead_email(session, number, false),
         }
     }
 
@@ -245,70 +251,70 @@ impl Shard {
         self.emails.remove(self.work.tick, key);
     }
 
-    fn put_progress(&mut self, course: EmailProgressRow) {
-        let EmailProgressRow { version, after, numbers, missed } = course;
+    fn put_progress(&mut self, progress: EmailProgressRow) {
+        let EmailProgressRow { version, after, numbers, missed } = progress;
         self.work.journal.note(Note::Email, &[version, after, numbers, missed]);
-        self.emails.course.put((), self.work.tick, course);
+        self.emails.progress.put((), self.work.tick, progress);
     }
 
     fn email_step(&mut self, rows: &dyn Rows, step: EmailStep) -> Result<Reply, ApplyError> {
-        let mut course = self.emails.course(rows)?.unwrap_or_default();
+        let mut progress = self.emails.progress(rows)?.unwrap_or_default();
         let head = self.work.feed.head();
-        if step.version != course.version {
+        if step.version != progress.version {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
-        let is_well_formed = (course.after..=head).contains(&step.after)
+        let is_well_formed = (progress.after..=head).contains(&step.after)
             && step.missed <= head
             && step.found.len() <= EMAIL_FOUND_MAX
             && step.found.iter().all(|found| found.kind != EmailKind::Transcript && found.seq > 0);
         if !is_well_formed {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("a step of e-mails")));
         }
-        course.version += 1;
-        course.after = step.after;
-        course.missed += step.missed;
+        progress.version += 1;
+        progress.after = step.after;
+        progress.missed += step.missed;
         for EmailFound { site, session, kind, seq, due_ms } in step.found {
-            let gathers = |email: &&Email| email.kind == kind && email.stage == EmailStage::Gathers;
-            let known = self.emails.of_session(session).find(gathers).cloned();
+            let is_gathering = |email: &&Email| email.kind == kind && email.stage == EmailStage::Gathers;
+            let known = self.emails.of_session(session).find(is_gathering).cloned();
             if let Some(known) = known {
                 self.put_email(Email { upto: known.upto.max(seq), ..known });
                 continue;
             }
             if self.emails.is_full(site) {
-                course.missed += 1;
+                progress.missed += 1;
                 continue;
             }
-            course.numbers += 1;
+            progress.numbers += 1;
             let stage = EmailStage::Gathers;
-            self.put_email(Email { stage, due_ms, ..new(site, session, kind, course.numbers, (seq, seq)) });
+            self.put_email(Email { stage, due_ms, ..new(site, session, kind, progress.numbers, (seq, seq)) });
         }
-        self.put_progress(course);
+        self.put_progress(progress);
         Ok(Reply::Done)
     }
 
-    fn record_email_result(&mut self, rows: &dyn Rows, told: EmailResult) -> Result<(), ApplyError> {
-        let key = (told.session, told.kind, told.number);
+    fn record_email_result(&mut self, rows: &dyn Rows, result: EmailResult) -> Result<(), ApplyError> {
+        let key = (result.session, result.kind, result.number);
         let known = self.emails.waiting.peek(&key).cloned().flatten().map(|row| row.email);
-        // Another leader or an operator was faster.
-        let Some(email) = known.filter(|email| email.tries == told.tries) else { return Ok(()) };
+        // Another leader or an operator has already handled this attempt.
+        let Some(email) = known.filter(|email| email.tries == result.tries) else { return Ok(()) };
         let since_ms = if email.since_ms == 0 { self.work.clock_ms } else { email.since_ms };
-        let (tries, why_of) = (email.tries.saturating_add(1), short);
-        match told.fate {
+        let (tries, sanitize) = (email.tries.saturating_add(1), sanitize_reason);
+        match result.fate {
             EmailOutcome::Over => self.remove_email(key),
             EmailOutcome::Later { due_ms } => self.put_email(Email { due_ms, ..email }),
             EmailOutcome::Failed { why, due_ms } => {
-                self.put_email(Email { due_ms, since_ms, tries, why: why_of(why), ..email });
+                self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), ..email });
             }
             EmailOutcome::Dead { why, due_ms } => {
                 let stage = EmailStage::Dead;
-                self.put_email(Email { due_ms, since_ms, tries, why: why_of(why), stage, ..email });
+                self.put_email(Email { due_ms, since_ms, tries, why: sanitize(why), stage, ..email });
             }
             EmailOutcome::Asked { due_ms } => {
                 let (stage, why) = (EmailStage::Gathers, AWAITING_CONFIRMATION_TEXT.to_owned());
                 self.put_email(Email { stage, due_ms, why, ..email });
             }
             EmailOutcome::Sealed { secret } => {
-                self.offer_email_key(rows, told.session, secret)?;
+                self.offer_email_key(rows, result.session, secret)?;
                 if email.stage == EmailStage::Gathers {
                     self.put_email(Email { stage: EmailStage::Sealed, ..email });
                 }
@@ -317,7 +323,7 @@ impl Shard {
         Ok(())
     }
 
-    fn email_asked(
+    fn request_transcript(
         &mut self,
         rows: &dyn Rows,
         session: SessionId,
@@ -330,8 +336,8 @@ impl Shard {
         if to.len() > EMAIL_ADDRESS_BYTES_MAX || to.chars().any(char::is_control) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an e-mail address")));
         }
-        let mut stand = self.emails.stand(rows, session)?;
-        let asked = &mut stand.preferences.asked;
+        let mut settings = self.emails.settings(rows, session)?;
+        let asked = &mut settings.preferences.asked;
         if asked.iter().any(|(_, known)| *known == id) {
             return Ok(Reply::Done);
         }
@@ -346,13 +352,13 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
         asked.push((now_ms, id));
-        self.put_preferences(session, stand);
-        let mut course = self.emails.course(rows)?.unwrap_or_default();
-        course.numbers += 1;
+        self.put_preferences(session, settings);
+        let mut progress = self.emails.progress(rows)?.unwrap_or_default();
+        progress.numbers += 1;
         let kind = EmailKind::Transcript;
-        self.put_email(Email { to, due_ms: now_ms, ..new(site, session, kind, course.numbers, (first, upto)) });
+        self.put_email(Email { to, due_ms: now_ms, ..new(site, session, kind, progress.numbers, (first, upto)) });
         // The version stays the same, because the feed was not read further.
-        self.put_progress(course);
+        self.put_progress(progress);
         Ok(Reply::Done)
     }
 
@@ -374,12 +380,12 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    fn email_dead(&mut self, session: SessionId, number: u64, again: bool) -> Result<Reply, ApplyError> {
-        let is_it = |email: &&Email| email.number == number && email.stage == EmailStage::Dead;
-        let Some(email) = self.emails.of_session(session).find(is_it).cloned() else { return Ok(Reply::Done) };
-        if again {
+    fn resolve_dead_email(&mut self, session: SessionId, number: u64, retry: bool) -> Result<Reply, ApplyError> {
+        let is_match = |email: &&Email| email.number == number && email.stage == EmailStage::Dead;
+        let Some(email) = self.emails.of_session(session).find(is_match).cloned() else { return Ok(Reply::Done) };
+        if retry {
             let due_ms = self.work.clock_ms;
-            // The count of tries continues, so that late results of earlier tries are ignored.
+            // Keep the attempt count, so that late results of earlier attempts are ignored.
             self.put_email(Email { stage: EmailStage::Sealed, due_ms, since_ms: 0, ..email });
         } else {
             self.remove_email((session, email.kind, number));
@@ -387,7 +393,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// At most `limit` e-mails whose next step is due, the longest overdue first.
+    /// Returns up to `limit` emails whose next step is due, most overdue first.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn emails_due(&mut self, rows: &dyn Rows, now_ms: u64, limit: usize) -> Result<Vec<Email>, ApplyError> {
@@ -397,7 +403,7 @@ impl Shard {
         Ok(due.into_iter().take(limit).cloned().collect())
     }
 
-    /// The oldest `limit` e-mails of a site, including dead ones, and the number of all of them.
+    /// Returns the oldest `limit` emails of a site, including dead ones, and the site's total count.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn emails(&mut self, rows: &dyn Rows, site: SiteId, limit: usize) -> Result<(Vec<Email>, u64), ApplyError> {
@@ -407,7 +413,7 @@ impl Shard {
         Ok((all.iter().take(limit).map(|email| (*email).clone()).collect(), all.len() as u64))
     }
 
-    /// The number of e-mails that wait, and that of dead ones.
+    /// Returns the number of pending emails and the number of dead ones.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn emails_count(&mut self, rows: &dyn Rows) -> Result<(usize, usize), ApplyError> {
@@ -416,13 +422,13 @@ impl Shard {
         Ok((self.emails.count - dead, dead))
     }
 
-    /// How far the shard has searched its feed for events to e-mail.
+    /// How far the shard has searched its feed for events to email.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn email_progress(&self, rows: &dyn Rows) -> Result<EmailProgress, ApplyError> {
-        let row = self.emails.course(rows)?;
-        let stands = row.filter(|row| row.version > 0).map(|row| (row.version, row.after));
-        Ok(EmailProgress { stands, head: self.work.feed.head(), missed: row.map_or(0, |row| row.missed) })
+        let row = self.emails.progress(rows)?;
+        let position = row.filter(|row| row.version > 0).map(|row| (row.version, row.after));
+        Ok(EmailProgress { position, head: self.work.feed.head(), missed: row.map_or(0, |row| row.missed) })
     }
 }
 
@@ -431,7 +437,7 @@ fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, u
     Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, why, stage }
 }
 
-fn short(mut why: String) -> String {
+fn sanitize_reason(mut why: String) -> String {
     why.retain(|c| !c.is_control());
     let mut end = why.len().min(EMAIL_WHY_BYTES_MAX);
     while !why.is_char_boundary(end) {

@@ -1,5 +1,6 @@
-//! A visitor's e-mail settings, and the keys behind the links and reply addresses in their e-mails.
-//! Invariant: from version 4 on, no e-mail contains the key that signs it. Revoking the keys ends every link and reply address of the session.
+//! A visitor's email settings, and the keys that sign the links and reply addresses in their emails.
+//! Invariant: from version 4 on, no email contains the key that signs it. Revoking the keys invalidates every link and
+//! reply address of the session.
 
 use crate::apply::Shard;
 use crate::limits::{EMAIL_ASKS_UNLIMITED_MAX, EMAIL_SECRET_BYTES};
@@ -13,27 +14,27 @@ use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
 use sha2::{Digest, Sha256};
 
-/// The first version with signing keys, and in which logouts and merges affect e-mails.
+/// The first version with signing keys, and in which logouts and merges affect emails.
 pub(crate) const KEYS_SINCE: u16 = 4;
-/// Bytes of a signature. A reply address has room for 14, beside its expiry date.
+/// The length of a signature in bytes. A reply address has room for 14 bytes in addition to its expiry date.
 pub const EMAIL_SIGNATURE_BYTES: usize = 14;
-/// How long the links and reply addresses of older versions stay valid once version 4 is in force.
+/// How long the links and reply addresses of older versions stay valid once version 4 is active.
 const LEGACY_VALID_MS: u64 = 30 * 86_400_000;
 /// The text that an unsubscribe link signs.
 const UNSUBSCRIBE: &str = "unsubscribe";
 
-/// A visitor's settings for e-mails.
+/// A visitor's email settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EmailPreferences {
     pub unsubscribed: bool,
-    /// The key for new e-mails; `None`: the next e-mail must create one.
+    /// The key for new emails. If it is `None`, the next email must create one.
     pub key: Option<EmailKey>,
 }
 
 /// The key that signs the links and reply addresses of a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EmailKey {
-    /// Up to version 3: signatures have no expiry date, and the unsubscribe link contains the key.
+    /// A key from version 3 or earlier. Its signatures do not expire, and the unsubscribe link contains the key.
     Legacy(SecretBytes),
     Signing(SecretBytes),
 }
@@ -75,7 +76,7 @@ impl EmailKeyRow {
         if self.key.is_some() { codec::encode(self) } else { codec::encode(&self.preferences) }
     }
 
-    /// The row without its keys.
+    /// Returns the row without its keys.
     pub(crate) fn revoked(&self) -> EmailKeyRow {
         let preferences = EmailPreferencesRow { secret: SecretBytes(Vec::new()), ..self.preferences.clone() };
         EmailKeyRow { preferences, key: None }
@@ -109,11 +110,11 @@ impl Weight for LegacyEmailRow {
 }
 
 impl Shard {
-    /// A visitor's settings for e-mails.
+    /// Returns a visitor's email settings.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn email_preferences(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
-        let row = self.emails.stand(rows, session)?;
+        let row = self.emails.settings(rows, session)?;
         let key = if self.work.version >= KEYS_SINCE { row.signing_key() } else { row.legacy_key() };
         Ok(EmailPreferences { unsubscribed: row.preferences.unsubscribed, key })
     }
@@ -124,17 +125,17 @@ impl Shard {
         if let Some(key) = &row.key {
             self.work.journal.note_bytes(Note::Email, 0, &key.0);
         }
-        self.emails.stands.put(session, self.work.tick, Some(row));
+        self.emails.settings.put(session, self.work.tick, Some(row));
     }
 
-    /// Gives the session this key, unless it has one.
+    /// Stores this key for the session, unless it already has one.
     pub(crate) fn offer_email_key(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         key: SecretBytes,
     ) -> Result<(), ApplyError> {
-        let mut row = self.emails.stand(rows, id)?;
+        let mut row = self.emails.settings(rows, id)?;
         match self.work.version >= KEYS_SINCE {
             _ if key.0.len() != EMAIL_SECRET_BYTES => return Ok(()),
             true if row.key.is_none() => row.key = Some(key),
@@ -145,16 +146,16 @@ impl Shard {
         Ok(())
     }
 
-    /// Ends all links and reply addresses of the session. The next e-mail gets a new key.
+    /// Invalidates all links and reply addresses of the session. The next email gets a new key.
     pub(crate) fn revoke_email_keys(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        let row = self.emails.stand(rows, id)?;
+        let row = self.emails.settings(rows, id)?;
         if self.work.version >= KEYS_SINCE && row != row.revoked() {
             self.put_preferences(id, row.revoked());
         }
         Ok(())
     }
 
-    /// Whether a valid key of the session signed this text. An expiry date is part of the text, and nodes check it.
+    /// Whether a valid key of the session signed this text. The expiry date is part of the text, and nodes check it.
     pub(crate) fn is_email_signature(
         &self,
         rows: &dyn Rows,
@@ -168,14 +169,14 @@ impl Shard {
         };
         let accepts_legacy =
             self.work.version < KEYS_SINCE || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
-        let row = self.emails.stand(rows, id)?;
+        let row = self.emails.settings(rows, id)?;
         let mut keys = row.signing_key().into_iter().chain(row.legacy_key().filter(|_| accepts_legacy));
         Ok(keys.any(|key| is_same(&key.sign(text), signature)))
     }
 
     /// Starts the grace period for legacy signatures when `version` is the first one with signing keys.
     pub(crate) fn retire_legacy_email_keys(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if self.work.version < KEYS_SINCE && version >= KEYS_SINCE && self.emails.course(rows)?.is_some() {
+        if self.work.version < KEYS_SINCE && version >= KEYS_SINCE && self.emails.progress(rows)?.is_some() {
             let until_ms = self.work.clock_ms.saturating_add(LEGACY_VALID_MS);
             self.work.journal.note(Note::Email, &[until_ms]);
             self.emails.legacy.put((), self.work.tick, LegacyEmailRow { until_ms });

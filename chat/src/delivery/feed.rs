@@ -1,6 +1,6 @@
-//! The feed: the order in which the events of all sessions of a shard happened. Webhooks, e-mails and the search read it. The events themselves are
-//! in the sessions.
-//! Invariant: numbers are gapless from 1; an entry is kept until `FEED_KEPT` newer ones have followed.
+//! The feed records the order of the events across all sessions of a shard. Webhooks, email and search read it. The
+//! events themselves are stored in the sessions.
+//! Invariant: entries are numbered from 1 without gaps. An entry is kept until `FEED_KEPT` newer ones exist.
 
 use crate::apply::Shard;
 use crate::limits::{FEED_BLOCK, FEED_KEPT, FEED_SCAN_MAX};
@@ -14,13 +14,13 @@ use proto::peer::feed::{FeedItem, FeedPage};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// A page of a shard's events of all sites, oldest first. It is never sent to another node.
+/// A page of a shard's events across all sites, oldest first. It is never sent to another node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShardEvents {
     pub events: Vec<ShardEvent>,
     /// Continue after this number.
     pub next: u64,
-    /// The shard's last number.
+    /// The number of the feed's last entry.
     pub head: u64,
     /// The lowest number that is still stored.
     pub first: u64,
@@ -33,7 +33,7 @@ pub struct ShardEvent {
     pub site: SiteId,
     pub session: SessionId,
     pub seq: u64,
-    /// The event in its current form; `None`: the session does not exist any more.
+    /// The event in its current form, or `None` if the session no longer exists.
     pub event: Option<Arc<Event>>,
 }
 
@@ -43,13 +43,13 @@ struct ReadAhead {
     events: VecDeque<Arc<Event>>,
 }
 
-/// How many events of one session are read at once for a page, and about how many bytes.
+/// The read-ahead limits per session: a number of events, and an approximate number of bytes.
 const AHEAD_EVENTS: usize = 64;
 const AHEAD_BYTES: usize = 8 << 10;
 
-/// The newest entries are in memory, the rest is in rows of `FEED_BLOCK` entries each.
+/// The newest entries are in memory. The rest are in rows of `FEED_BLOCK` entries each.
 pub(crate) struct Feed {
-    /// Entries up to `head`: at least those of the block that is not full, and those that are not in rows.
+    /// The entries up to `head`. They include at least the open block and all unwritten entries.
     entries: VecDeque<FeedEntryRow>,
     head: u64,
     /// Entries up to this number are in rows.
@@ -60,7 +60,7 @@ pub(crate) struct Feed {
 
 impl Feed {
     pub(crate) fn load(rows: &dyn Rows, head: u64) -> Result<Feed, ApplyError> {
-        rows::counted("header", &[head])?;
+        rows::check_counters("header", &[head])?;
         let mut entries = VecDeque::new();
         if !head.is_multiple_of(FEED_BLOCK) {
             let block = read_block(rows, head / FEED_BLOCK)?;
@@ -135,7 +135,7 @@ impl Feed {
         }
     }
 
-    /// Ends a checkpoint: drops from memory what rows hold now, except for the block that is not full.
+    /// Ends a checkpoint, and drops the written entries from memory, except for the open block.
     pub(crate) fn saved(&mut self, written: bool) {
         if !written {
             return;
@@ -177,8 +177,8 @@ impl Shard {
         self.work.feed.head()
     }
 
-    /// Up to `limit` events of a site with numbers above `after`, and about `bytes_max` bytes. A page reads a limited number of entries, so it may be
-    /// short or even empty: continue while `next` is below `head`.
+    /// Returns up to `limit` events of a site with numbers above `after`, and about `bytes_max` bytes. A page scans a
+    /// limited number of entries, so it may be short or even empty. Continue while `next` is below `head`.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed(
@@ -200,7 +200,7 @@ impl Shard {
                     break;
                 }
                 let FeedEntryRow { session, seq, .. } = entry;
-                let (visitor, event) = self.next_of(rows, &mut ahead, session, seq)?;
+                let (visitor, event) = self.next_event(rows, &mut ahead, session, seq)?;
                 bytes += crate::session::event_log::event_bytes(&event);
                 page.items.push(FeedItem { number, session, visitor, event: (*event).clone() });
             }
@@ -209,9 +209,9 @@ impl Shard {
         Ok(page)
     }
 
-    /// An event of a session, and its visitor. The events after it are read as well, so that a block of a long session is not decoded again for each
-    /// of them.
-    fn next_of(
+    /// Returns an event of a session, and its visitor. Also reads ahead, so that a block of a long session is not
+    /// decoded again for each event.
+    fn next_event(
         &self,
         rows: &dyn Rows,
         ahead: &mut BTreeMap<SessionId, ReadAhead>,
@@ -233,7 +233,8 @@ impl Shard {
         Ok((visitor, event))
     }
 
-    /// The sessions of a site with new events, ascending, among `limit` entries after `after`. Also returns the number up to which the feed was read.
+    /// Scans `limit` entries after `after`, and returns the site's sessions that have new events, in ascending order.
+    /// Also returns the last number that was scanned.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn changed_sessions(
@@ -250,15 +251,15 @@ impl Shard {
         Ok((changed.into_iter().collect(), next))
     }
 
-    /// Up to `limit` events of all sites after `after`. For indexes that a replica keeps beside the state: reading an entry again returns the current
-    /// form of its event.
+    /// Returns up to `limit` events of all sites after `after`. This serves indexes that a replica keeps alongside its
+    /// state, so reading an entry again returns the current form of its event.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed_of_all(&self, rows: &dyn Rows, after: u64, limit: usize) -> Result<ShardEvents, ApplyError> {
         self.feed_of(rows, after, limit, |_| true)
     }
 
-    /// As `feed_of_all`, but only for some sites. Reads `limit` entries.
+    /// Like `feed_of_all`, but only for some sites. Reads `limit` entries.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn feed_of(

@@ -1,4 +1,4 @@
-//! What leaves a shard: mails to other shards, the feed of events, e-mails and webhooks.
+//! Outgoing data of a shard: mail to other shards, the event feed, emails and webhooks.
 
 pub(crate) mod email;
 pub(crate) mod email_keys;

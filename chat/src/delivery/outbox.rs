@@ -1,5 +1,5 @@
-//! The outbox: mails that wait for other shards, in the order of their seqs.
-//! Invariant: a mail stays until its target has acknowledged it; seqs per target are gapless from 1.
+//! The outbox holds the pending mail for other shards, in seq order.
+//! Invariant: a mail is kept until its target acknowledges it. The seqs for each target start at 1 and have no gaps.
 
 use crate::limits::MAILS_CACHED_MAX;
 use crate::outcome::ApplyError;
@@ -30,7 +30,7 @@ struct Lane {
     writing: u64,
     /// No row has a lower seq.
     rows_first: u64,
-    /// No row has a higher seq, even after a checkpoint that failed half-way.
+    /// No row has a higher seq, even after a partly failed checkpoint.
     rows_last: u64,
     /// The value of `rows_first` after the current checkpoint.
     rows_first_next: u64,
@@ -49,7 +49,7 @@ impl Outbox {
     pub(crate) fn load(lanes: &[MailsRow]) -> Result<Outbox, ApplyError> {
         let mut outbox = Outbox::default();
         for row in lanes {
-            rows::counted("header", &[row.head])?;
+            rows::check_counters("header", &[row.head])?;
             if row.acked > row.head {
                 return Err(corrupt("header", "an outbox is acknowledged beyond its head"));
             }
@@ -90,13 +90,13 @@ impl Outbox {
         lane.acked
     }
 
-    /// Every target with waiting mail: the shard, its lowest unacknowledged seq, and its highest seq.
+    /// Returns every target with pending mail: the shard, its lowest unacknowledged seq, and its highest seq.
     pub(crate) fn targets(&self) -> Vec<(ShardId, u64, u64)> {
         let waiting = self.lanes.iter().filter(|(_, lane)| lane.acked < lane.head);
         waiting.map(|(to, lane)| (*to, lane.acked + 1, lane.head)).collect()
     }
 
-    /// Up to `limit` waiting mails with a seq above `after`, in order.
+    /// Returns up to `limit` pending mails with a seq above `after`, in order.
     pub(crate) fn read(
         &self,
         rows: &dyn Rows,
@@ -107,7 +107,7 @@ impl Outbox {
         let Some(lane) = self.lanes.get(&to) else { return Ok(Vec::new()) };
         let mut next = after.max(lane.acked).saturating_add(1);
         let mut mails = Vec::new();
-        let mut broken = None;
+        let mut failure = None;
         if next < lane.memory_first() {
             rows.scan(&keys::mails(to), Some(&keys::mail(to, next)), false, &mut |key, value| {
                 if mails.len() >= limit || next >= lane.memory_first() {
@@ -115,14 +115,14 @@ impl Outbox {
                 }
                 match rows::decode("mail", value) {
                     Ok(mail) if keys::last_number(key) == Some(next) => mails.push((next, mail)),
-                    Ok(_) => broken = Some(corrupt("mail", "a waiting mail is missing")),
-                    Err(error) => broken = Some(error),
+                    Ok(_) => failure = Some(corrupt("mail", "a waiting mail is missing")),
+                    Err(error) => failure = Some(error),
                 }
                 next += 1;
-                broken.is_none()
+                failure.is_none()
             })?;
         }
-        if let Some(error) = broken {
+        if let Some(error) = failure {
             return Err(error);
         }
         if mails.len() < limit && next < lane.memory_first() {
@@ -153,7 +153,7 @@ impl Outbox {
         self.dirty_mails = 0;
     }
 
-    /// Ends a checkpoint: drops from memory what rows hold now, except for the newest mails.
+    /// Ends a checkpoint, and drops the written mails from memory, except for the newest ones.
     pub(crate) fn saved(&mut self, written: bool) {
         for lane in self.lanes.values_mut() {
             if !written {

@@ -1,5 +1,6 @@
-//! Records how far a shard has delivered its events to each webhook. The leader delivers, and logs each step.
-//! Invariant: every event of the feed up to `after` was delivered, waits in a lag, is a dead letter, or was dropped and counted.
+//! Records how far a shard has delivered its events to each webhook. The leader delivers them and logs each step.
+//! Invariant: every feed event up to `after` was delivered, is pending in a lag, is a dead letter, or was dropped and
+//! counted.
 
 use crate::apply::Shard;
 use crate::limits::{WEBHOOK_DEAD_MAX, WEBHOOK_LAGS_MAX, WEBHOOK_WHY_BYTES_MAX};
@@ -36,7 +37,7 @@ impl Shard {
             (WebhookChange::End, Some(_)) => None,
             (_, None) => return Ok(Reply::Rejected(Rejection::Changed)),
             (WebhookChange::Step(step), Some(mut state)) => {
-                if let Some(refusal) = refusal_of(&step, &state, self.work.feed.head()) {
+                if let Some(refusal) = check_step(&step, &state, self.work.feed.head()) {
                     return Ok(Reply::Rejected(refusal));
                 }
                 apply_step(&mut state, *step, self.work.clock_ms);
@@ -64,18 +65,19 @@ impl Shard {
         }
         let row: Option<WebhookRow> = rows::read(rows, "webhook", &keys::webhook(id))?;
         let Some(WebhookRow { state }) = row else { return Ok(None) };
-        rows::counted("webhook", &[state.version, state.after, state.letters, state.dropped, state.missed])?;
+        rows::check_counters("webhook", &[state.version, state.after, state.letters, state.dropped, state.missed])?;
         Ok(Some(state))
     }
 
-    /// How far the shard has delivered to a webhook, and the last number of its feed. `None`: no delivery has begun.
+    /// Returns the delivery state of a webhook and the number of the feed's last entry. The state is `None` if delivery
+    /// has not started.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn webhook(&self, rows: &dyn Rows, id: WebhookId) -> Result<(Option<WebhookState>, u64), ApplyError> {
         Ok((self.webhook_state(rows, id)?, self.work.feed.head()))
     }
 
-    /// All webhooks that have a state in this shard, ascending.
+    /// All webhooks that have a state in this shard, in ascending order.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn webhooks(&self, rows: &dyn Rows) -> Result<Vec<WebhookId>, ApplyError> {
@@ -94,7 +96,8 @@ impl Shard {
         Ok(known.into_iter().collect())
     }
 
-    /// The visitor of a session and up to `limit` of its events from `next` to `upto`, oldest first. `None`: there is no such session.
+    /// Returns the visitor of a session and up to `limit` of its events from `next` to `upto`, oldest first. Returns
+    /// `None` if the session does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn events_between(
@@ -112,8 +115,8 @@ impl Shard {
     }
 }
 
-/// Checks a step. Only a deposed leader or a hostile node sends one that is refused.
-fn refusal_of(step: &WebhookStep, state: &WebhookState, head: u64) -> Option<Rejection> {
+/// Validates a step. Only a deposed leader or a malicious node sends an invalid one.
+fn check_step(step: &WebhookStep, state: &WebhookState, head: u64) -> Option<Rejection> {
     if step.version != state.version {
         return Some(Rejection::Changed);
     }

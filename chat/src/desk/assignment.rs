@@ -1,5 +1,6 @@
-//! Moves conversations through a desk: requested, assigned, queued, closed. `ranking` chooses the agent.
-//! Invariant: when a command ends and no mail `Onward` is under way, no conversation waits that a seat with room could take.
+//! Moves conversations through a desk as they are requested, assigned, queued and closed. `ranking` chooses the agent.
+//! Invariant: when a command ends and no `Onward` mail is in flight, no queued conversation could go to a seat with
+//! spare capacity.
 
 use super::{Desk, Lane, Part, Seat};
 use crate::apply::{Shard, Work};
@@ -10,49 +11,53 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::reports::rollup::{Scope, Tally};
 use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
-use crate::state::rows::{self, NeedRow, PlaceRow, QueuedRow, Rows, WantRow, corrupt};
+use crate::state::rows::{self, NeedRow, PlaceRow, QueuedRow, RequestRow, Rows, corrupt};
 use crate::state::state_hash::Note;
-use crate::state::timers::{Due, TimerQueue};
+use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::{Ask, SeatState};
 use std::cmp::Reverse;
 
-pub(crate) type Wants = Table<(SiteId, SessionId), Option<WantRow>>;
+pub(crate) type Requests = Table<(SiteId, SessionId), Option<RequestRow>>;
 
-impl WantRow {
-    /// A conversation that has no place at the desk yet.
-    fn new(conversation: u64, part: u64, need: NeedRow, ticket: u64) -> WantRow {
-        WantRow { conversation, need, ticket, since_ms: 0, part, place: PlaceRow::Queued { lane: 0 } }
+impl RequestRow {
+    /// Creates the request for a conversation that the desk has not placed yet.
+    fn new(conversation: u64, part: u64, need: NeedRow, ticket: u64) -> RequestRow {
+        RequestRow { conversation, need, ticket, since_ms: 0, part, place: PlaceRow::Queued { lane: 0 } }
     }
 }
 
-impl Weight for WantRow {
+impl Weight for RequestRow {
     fn bytes(&self) -> usize {
-        size_of::<WantRow>() + self.need.skills.len() * 32
+        size_of::<RequestRow>() + self.need.skills.len() * 32
     }
 }
 
-/// A desk that a command uses, with everything that the command may change.
-pub(super) struct At<'a> {
+/// A desk that a command is using, together with everything else that the command may change.
+pub(super) struct DeskContext<'a> {
     pub site: SiteId,
     pub desk: Hold<'a, SiteId, Desk>,
     pub queue: &'a mut Queue,
-    pub wants: &'a mut Wants,
-    pub dues: &'a mut TimerQueue,
+    pub requests: &'a mut Requests,
+    pub timers: &'a mut TimerQueue,
     pub work: &'a mut Work,
     pub rows: &'a dyn Rows,
 }
 
 impl Shard {
-    pub(super) fn at_desk<'a>(&'a mut self, rows: &'a dyn Rows, site: SiteId) -> Result<At<'a>, ApplyError> {
+    pub(super) fn desk_context<'a>(
+        &'a mut self,
+        rows: &'a dyn Rows,
+        site: SiteId,
+    ) -> Result<DeskContext<'a>, ApplyError> {
         let desk = self.desks.hold(site, self.work.tick, || Desk::load(rows, site).map(Some))?;
         let desk = desk.expect("a desk without a row is an empty desk");
-        let Shard { queue, wants, dues, work, .. } = self;
-        Ok(At { site, desk, queue, wants, dues, work, rows })
+        let Shard { queue, requests, timers, work, .. } = self;
+        Ok(DeskContext { site, desk, queue, requests, timers, work, rows })
     }
 
-    /// A new conversation needs an agent.
+    /// Handles a new conversation's request for an agent.
     pub(crate) fn desk_want(
         &mut self,
         rows: &dyn Rows,
@@ -61,22 +66,22 @@ impl Shard {
         conversation: u64,
         ask: &Ask,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let before = at.find(session)?;
+        let mut ctx = self.desk_context(rows, site)?;
+        let before = ctx.find(session)?;
         match &before {
-            Some(want) if want.conversation >= conversation => return Ok(()),
-            Some(want) => at.forget(session, want)?,
+            Some(request) if request.conversation >= conversation => return Ok(()),
+            Some(request) => ctx.forget(session, request)?,
             None => {}
         }
-        let ticket = at.desk.change().allocate_ticket();
-        let need = at.desk.need(ask, session, at.work.version);
-        at.work.tally(Scope::of_team(site, need.team), Tally::Opened);
-        at.work.report_route(session, conversation, ask, need.team);
-        at.begin(session, WantRow::new(conversation, 0, need, ticket), ask);
-        before.map_or(Ok(()), |want| at.serve_freed(&want))
+        let ticket = ctx.desk.change().allocate_ticket();
+        let need = ctx.desk.need(ask, session, ctx.work.version);
+        ctx.work.tally(Scope::of_team(site, need.team), Tally::Opened);
+        ctx.work.report_route(session, conversation, ask, need.team);
+        ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), ask);
+        before.map_or(Ok(()), |request| ctx.serve_freed(&request))
     }
 
-    /// A conversation returns to the queue. It keeps its age, and so its place.
+    /// Returns a conversation to the queue. It keeps its ticket, and therefore its position.
     pub(crate) fn desk_requeued(
         &mut self,
         rows: &dyn Rows,
@@ -85,24 +90,24 @@ impl Shard {
         (conversation, part): (u64, u64),
         ask: &Ask,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let before = at.find(session)?;
-        let asked = at.desk.need(ask, session, at.work.version);
+        let mut ctx = self.desk_context(rows, site)?;
+        let before = ctx.find(session)?;
+        let asked = ctx.desk.need(ask, session, ctx.work.version);
         let (ticket, need) = match &before {
-            Some(want) if want.conversation > conversation => return Ok(()),
-            Some(want) => {
-                at.forget(session, want)?;
-                // The conversation only changes to another team if one was named.
-                let is_named = ask.team.is_some_and(|team| at.desk.teams.contains_key(&team));
-                (want.ticket, if is_named { asked } else { want.need.clone() })
+            Some(request) if request.conversation > conversation => return Ok(()),
+            Some(request) => {
+                ctx.forget(session, request)?;
+                // The conversation moves to another team only if the request names one.
+                let is_named = ask.team.is_some_and(|team| ctx.desk.teams.contains_key(&team));
+                (request.ticket, if is_named { asked } else { request.need.clone() })
             }
-            None => (at.desk.change().allocate_ticket(), asked),
+            None => (ctx.desk.change().allocate_ticket(), asked),
         };
-        at.begin(session, WantRow::new(conversation, part, need, ticket), ask);
-        before.map_or(Ok(()), |want| at.serve_freed(&want))
+        ctx.begin(session, RequestRow::new(conversation, part, need, ticket), ask);
+        before.map_or(Ok(()), |request| ctx.serve_freed(&request))
     }
 
-    /// Transfers a conversation from the agent who has it to another one.
+    /// Transfers a conversation from its current agent to another one.
     pub(crate) fn desk_hand(
         &mut self,
         rows: &dyn Rows,
@@ -112,28 +117,28 @@ impl Shard {
         (conversation, part): (u64, u64),
         to: AgentId,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let want = at.find(session)?.filter(|want| want.conversation == conversation);
-        let Some(want) = want else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
-        match want.place {
-            PlaceRow::Assigned { agent, .. } if agent == to && (from == to || want.part == part + 1) => {
+        let mut ctx = self.desk_context(rows, site)?;
+        let request = ctx.find(session)?.filter(|request| request.conversation == conversation);
+        let Some(request) = request else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
+        match request.place {
+            PlaceRow::Assigned { agent, .. } if agent == to && (from == to || request.part == part + 1) => {
                 return Ok(Reply::Done);
             }
-            PlaceRow::Assigned { agent, .. } if agent == from && want.part == part => {}
+            PlaceRow::Assigned { agent, .. } if agent == from && request.part == part => {}
             _ => return Ok(Reply::Rejected(Rejection::OfferGone)),
         }
-        if let Some(refusal) = at.desk.take_refusal(to, want.need.channel) {
+        if let Some(refusal) = ctx.desk.take_refusal(to, request.need.channel) {
             return Ok(Reply::Rejected(refusal));
         }
-        at.leave(session, &want, false)?;
-        let (turn, part) = (at.desk.turn + 1, part + 1);
-        at.seat(session, WantRow { part, place: PlaceRow::Assigned { agent: to, offer: 0, turn }, ..want }, to);
-        at.work.mail(Mail::Handed { session, conversation, part, from, agent: to, turn });
-        at.serve(from)?;
+        ctx.leave(session, &request, false)?;
+        let (turn, part) = (ctx.desk.turn + 1, part + 1);
+        ctx.seat(session, RequestRow { part, place: PlaceRow::Assigned { agent: to, offer: 0, turn }, ..request }, to);
+        ctx.work.mail(Mail::Handed { session, conversation, part, from, agent: to, turn });
+        ctx.serve(from)?;
         Ok(Reply::Done)
     }
 
-    /// An assignment came too late: frees the seat.
+    /// Frees the seat after an assignment reached its session too late.
     pub(crate) fn desk_returned(
         &mut self,
         rows: &dyn Rows,
@@ -141,36 +146,40 @@ impl Shard {
         session: SessionId,
         returned: u64,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let is_it = |want: &WantRow| matches!(want.place, PlaceRow::Assigned { turn, .. } if turn == returned);
-        let Some(want) = at.find(session)?.filter(is_it) else { return Ok(()) };
-        at.forget(session, &want)?;
-        at.serve_freed(&want)
+        let mut ctx = self.desk_context(rows, site)?;
+        let is_match =
+            |request: &RequestRow| matches!(request.place, PlaceRow::Assigned { turn, .. } if turn == returned);
+        let Some(request) = ctx.find(session)?.filter(is_match) else { return Ok(()) };
+        ctx.forget(session, &request)?;
+        ctx.serve_freed(&request)
     }
 
-    /// A conversation was closed: frees its seat.
+    /// Frees the seat of a closed conversation.
     pub(crate) fn desk_done(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
         session: SessionId,
         conversation: u64,
-        was_with: Option<AgentId>,
+        assignee: Option<AgentId>,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let Some(want) = at.find(session)?.filter(|want| want.conversation == conversation) else { return Ok(()) };
-        if was_with.is_none() && want.part == 0 {
+        let mut ctx = self.desk_context(rows, site)?;
+        let Some(request) = ctx.find(session)?.filter(|request| request.conversation == conversation) else {
+            return Ok(());
+        };
+        if assignee.is_none() && request.part == 0 {
             let (scope, waited_ms) =
-                (Scope::of_team(site, want.need.team), at.work.clock_ms.saturating_sub(want.since_ms));
-            at.work.tally(scope, Tally::Closed);
-            at.work.tally(scope, Tally::Abandoned(waited_ms));
+                (Scope::of_team(site, request.need.team), ctx.work.clock_ms.saturating_sub(request.since_ms));
+            ctx.work.tally(scope, Tally::Closed);
+            ctx.work.tally(scope, Tally::Abandoned(waited_ms));
         }
-        // If an assignment is on its way to the session, the session returns it, and the desk ignores that.
-        at.forget(session, &want)?;
-        at.serve_freed(&want)
+        // If an assignment is still in flight, the session will return it, and the desk will ignore the return.
+        ctx.forget(session, &request)?;
+        ctx.serve_freed(&request)
     }
 
-    /// An operator assigned a conversation to `agent`: it now counts for that seat, and leaves the queue.
+    /// Handles an operator's assignment to `agent`. The conversation leaves the queue and counts toward that agent's
+    /// seat.
     pub(crate) fn desk_reassigned(
         &mut self,
         rows: &dyn Rows,
@@ -179,19 +188,21 @@ impl Shard {
         (conversation, part): (u64, u64),
         agent: AgentId,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let Some(want) = at.find(session)?.filter(|want| want.conversation == conversation) else { return Ok(()) };
-        at.forget(session, &want)?;
-        at.seat(
+        let mut ctx = self.desk_context(rows, site)?;
+        let Some(request) = ctx.find(session)?.filter(|request| request.conversation == conversation) else {
+            return Ok(());
+        };
+        ctx.forget(session, &request)?;
+        ctx.seat(
             session,
-            WantRow { part, place: PlaceRow::Assigned { agent, offer: 0, turn: 0 }, ..want.clone() },
+            RequestRow { part, place: PlaceRow::Assigned { agent, offer: 0, turn: 0 }, ..request.clone() },
             agent,
         );
-        at.schedule_offline_timeout(agent);
-        at.serve_freed(&want)
+        ctx.schedule_offline_timeout(agent);
+        ctx.serve_freed(&request)
     }
 
-    /// The state of an agent has changed. An agent who goes offline keeps their conversations, but loses their offers.
+    /// Updates an agent's state. An agent who goes offline keeps their conversations, but loses their offers.
     pub(crate) fn desk_agent_state(
         &mut self,
         rows: &dyn Rows,
@@ -199,34 +210,34 @@ impl Shard {
         agent: AgentId,
         state: SeatState,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        if !at.desk.seats.contains_key(&agent) && !at.desk.change().make_room() {
+        let mut ctx = self.desk_context(rows, site)?;
+        if !ctx.desk.seats.contains_key(&agent) && !ctx.desk.change().make_room() {
             return Ok(());
         }
-        let now_ms = at.work.clock_ms;
-        let was_gone = at.desk.change().change_seat(agent, |seat| {
-            let was_gone = seat.gone_ms;
+        let now_ms = ctx.work.clock_ms;
+        let previous_ms = ctx.desk.change().change_seat(agent, |seat| {
+            let previous_ms = seat.offline_since_ms;
             seat.state = state;
-            seat.gone_ms = match state {
-                SeatState::Offline if was_gone > 0 => was_gone,
+            seat.offline_since_ms = match state {
+                SeatState::Offline if previous_ms > 0 => previous_ms,
                 SeatState::Offline => now_ms,
                 _ => 0,
             };
-            was_gone
+            previous_ms
         });
-        at.work.journal.note(Note::Roster, &[u64::from(site.0), agent.0, state as u64]);
-        if state == SeatState::Offline && was_gone == 0 {
-            at.watch_absence(agent);
+        ctx.work.journal.note(Note::Roster, &[u64::from(site.0), agent.0, state as u64]);
+        if state == SeatState::Offline && previous_ms == 0 {
+            ctx.watch_absence(agent);
         }
         match state {
-            SeatState::Online => at.serve(agent),
-            // The agent usually comes back in a moment, so the offers can wait.
+            SeatState::Online => ctx.serve(agent),
+            // The agent usually reconnects within moments, so keep their offers.
             SeatState::Unreachable => Ok(()),
-            SeatState::Offline | SeatState::Busy | SeatState::Away => at.withdraw_all(agent),
+            SeatState::Offline | SeatState::Busy | SeatState::Away => ctx.withdraw_all(agent),
         }
     }
 
-    /// Continues with the matching after a lane, where an earlier command had to stop.
+    /// Resumes matching at the lane where an earlier command had to stop.
     pub(crate) fn desk_onward(
         &mut self,
         rows: &dyn Rows,
@@ -234,113 +245,114 @@ impl Shard {
         urgency: u8,
         lane: u32,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        at.desk.change().nudged = false;
-        at.serve_from((Reverse(urgency), lane))?;
-        at.restart_scan();
+        let mut ctx = self.desk_context(rows, site)?;
+        ctx.desk.change().scan_pending = false;
+        ctx.serve_from((Reverse(urgency), lane))?;
+        ctx.restart_scan();
         Ok(())
     }
 }
 
-impl At<'_> {
-    pub(super) fn find(&mut self, session: SessionId) -> Result<Option<WantRow>, ApplyError> {
+impl DeskContext<'_> {
+    pub(super) fn find(&mut self, session: SessionId) -> Result<Option<RequestRow>, ApplyError> {
         let (site, rows) = (self.site, self.rows);
-        let load = || rows::read(rows, "want", &keys::want(site, session)).map(Some);
-        let want = self.wants.hold((site, session), self.work.tick, load)?.and_then(|want| want.clone());
-        want.iter().try_for_each(|want| rows::counted("want", &[want.ticket, want.conversation]))?;
-        Ok(want)
+        let load = || rows::read(rows, "want", &keys::request(site, session)).map(Some);
+        let request = self.requests.hold((site, session), self.work.tick, load)?.and_then(|request| request.clone());
+        request.iter().try_for_each(|request| rows::check_counters("want", &[request.ticket, request.conversation]))?;
+        Ok(request)
     }
 
-    /// Removes a conversation from the desk: from the queue, or from its agent's seat.
-    pub(super) fn forget(&mut self, session: SessionId, want: &WantRow) -> Result<(), ApplyError> {
-        self.wants.put((self.site, session), self.work.tick, None);
-        self.leave(session, want, false)?;
-        self.note(session, 0, want.ticket);
+    /// Removes a conversation from the desk, whether it is queued or assigned.
+    pub(super) fn forget(&mut self, session: SessionId, request: &RequestRow) -> Result<(), ApplyError> {
+        self.requests.put((self.site, session), self.work.tick, None);
+        self.leave(session, request, false)?;
+        self.note(session, 0, request.ticket);
         Ok(())
     }
 
-    /// Removes a conversation from its place at the desk. The caller puts it into a new one.
-    pub(super) fn leave(&mut self, session: SessionId, want: &WantRow, missed: bool) -> Result<(), ApplyError> {
+    /// Removes a conversation from its current place at the desk. The caller must put it in a new one.
+    pub(super) fn leave(&mut self, session: SessionId, request: &RequestRow, missed: bool) -> Result<(), ApplyError> {
         let (site, tick) = (self.site, self.work.tick);
         let desk = self.desk.change();
-        match want.place {
+        match request.place {
             PlaceRow::Queued { lane } => {
-                desk.take_from(lane, want.ticket)?;
-                self.queue.put((site, lane, want.ticket), tick, None);
+                desk.take_from(lane, request.ticket)?;
+                self.queue.put((site, lane, request.ticket), tick, None);
             }
             PlaceRow::Aside { until_ms } => {
                 desk.aside = desk.aside.saturating_sub(1);
-                self.dues.remove(Due { due_ms: until_ms, site, session }, tick);
+                self.timers.remove(TimerKey { due_ms: until_ms, site, session }, tick);
             }
             PlaceRow::Offered { agent, offer, until_ms } => {
                 desk.change_seat(agent, |seat| {
-                    seat.count(want.need.channel, -1);
+                    seat.count(request.need.channel, -1);
                     seat.offers.remove(&session);
                 });
-                self.dues.remove(Due { due_ms: until_ms, site, session }, tick);
+                self.timers.remove(TimerKey { due_ms: until_ms, site, session }, tick);
                 self.work.mail(Mail::Withdrawn { agent, session, offer, missed });
             }
-            PlaceRow::Assigned { agent, .. } => desk.change_seat(agent, |seat| seat.count(want.need.channel, -1)),
+            PlaceRow::Assigned { agent, .. } => desk.change_seat(agent, |seat| seat.count(request.need.channel, -1)),
         }
         Ok(())
     }
 
-    /// Puts a conversation into the lane for its needs, in the order of tickets.
-    pub(super) fn enqueue(&mut self, session: SessionId, want: WantRow) {
+    /// Adds a conversation to the lane for its requirements, in ticket order.
+    pub(super) fn enqueue(&mut self, session: SessionId, request: RequestRow) {
         let desk = self.desk.change();
-        desk.queue_begins(want.need.team, self.work.clock_ms);
-        let (lane, need) = desk.put_into_lane(want.need, want.ticket);
-        let queued = QueuedRow { session, conversation: want.conversation, since_ms: want.since_ms, part: want.part };
-        self.queue.put((self.site, lane, want.ticket), self.work.tick, Some(queued));
-        self.note(session, want.conversation, want.ticket);
+        desk.queue_begins(request.need.team, self.work.clock_ms);
+        let (lane, need) = desk.put_into_lane(request.need, request.ticket);
+        let queued =
+            QueuedRow { session, conversation: request.conversation, since_ms: request.since_ms, part: request.part };
+        self.queue.put((self.site, lane, request.ticket), self.work.tick, Some(queued));
+        self.note(session, request.conversation, request.ticket);
         self.work.journal.note_bytes(Note::Lane, u64::from(lane), &proto::codec::encode_bare(&need));
-        let want = WantRow { need, place: PlaceRow::Queued { lane }, ..want };
-        self.wants.put((self.site, session), self.work.tick, Some(want));
+        let request = RequestRow { need, place: PlaceRow::Queued { lane }, ..request };
+        self.requests.put((self.site, session), self.work.tick, Some(request));
     }
 
-    /// Gives a conversation to the agent: as an offer if the team's rules say so, else at once.
-    pub(super) fn give(&mut self, session: SessionId, want: WantRow, agent: AgentId) {
-        match self.desk.accept_ms(&want.need) {
-            0 => self.assign(session, want, agent, 0),
-            accept_ms => self.offer(session, want, agent, accept_ms),
+    /// Offers a conversation to the agent if the team's rules require it, and otherwise assigns it immediately.
+    pub(super) fn give(&mut self, session: SessionId, request: RequestRow, agent: AgentId) {
+        match self.desk.accept_ms(&request.need) {
+            0 => self.assign(session, request, agent, 0),
+            accept_ms => self.offer(session, request, agent, accept_ms),
         }
     }
 
-    /// Assigns a conversation, and tells its session. `offer`: the number of the accepted offer, or 0.
-    pub(super) fn assign(&mut self, session: SessionId, want: WantRow, agent: AgentId, offer: u64) {
-        let (conversation, part, team) = (want.conversation, want.part, want.need.team);
+    /// Assigns a conversation and notifies its session. `offer` is the number of the accepted offer, or 0.
+    pub(super) fn assign(&mut self, session: SessionId, request: RequestRow, agent: AgentId, offer: u64) {
+        let (conversation, part, team) = (request.conversation, request.part, request.need.team);
         let turn = self.desk.turn + 1;
-        self.seat(session, WantRow { place: PlaceRow::Assigned { agent, offer, turn }, ..want }, agent);
+        self.seat(session, RequestRow { place: PlaceRow::Assigned { agent, offer, turn }, ..request }, agent);
         self.work.mail(Mail::Assign { session, conversation, part, agent, turn, team });
     }
 
-    /// Gives a conversation that has no agent to the one that the desk chooses, or queues it.
-    fn begin(&mut self, session: SessionId, want: WantRow, ask: &Ask) {
-        let want = WantRow { since_ms: self.work.clock_ms, ..want };
+    /// Routes an unassigned conversation to the agent that the desk chooses, or queues it.
+    fn begin(&mut self, session: SessionId, request: RequestRow, ask: &Ask) {
+        let request = RequestRow { since_ms: self.work.clock_ms, ..request };
         let sticky = self.desk.sticky(ask, self.work.clock_ms);
-        // While the desk serves its queue step by step, new conversations must wait at the end.
-        if self.desk.nudged {
-            self.desk.change().again = true;
-            return self.enqueue(session, want);
+        // While the desk is draining its queue in batches, new conversations must join the end of the queue.
+        if self.desk.scan_pending {
+            self.desk.change().needs_rescan = true;
+            return self.enqueue(session, request);
         }
-        match self.desk.choose(&want.need, sticky, ask.but) {
-            Some(agent) => self.give(session, want, agent),
-            None if ask.but.is_some() => self.enqueue_or_defer(session, want),
-            None => self.enqueue(session, want),
+        match self.desk.choose(&request.need, sticky, ask.but) {
+            Some(agent) => self.give(session, request, agent),
+            None if ask.but.is_some() => self.enqueue_or_defer(session, request),
+            None => self.enqueue(session, request),
         }
     }
 
-    /// Counts a conversation for the agent's seat.
-    pub(super) fn seat(&mut self, session: SessionId, want: WantRow, agent: AgentId) {
+    /// Counts a conversation toward the agent's seat.
+    pub(super) fn seat(&mut self, session: SessionId, request: RequestRow, agent: AgentId) {
         let desk = self.desk.change();
         desk.turn += 1;
         let turn = desk.turn;
         desk.change_seat(agent, |seat| {
-            seat.count(want.need.channel, 1);
+            seat.count(request.need.channel, 1);
             seat.last_turn = turn;
         });
-        self.note(session, want.conversation, agent.0);
-        self.wants.put((self.site, session), self.work.tick, Some(want));
+        self.note(session, request.conversation, agent.0);
+        self.requests.put((self.site, session), self.work.tick, Some(request));
     }
 
     pub(super) fn note(&mut self, session: SessionId, conversation: u64, place: u64) {
@@ -348,9 +360,9 @@ impl At<'_> {
     }
 }
 
-/// Used after a restore, when the desk's rows are older or newer than those of its sessions.
+/// These methods run after a restore, when the desk's rows may be older or newer than those of its sessions.
 impl Desk {
-    /// Empties the desk: all agents are offline without conversations, and the queue is empty.
+    /// Empties the queue, and sets all agents offline without conversations.
     pub(crate) fn clear(&mut self) {
         for agent in self.seats.keys().copied().collect::<Vec<_>>() {
             self.change_seat(agent, Seat::clear);
@@ -359,10 +371,10 @@ impl Desk {
             self.touch(Part::Lane(lane));
         }
         self.lane_of.clear();
-        (self.queued, self.aside, self.nudged) = (0, 0, false);
+        (self.queued, self.aside, self.scan_pending) = (0, 0, false);
     }
 
-    /// Counts a conversation for an agent's seat, even if the seat has no room.
+    /// Counts a conversation toward an agent's seat, even if the seat is full.
     pub(crate) fn restore_assignment(&mut self, agent: AgentId, need: &NeedRow) {
         self.change_seat(agent, |seat| seat.count(need.channel, 1));
     }
@@ -373,7 +385,7 @@ impl Desk {
         ticket
     }
 
-    /// Queues a conversation at the end. Returns its lane, its need in that lane, and its ticket.
+    /// Adds a conversation to the end of the queue. Returns its lane, its requirements in that lane, and its ticket.
     pub(crate) fn append_to_queue(&mut self, need: NeedRow) -> (u32, NeedRow, u64) {
         let ticket = self.allocate_ticket();
         let (lane, need) = self.put_into_lane(need, ticket);
@@ -382,8 +394,8 @@ impl Desk {
 }
 
 impl Desk {
-    /// Counts a ticket in the lane for its need, and creates the lane if necessary. If the desk has too many lanes, the need loses its skills and
-    /// priority. An agent without the right skills is better than none.
+    /// Counts a ticket in the lane for `need`, creating the lane if necessary. If the desk has too many lanes, the
+    /// skills and priority are dropped, because an agent without the right skills is better than no agent.
     fn put_into_lane(&mut self, need: NeedRow, ticket: u64) -> (u32, NeedRow) {
         let is_full = self.lanes.len() >= LANES_PER_SITE_MAX && !self.lane_of.contains_key(&need);
         let need = match is_full {
@@ -394,13 +406,13 @@ impl Desk {
             let free = (1..).zip(self.lanes.keys()).find(|(number, lane)| number != *lane).map(|(number, _)| number);
             let number = free.unwrap_or(self.lanes.len() as u32 + 1);
             self.lane_of.insert(need.clone(), number);
-            let (waiting, spread) = (Waiting::new(ticket), TicketCounts::default());
-            self.lanes.insert(number, Lane { need: need.clone(), waiting, spread });
+            let (waiting, buckets) = (Waiting::new(ticket), TicketCounts::default());
+            self.lanes.insert(number, Lane { need: need.clone(), waiting, buckets });
             number
         });
         let known = self.lanes.get_mut(&lane).expect("found or made above");
         known.waiting.push(ticket);
-        known.spread.add(ticket);
+        known.buckets.add(ticket);
         self.queued += 1;
         self.touch(Part::Lane(lane));
         (lane, need)
@@ -412,7 +424,7 @@ impl Desk {
             return Err(corrupt("want", "it is queued in an empty lane"));
         };
         lane.waiting.queued -= 1;
-        lane.spread.remove(ticket);
+        lane.buckets.remove(ticket);
         self.queued = self.queued.saturating_sub(1);
         self.touch(Part::Lane(number));
         if self.lanes[&number].waiting.queued == 0

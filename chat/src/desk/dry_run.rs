@@ -1,5 +1,5 @@
-//! Tells who would get a conversation, without one.
-//! Invariant: it asks the functions by which conversations are assigned, so that both always agree.
+//! Predicts who would get a conversation, without creating one.
+//! Invariant: the prediction uses the same functions as real assignment, so the two always agree.
 
 use super::ranking::need_in;
 use super::{ALL_AGENTS, Desk, Seat};
@@ -9,30 +9,31 @@ use crate::state::rows::{NeedRow, Rows};
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::desk::Ask;
 
-/// What would happen to a conversation that began now.
+/// What would happen to a conversation that started now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DryRun {
-    /// Position of the route that is used; `None`: no route fits.
+    /// The index of the matching route, or `None` if no route matches.
     pub route: Option<usize>,
-    /// The teams that the conversation could go to. Several share it: which one gets it depends on the visitor.
+    /// The teams that could get the conversation. If there are several, the choice depends on the visitor.
     pub teams: Vec<TeamDryRun>,
-    /// `None`: the site is open. Otherwise when it opens, in milliseconds since 1970; 0: unknown.
+    /// `None` while the site is open. Otherwise the time when it opens in milliseconds since 1970, or 0 if that is
+    /// unknown.
     pub closed: Option<u64>,
 }
 
 /// What would happen to a conversation in one team.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TeamDryRun {
-    /// `None`: all agents of the site.
+    /// `None` means all agents of the site.
     pub team: Option<TeamId>,
-    /// Who would get it; `None`: it would wait.
+    /// The agent who would get it, or `None` if it would be queued.
     pub agent: Option<AgentId>,
-    /// False if it would wait even if everybody were online and free, because nobody has the team and the skills.
+    /// False if no agent has the required team and skills, so it would wait even if everyone were online and free.
     pub is_possible: bool,
 }
 
 impl Shard {
-    /// Who would get a conversation of this site now.
+    /// Predicts who would get a new conversation of this site now.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn dry_run(&self, rows: &dyn Rows, site: SiteId, ask: &Ask) -> Result<DryRun, ApplyError> {
@@ -62,13 +63,14 @@ impl Desk {
         DryRun { route: found.map(|(at, _)| at), teams: teams.into_iter().map(in_team).collect(), closed: self.closed }
     }
 
-    /// True if some agent could take a conversation with this need once they are free. An agent who has not logged in yet has no team and no skills.
+    /// True if some agent could take such a conversation once they are free. An agent who has not logged in yet has no
+    /// team and no skills.
     fn has_eligible_agent(&self, need: &NeedRow) -> bool {
-        let could = |seat: &Seat| {
+        let could_take = |seat: &Seat| {
             let mut free = seat.clone();
             free.clear();
             self.rank(&free, need).is_some()
         };
-        could(&Seat::new()) || self.seats.values().any(could)
+        could_take(&Seat::new()) || self.seats.values().any(could_take)
     }
 }

@@ -1,34 +1,35 @@
-//! Gives waiting conversations to agents who have room.
-//! Invariant: each command assigns a limited number. A mail from the desk to itself continues with the rest.
+//! Assigns queued conversations to agents with spare capacity.
+//! Invariant: each command assigns a limited number of conversations. The desk sends itself a mail to continue with the
+//! rest.
 
 use super::Seat;
-use crate::desk::assignment::At;
+use crate::desk::assignment::DeskContext;
 use crate::desk::ranking::Rank;
 use crate::limits::ASSIGN_PER_COMMAND_MAX;
 use crate::outcome::ApplyError;
-use crate::state::rows::{PlaceRow, QueuedRow, WantRow};
+use crate::state::rows::{PlaceRow, QueuedRow, RequestRow};
 use proto::ids::AgentId;
 use proto::log::command::Mail;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-impl At<'_> {
-    /// Serves the agent whose seat may have room again, because they no longer have this conversation.
-    pub(super) fn serve_freed(&mut self, want: &WantRow) -> Result<(), ApplyError> {
-        match want.place {
+impl DeskContext<'_> {
+    /// Fills the seat that this conversation has just freed, if any.
+    pub(super) fn serve_freed(&mut self, request: &RequestRow) -> Result<(), ApplyError> {
+        match request.place {
             PlaceRow::Offered { agent, .. } | PlaceRow::Assigned { agent, .. } => self.serve(agent),
             PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => Ok(()),
         }
     }
 
-    /// Gives waiting conversations to the agent, as long as their seat has room. After the limit for one command, a mail of the desk to itself
-    /// continues. So no command takes long, and others can come in between.
+    /// Assigns queued conversations to the agent while their seat has capacity. At the per-command limit, the desk
+    /// sends itself a mail to continue. This keeps each command short and lets other commands run in between.
     pub(super) fn serve(&mut self, agent: AgentId) -> Result<(), ApplyError> {
         let mut heads = Heads::new();
         for given in 0.. {
             let Some(next) = self.next_for(agent, &mut heads)? else { return Ok(()) };
             if given == ASSIGN_PER_COMMAND_MAX {
-                self.nudge((Reverse(u8::MAX), 0));
+                self.schedule_scan((Reverse(u8::MAX), 0));
                 return Ok(());
             }
             self.assign_queued(next, agent)?;
@@ -36,12 +37,12 @@ impl At<'_> {
         Ok(())
     }
 
-    /// Gives waiting conversations of all lanes to the agents that the desk chooses. Lanes with a high priority come first.
+    /// Assigns the queued conversations of all lanes to the agents that the desk chooses, highest priority first.
     pub(super) fn serve_all(&mut self) -> Result<(), ApplyError> {
         self.serve_from((Reverse(u8::MAX), 0))
     }
 
-    /// As `serve_all`, but begins with this lane.
+    /// Like `serve_all`, but starts at the given lane.
     pub(super) fn serve_from(&mut self, from: (Reverse<u8>, u32)) -> Result<(), ApplyError> {
         let mut lanes: Vec<(Reverse<u8>, u32)> =
             self.desk.lanes.iter().map(|(number, lane)| (Reverse(lane.need.priority), *number)).collect();
@@ -49,10 +50,10 @@ impl At<'_> {
         lanes.sort_unstable();
         let mut budget = ASSIGN_PER_COMMAND_MAX;
         for place in lanes {
-            // A lane that nobody can serve also counts, because looking through all idle agents takes as long.
+            // A lane that no agent can serve also uses budget, because scanning all idle agents takes just as long.
             while let Some(lane) = self.desk.lanes.get(&place.1) {
                 if budget == 0 {
-                    self.nudge(place);
+                    self.schedule_scan(place);
                     return Ok(());
                 }
                 budget -= 1;
@@ -66,28 +67,28 @@ impl At<'_> {
 
     fn assign_queued(&mut self, next: (u32, u64, QueuedRow), agent: AgentId) -> Result<(), ApplyError> {
         let (lane, ticket, QueuedRow { session, conversation, since_ms, part }) = next;
-        // The conversation's own row has the same need, but may not be in memory.
+        // The conversation's own row has the same requirements, but may not be in memory.
         let need = self.desk.lanes[&lane].need.clone();
-        let want = WantRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } };
-        self.leave(session, &want, false)?;
-        self.desk.change().served(want.need.team, self.work.clock_ms);
-        self.give(session, want, agent);
+        let request = RequestRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } };
+        self.leave(session, &request, false)?;
+        self.desk.change().served(request.need.team, self.work.clock_ms);
+        self.give(session, request, agent);
         Ok(())
     }
 
-    /// Starts again with the first lane, if something changed while the desk went through them.
+    /// Restarts at the first lane if something changed during the scan.
     pub(super) fn restart_scan(&mut self) {
-        if !self.desk.nudged && self.desk.again {
-            self.desk.change().again = false;
-            self.nudge((Reverse(u8::MAX), 0));
+        if !self.desk.scan_pending && self.desk.needs_rescan {
+            self.desk.change().needs_rescan = false;
+            self.schedule_scan((Reverse(u8::MAX), 0));
         }
     }
 
-    fn nudge(&mut self, (Reverse(urgency), lane): (Reverse<u8>, u32)) {
-        if self.desk.nudged {
-            self.desk.change().again = true;
+    fn schedule_scan(&mut self, (Reverse(urgency), lane): (Reverse<u8>, u32)) {
+        if self.desk.scan_pending {
+            self.desk.change().needs_rescan = true;
         } else if self.desk.queued > 0 {
-            self.desk.change().nudged = true;
+            self.desk.change().scan_pending = true;
             self.work.mail(Mail::Onward { site: self.site, urgency, lane });
         }
     }
@@ -98,11 +99,11 @@ impl At<'_> {
         known.waiting.first(self.queue, self.rows, (self.site, lane), self.work.tick)
     }
 
-    /// The conversation that the agent takes next: the best among the first ones of all lanes. `heads` keeps what earlier calls within this command
-    /// found.
+    /// Returns the agent's next conversation, which is the best of all lane heads. `heads` caches what earlier calls in
+    /// this command found.
     fn next_for(&mut self, agent: AgentId, heads: &mut Heads) -> Result<Option<(u32, u64, QueuedRow)>, ApplyError> {
-        let takes = |seat: &&Seat| seat.takes() && self.desk.closed.is_none();
-        let Some(seat) = self.desk.seats.get(&agent).filter(takes) else { return Ok(None) };
+        let is_accepting = |seat: &&Seat| seat.is_accepting() && self.desk.closed.is_none();
+        let Some(seat) = self.desk.seats.get(&agent).filter(is_accepting) else { return Ok(None) };
         if heads.is_unread {
             heads.is_unread = false;
             let ranks = self.desk.lanes.iter().filter_map(|(lane, of)| Some((self.desk.rank(seat, &of.need)?, *lane)));
@@ -133,11 +134,11 @@ impl At<'_> {
     }
 }
 
-/// The lanes that an agent can take from, read only as far as necessary.
+/// The lanes that an agent can take from. Their heads are read lazily.
 struct Heads {
     is_unread: bool,
     unseen: BTreeSet<(Rank, u32)>,
-    /// Each with its first ticket.
+    /// The lanes that were read, each with its first ticket.
     seen: BTreeSet<(Rank, u64, u32)>,
 }
 

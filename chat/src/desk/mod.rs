@@ -1,28 +1,28 @@
-//! A site's desk in memory: seats, teams, lanes, and which agents are idle.
-//! Invariant: the count of a seat is the number of conversations that are offered and assigned to it.
+//! A site's desk in memory: its seats, teams and lanes, and which agents are idle.
+//! Invariant: a seat's count equals the number of conversations that are offered or assigned to it.
 
-/// Compares the addresses of pages with the conditions of routes.
+/// Matches page URLs against route conditions.
 mod address;
 /// Moves conversations through the desk.
 mod assignment;
-/// Tells who would get a conversation.
+/// Predicts who would get a conversation.
 mod dry_run;
-/// Gives waiting conversations to agents who have room.
+/// Assigns queued conversations to agents with spare capacity.
 mod matching;
 /// Offers conversations, and waits until an agent accepts.
 mod offers;
 pub(crate) mod queue;
-/// The position of a conversation in the queue.
+/// Computes a conversation's position in the queue.
 mod queue_position;
 /// Chooses the agent for a conversation, and the conversation for an agent.
 mod ranking;
 /// Loads and saves a desk's rows.
 mod rows;
 
-/// Checks and sets the rules of teams, seats and sites.
+/// Validates and stores the rules of teams, seats and sites.
 mod rules;
 
-pub(crate) use assignment::Wants;
+pub(crate) use assignment::Requests;
 pub use dry_run::{DryRun, TeamDryRun};
 pub(crate) use ranking::matches_all;
 pub(crate) use rules::SEAT_DEFAULT;
@@ -37,13 +37,13 @@ use queue::Waiting;
 use queue_position::{Pace, TicketCounts};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The team of all agents of a site, whatever the rules say.
+/// The implicit team that contains every agent of a site.
 pub(crate) const ALL_AGENTS: TeamId = TeamId(0);
 
-/// A team of all agents whose teams help out. No real team has this number.
+/// The implicit team of all agents whose teams accept overflow. No real team has this ID.
 const OVERFLOW_AGENTS: TeamId = TeamId(u32::MAX);
 
-/// A site's desk. Its seats, teams, lanes and conversations have rows of their own.
+/// A site's desk. Its seats, teams, lanes and conversations are stored in separate rows.
 pub(crate) struct Desk {
     pub seats: BTreeMap<AgentId, Seat>,
     pub teams: BTreeMap<TeamId, TeamRules>,
@@ -51,28 +51,30 @@ pub(crate) struct Desk {
     /// Lanes with waiting conversations.
     pub lanes: BTreeMap<u32, Lane>,
     lane_of: BTreeMap<NeedRow, u32>,
-    /// Seats that take more conversations, by team. The least loaded comes first, then the one without a new conversation for longest, then the
-    /// lowest id.
+    /// The seats with spare capacity, by team. They are sorted by load, then by the time of their last assignment
+    /// (oldest first), then by ID.
     idle: BTreeMap<TeamId, BTreeSet<Turn>>,
-    /// Conversations in all lanes.
+    /// The number of conversations in all lanes.
     pub queued: u64,
-    /// Conversations that were declined and are set aside for a while.
+    /// The number of declined conversations that are temporarily set aside.
     pub aside: u64,
     turn: u64,
     next_ticket: u64,
-    /// A mail `Onward` of the desk to itself is under way.
-    nudged: bool,
-    /// Something changed while `nudged` was set: after the last lane, the desk starts again with the first one.
-    again: bool,
-    /// How fast each team takes conversations, for teams that had a queue.
+    /// True while the desk's `Onward` mail to itself is in flight.
+    scan_pending: bool,
+    /// True if something changed while `scan_pending` was set. The desk then restarts at the first lane after finishing
+    /// the last one.
+    needs_rescan: bool,
+    /// How fast each team drains its queue, for teams that have had one.
     paces: BTreeMap<TeamId, Pace>,
-    /// `None`: the site is open. Otherwise when it opens, in milliseconds since 1970; 0: unknown.
+    /// `None` while the site is open. Otherwise the time when it opens in milliseconds since 1970, or 0 if that is
+    /// unknown.
     pub closed: Option<u64>,
-    /// Parts with rows of their own that the next checkpoint must write, or that the current one is writing.
+    /// The parts whose rows the next checkpoint must write, or the current checkpoint is writing.
     changed: BTreeMap<Part, Mark>,
 }
 
-/// A part of the desk that has a row of its own.
+/// A part of the desk that has a separate row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Seat(AgentId),
@@ -80,7 +82,7 @@ enum Part {
     Lane(u32),
 }
 
-/// The load in millionths of the capacity, the turn of the last conversation, and the agent.
+/// A seat's sort key: its load in millionths of its capacity, the turn of its last conversation, and the agent.
 type Turn = (u64, u64, AgentId);
 
 /// An agent at the desk.
@@ -89,19 +91,19 @@ pub(crate) struct Seat {
     pub state: SeatState,
     pub open: u32,
     channels: BTreeMap<Channel, u32>,
-    /// The turn in which this agent last got a conversation; 0: never.
+    /// The turn in which this agent last got a conversation. 0 means never.
     last_turn: u64,
     pub rules: SeatRules,
     pub offers: BTreeSet<SessionId>,
-    /// When the agent went offline, in milliseconds since 1970; 0: they are not offline.
-    gone_ms: u64,
+    /// When the agent went offline in milliseconds since 1970, or 0 if they are not offline.
+    offline_since_ms: u64,
 }
 
-/// Waiting conversations with the same need: a seat that can take one of them can take them all.
+/// Queued conversations with the same requirements. A seat that can take one of them can take any of them.
 pub(crate) struct Lane {
     pub need: NeedRow,
     pub waiting: Waiting,
-    spread: TicketCounts,
+    buckets: TicketCounts,
 }
 
 impl Seat {
@@ -113,19 +115,19 @@ impl Seat {
             last_turn: 0,
             rules: SEAT_DEFAULT,
             offers: BTreeSet::new(),
-            gone_ms: 0,
+            offline_since_ms: 0,
         }
     }
 
-    /// Sets the agent offline, without conversations and offers.
+    /// Sets the agent offline, and clears their conversations and offers.
     fn clear(&mut self) {
         (self.state, self.open) = (SeatState::Offline, 0);
         self.channels.clear();
         self.offers.clear();
     }
 
-    /// True if the agent takes new conversations.
-    fn takes(&self) -> bool {
+    /// True if the agent accepts new conversations.
+    fn is_accepting(&self) -> bool {
         self.state == SeatState::Online && self.open < self.rules.capacity
     }
 
@@ -136,15 +138,17 @@ impl Seat {
         self.open < self.rules.capacity && limit.map_or(true, |at| open < self.rules.channels[at].1)
     }
 
-    /// True if the seat has the room and the skills for this need. The team is not checked. `is_asked`: the conversation would be an offer.
-    fn fits(&self, need: &NeedRow, is_asked: bool) -> bool {
+    /// True if the seat has the capacity and skills for `need`. The team is not checked. `is_offer` is true if the
+    /// conversation would be offered instead of assigned.
+    fn fits(&self, need: &NeedRow, is_offer: bool) -> bool {
         self.has_room(need.channel)
-            && (!is_asked || self.offers.len() < OFFERS_PER_SEAT_MAX)
+            && (!is_offer || self.offers.len() < OFFERS_PER_SEAT_MAX)
             && need.skills.iter().all(|skill| self.rules.skills.binary_search(skill).is_ok())
     }
 
     fn turn(&self, agent: AgentId) -> Turn {
-        // Half a conversation is added to the load. Without it small seats would get more than their share, with a whole one large seats would.
+        // Add half a conversation to the load. Without it, small seats would get more than their share, and with a
+        // whole one, large seats would.
         // Source: the apportionment method of Webster and Sainte-Laguë.
         let load = (2 * u64::from(self.open) + 1) * 500_000 / u64::from(self.rules.capacity.max(1));
         (load, self.last_turn, agent)
@@ -171,12 +175,12 @@ impl Desk {
         self.changed.entry(part).or_default().touch();
     }
 
-    /// Changes a seat, which is created if necessary, and updates `idle`.
+    /// Changes a seat, creating it if necessary, and updates `idle`.
     fn change_seat<R>(&mut self, agent: AgentId, change: impl FnOnce(&mut Seat) -> R) -> R {
         let mut seat = self.seats.remove(&agent).unwrap_or_else(Seat::new);
-        self.list(agent, &seat, false);
+        self.set_idle(agent, &seat, false);
         let changed = change(&mut seat);
-        self.list(agent, &seat, true);
+        self.set_idle(agent, &seat, true);
         self.seats.insert(agent, seat);
         self.touch(Part::Seat(agent));
         changed
@@ -186,9 +190,9 @@ impl Desk {
         seat.rules.teams.iter().any(|team| self.teams.get(team).is_some_and(|rules| rules.helps))
     }
 
-    /// Adds a seat that takes more conversations to the lists of its teams, or removes it from them.
-    fn list(&mut self, agent: AgentId, seat: &Seat, on: bool) {
-        if !seat.takes() {
+    /// Adds a seat with spare capacity to its teams' idle lists, or removes it from them.
+    fn set_idle(&mut self, agent: AgentId, seat: &Seat, on: bool) {
+        if !seat.is_accepting() {
             return;
         }
         let helpers = self.helps(seat).then_some(OVERFLOW_AGENTS);
@@ -202,17 +206,17 @@ impl Desk {
         }
     }
 
-    /// Rebuilds the lists of idle seats after the rules of teams have changed.
-    fn list_all(&mut self) {
+    /// Rebuilds the idle lists after team rules have changed.
+    fn rebuild_idle(&mut self) {
         self.idle.clear();
         for (agent, seat) in std::mem::take(&mut self.seats) {
-            self.list(agent, &seat, true);
+            self.set_idle(agent, &seat, true);
             self.seats.insert(agent, seat);
         }
     }
 
-    /// If the desk is full, removes the seat that has been unused for longest. It must be offline, without conversations and without rules. Returns
-    /// false if there is none.
+    /// If the desk is full, removes the least recently used seat that is offline and has no conversations or rules.
+    /// Returns false if there is no such seat.
     fn make_room(&mut self) -> bool {
         if self.seats.len() < AGENTS_PER_SITE_MAX {
             return true;
@@ -229,7 +233,8 @@ impl Desk {
 
 #[cfg(test)]
 impl crate::Shard {
-    /// Checks that no conversation waits that a seat with room could take, and that only seats in `lowered` exceed their capacity.
+    /// Asserts that no queued conversation could go to a seat with spare capacity, and that only seats in `lowered`
+    /// exceed their capacity.
     pub(crate) fn check_desk(&self, site: proto::ids::SiteId, lowered: &BTreeSet<AgentId>) {
         let Some(desk) = self.desks.peek(&site) else { return };
         assert_eq!(desk.queued, desk.lanes.values().map(|lane| lane.waiting.queued).sum::<u64>());
@@ -238,12 +243,12 @@ impl crate::Shard {
             assert!(is_within, "{agent} has {} of {}", seat.open, seat.rules.capacity);
             assert!(seat.offers.len() <= OFFERS_PER_SEAT_MAX);
             for lane in desk.lanes.values() {
-                assert_eq!(lane.spread.total(), lane.waiting.queued);
-                assert_ne!(lane.waiting.queued, 0, "an empty lane stays");
-                let could = seat.takes() && desk.rank(seat, &lane.need).is_some();
+                assert_eq!(lane.buckets.total(), lane.waiting.queued);
+                assert_ne!(lane.waiting.queued, 0, "an empty lane must be removed");
+                let could_take = seat.is_accepting() && desk.rank(seat, &lane.need).is_some();
                 assert!(
-                    !could || desk.nudged || desk.closed.is_some(),
-                    "{agent} has room, and somebody waits for {:?}",
+                    !could_take || desk.scan_pending || desk.closed.is_some(),
+                    "{agent} has spare capacity, but a conversation is queued for {:?}",
                     lane.need
                 );
             }

@@ -1,13 +1,14 @@
 //! Offers conversations to agents, who accept, decline or miss them.
-//! Invariant: a conversation is offered to one agent at a time. If several agents want it, the order in the log decides.
+//! Invariant: a conversation is offered to one agent at a time. If several agents try to take it, the log order
+//! decides.
 
 use super::{Desk, Seat};
 use crate::apply::Shard;
-use crate::desk::assignment::At;
+use crate::desk::assignment::DeskContext;
 use crate::limits::ASIDE_MS_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::state::rows::{DueRow, PlaceRow, Rows, WantRow};
-use crate::state::timers::Due;
+use crate::state::rows::{PlaceRow, RequestRow, Rows, TimerRow};
+use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::SeatState;
@@ -21,14 +22,14 @@ impl Shard {
         session: SessionId,
         offer: u64,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        match at.find(session)? {
-            Some(want) if want.is_accepted_by(agent, offer) => Ok(Reply::Done),
-            Some(want) if want.is_offered_to(agent, offer) => {
-                at.leave(session, &want, false)?;
-                at.assign(session, want, agent, offer);
+        let mut ctx = self.desk_context(rows, site)?;
+        match ctx.find(session)? {
+            Some(request) if request.is_accepted_by(agent, offer) => Ok(Reply::Done),
+            Some(request) if request.is_offered_to(agent, offer) => {
+                ctx.leave(session, &request, false)?;
+                ctx.assign(session, request, agent, offer);
                 // The agent has room for one more offer.
-                at.serve(agent)?;
+                ctx.serve(agent)?;
                 Ok(Reply::Done)
             }
             _ => Ok(Reply::Rejected(Rejection::OfferGone)),
@@ -43,11 +44,11 @@ impl Shard {
         session: SessionId,
         offer: u64,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let want = at.find(session)?.filter(|want| want.is_offered_to(agent, offer));
-        if let Some(want) = want {
-            at.offer_to_next(session, want, agent, false)?;
-            at.serve(agent)?;
+        let mut ctx = self.desk_context(rows, site)?;
+        let request = ctx.find(session)?.filter(|request| request.is_offered_to(agent, offer));
+        if let Some(request) = request {
+            ctx.offer_to_next(session, request, agent, false)?;
+            ctx.serve(agent)?;
         }
         Ok(Reply::Done)
     }
@@ -60,21 +61,23 @@ impl Shard {
         session: SessionId,
         conversation: u64,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        let want = at.find(session)?.filter(|want| want.conversation == conversation);
-        let Some(want) = want else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
-        let offer = match want.place {
+        let mut ctx = self.desk_context(rows, site)?;
+        let request = ctx.find(session)?.filter(|request| request.conversation == conversation);
+        let Some(request) = request else { return Ok(Reply::Rejected(Rejection::OfferGone)) };
+        let offer = match request.place {
             PlaceRow::Assigned { agent: holder, .. } if holder == agent => return Ok(Reply::Done),
             PlaceRow::Offered { agent: asked, offer, .. } if asked == agent => offer,
             PlaceRow::Assigned { .. } | PlaceRow::Offered { .. } => return Ok(Reply::Rejected(Rejection::OfferGone)),
-            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => match at.desk.take_refusal(agent, want.need.channel) {
-                Some(refusal) => return Ok(Reply::Rejected(refusal)),
-                None => 0,
-            },
+            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => {
+                match ctx.desk.take_refusal(agent, request.need.channel) {
+                    Some(refusal) => return Ok(Reply::Rejected(refusal)),
+                    None => 0,
+                }
+            }
         };
-        at.leave(session, &want, false)?;
-        at.assign(session, want, agent, offer);
-        at.serve(agent)?;
+        ctx.leave(session, &request, false)?;
+        ctx.assign(session, request, agent, offer);
+        ctx.serve(agent)?;
         Ok(Reply::Done)
     }
 
@@ -82,27 +85,27 @@ impl Shard {
     pub(crate) fn desk_due(
         &mut self,
         rows: &dyn Rows,
-        Due { due_ms, site, session }: Due,
-        what: DueRow,
+        TimerKey { due_ms, site, session }: TimerKey,
+        timer: TimerRow,
     ) -> Result<(), ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        if let DueRow::Absent { since_ms } = what {
-            at.absent(AgentId(session.0 as u64), since_ms);
+        let mut ctx = self.desk_context(rows, site)?;
+        if let TimerRow::Absent { since_ms } = timer {
+            ctx.check_absence(AgentId(session.0 as u64), since_ms);
             return Ok(());
         }
-        let Some(want) = at.find(session)? else { return Ok(()) };
-        match (what, want.place) {
-            (DueRow::Missed { offer: missed }, PlaceRow::Offered { agent, offer, .. }) if missed == offer => {
-                // The agent is set to away first. Otherwise they would miss the next offers too.
-                at.desk.change().change_seat(agent, |seat| seat.state = SeatState::Away);
-                at.offer_to_next(session, want, agent, true)?;
-                at.withdraw_all(agent)
+        let Some(request) = ctx.find(session)? else { return Ok(()) };
+        match (timer, request.place) {
+            (TimerRow::Missed { offer: missed }, PlaceRow::Offered { agent, offer, .. }) if missed == offer => {
+                // Set the agent to away first, or they would miss the next offers too.
+                ctx.desk.change().change_seat(agent, |seat| seat.state = SeatState::Away);
+                ctx.offer_to_next(session, request, agent, true)?;
+                ctx.withdraw_all(agent)
             }
-            (DueRow::Again, PlaceRow::Aside { until_ms }) if until_ms == due_ms => {
-                at.leave(session, &want, false)?;
-                match at.desk.choose(&want.need, None, None) {
-                    Some(agent) => at.give(session, want, agent),
-                    None => at.enqueue(session, want),
+            (TimerRow::Again, PlaceRow::Aside { until_ms }) if until_ms == due_ms => {
+                ctx.leave(session, &request, false)?;
+                match ctx.desk.choose(&request.need, None, None) {
+                    Some(agent) => ctx.give(session, request, agent),
+                    None => ctx.enqueue(session, request),
                 }
                 Ok(())
             }
@@ -112,21 +115,21 @@ impl Shard {
 }
 
 impl Desk {
-    /// After a restore, marks every agent with open conversations as offline since now. Returns the timers that check their absence: time, agent and
-    /// row.
-    pub(crate) fn mark_all_offline(&mut self, now_ms: u64) -> Vec<(u64, AgentId, DueRow)> {
+    /// After a restore, marks every agent with open conversations as offline from now on. Returns the time, agent and
+    /// row of each absence timer.
+    pub(crate) fn mark_all_offline(&mut self, now_ms: u64) -> Vec<(u64, AgentId, TimerRow)> {
         let busy: Vec<AgentId> = self.seats.iter().filter(|(_, seat)| seat.open > 0).map(|(agent, _)| *agent).collect();
         let since_ms = now_ms.max(1);
         for agent in &busy {
-            self.change_seat(*agent, |seat| seat.gone_ms = since_ms);
+            self.change_seat(*agent, |seat| seat.offline_since_ms = since_ms);
         }
         let requeue_ms = self.rules.requeue_ms;
-        let due = |agent| (since_ms.saturating_add(requeue_ms), agent, DueRow::Absent { since_ms });
+        let due = |agent| (since_ms.saturating_add(requeue_ms), agent, TimerRow::Absent { since_ms });
         busy.into_iter().filter(|_| requeue_ms > 0).map(due).collect()
     }
 }
 
-impl WantRow {
+impl RequestRow {
     fn is_accepted_by(&self, agent: AgentId, offer: u64) -> bool {
         offer > 0 && matches!(self.place, PlaceRow::Assigned { agent: by, offer: of, .. } if (by, of) == (agent, offer))
     }
@@ -136,84 +139,92 @@ impl WantRow {
     }
 }
 
-impl At<'_> {
-    /// Offers a conversation to the agent for this time.
-    pub(super) fn offer(&mut self, session: SessionId, want: WantRow, agent: AgentId, accept_ms: u64) {
+impl DeskContext<'_> {
+    /// Offers a conversation to the agent for `accept_ms` milliseconds.
+    pub(super) fn offer(&mut self, session: SessionId, request: RequestRow, agent: AgentId, accept_ms: u64) {
         let (offer, until_ms) = (self.desk.turn + 1, self.work.clock_ms.saturating_add(accept_ms));
-        self.seat(session, WantRow { place: PlaceRow::Offered { agent, offer, until_ms }, ..want }, agent);
+        self.seat(session, RequestRow { place: PlaceRow::Offered { agent, offer, until_ms }, ..request }, agent);
         self.desk.change().change_seat(agent, |seat| seat.offers.insert(session));
-        self.dues.put(Due { due_ms: until_ms, site: self.site, session }, self.work.tick, DueRow::Missed { offer });
+        self.timers.put(
+            TimerKey { due_ms: until_ms, site: self.site, session },
+            self.work.tick,
+            TimerRow::Missed { offer },
+        );
         self.work.mail(Mail::Offered { agent, session, offer, until_ms });
     }
 
-    /// Offers a conversation to another agent. If nobody else has room, sets it aside for a while, so that those behind it are served. If not even
-    /// the agent who declined could take it, it is queued as usual.
+    /// Offers a conversation to another agent. If no other agent has capacity, sets it aside briefly so that later
+    /// conversations are served. If even the declining agent could not take it, it is queued as usual.
     fn offer_to_next(
         &mut self,
         session: SessionId,
-        want: WantRow,
+        request: RequestRow,
         by: AgentId,
         missed: bool,
     ) -> Result<(), ApplyError> {
-        self.leave(session, &want, missed)?;
-        if let Some(agent) = self.desk.choose(&want.need, None, Some(by)) {
-            self.give(session, want, agent);
+        self.leave(session, &request, missed)?;
+        if let Some(agent) = self.desk.choose(&request.need, None, Some(by)) {
+            self.give(session, request, agent);
             return Ok(());
         }
-        self.enqueue_or_defer(session, want);
+        self.enqueue_or_defer(session, request);
         Ok(())
     }
 
-    /// Queues a conversation that nobody else has room for. If only the agent who just declined it could take it, it is set aside for a while
-    /// instead.
-    pub(super) fn enqueue_or_defer(&mut self, session: SessionId, want: WantRow) {
-        if self.desk.choose(&want.need, None, None).is_none() {
-            return self.enqueue(session, want);
+    /// Queues a conversation that no other agent has capacity for. If only the agent who just declined it could take
+    /// it, it is set aside briefly instead.
+    pub(super) fn enqueue_or_defer(&mut self, session: SessionId, request: RequestRow) {
+        if self.desk.choose(&request.need, None, None).is_none() {
+            return self.enqueue(session, request);
         }
-        let aside_ms = match self.desk.accept_ms(&want.need) {
+        let aside_ms = match self.desk.accept_ms(&request.need) {
             0 => ASIDE_MS_MAX,
             accept_ms => accept_ms.min(ASIDE_MS_MAX),
         };
         let until_ms = self.work.clock_ms.saturating_add(aside_ms);
         self.desk.change().aside += 1;
-        self.dues.put(Due { due_ms: until_ms, site: self.site, session }, self.work.tick, DueRow::Again);
-        self.note(session, want.conversation, until_ms);
-        let want = WantRow { place: PlaceRow::Aside { until_ms }, ..want };
-        self.wants.put((self.site, session), self.work.tick, Some(want));
+        self.timers.put(TimerKey { due_ms: until_ms, site: self.site, session }, self.work.tick, TimerRow::Again);
+        self.note(session, request.conversation, until_ms);
+        let request = RequestRow { place: PlaceRow::Aside { until_ms }, ..request };
+        self.requests.put((self.site, session), self.work.tick, Some(request));
     }
 
-    /// Sets a timer for when the agent has been offline for as long as the site's rules allow. Later calls repeat it after each such time.
+    /// Sets a timer for when the agent will have been offline for as long as the site's rules allow. Later calls set it
+    /// for the next such interval.
     pub(super) fn watch_absence(&mut self, agent: AgentId) {
         let (requeue_ms, now_ms) = (self.desk.rules.requeue_ms, self.work.clock_ms);
-        let Some(since_ms) = self.desk.seats.get(&agent).map(|seat| seat.gone_ms).filter(|_| requeue_ms > 0) else {
+        let Some(since_ms) = self.desk.seats.get(&agent).map(|seat| seat.offline_since_ms).filter(|_| requeue_ms > 0)
+        else {
             return;
         };
-        // The times are multiples since `since_ms`. So repeated calls set the same timer, not several ones.
+        // The due time is a whole number of intervals after `since_ms`, so repeated calls set the same timer.
         let times = now_ms.saturating_sub(since_ms) / requeue_ms + 1;
         let due_ms = since_ms.saturating_add(requeue_ms.saturating_mul(times));
         let session = SessionId(agent.0.into());
-        self.dues.put(Due { due_ms, site: self.site, session }, self.work.tick, DueRow::Absent { since_ms });
+        self.timers.put(TimerKey { due_ms, site: self.site, session }, self.work.tick, TimerRow::Absent { since_ms });
     }
 
-    /// An agent who got a conversation while offline also loses it, unless they come online in time.
+    /// Starts the absence timer for an agent who got a conversation while offline. They lose it unless they connect in
+    /// time.
     pub(super) fn schedule_offline_timeout(&mut self, agent: AgentId) {
-        let is_gone = self.desk.seats.get(&agent).is_some_and(|seat| seat.state == SeatState::Offline);
-        if is_gone {
+        let is_offline = self.desk.seats.get(&agent).is_some_and(|seat| seat.state == SeatState::Offline);
+        if is_offline {
             let now_ms = self.work.clock_ms;
             self.desk.change().change_seat(agent, |seat| {
-                if seat.gone_ms == 0 {
-                    seat.gone_ms = now_ms;
+                if seat.offline_since_ms == 0 {
+                    seat.offline_since_ms = now_ms;
                 }
             });
             self.watch_absence(agent);
         }
     }
 
-    /// Takes the conversations from an agent who has been offline for too long. The check is repeated as long as the seat has any, because
-    /// assignments that were under way arrive later.
-    fn absent(&mut self, agent: AgentId, since_ms: u64) {
+    /// Requeues the conversations of an agent who has been offline for too long. The check repeats while the seat has
+    /// any conversations, because in-flight assignments can arrive later.
+    fn check_absence(&mut self, agent: AgentId, since_ms: u64) {
         let requeue_ms = self.desk.rules.requeue_ms;
-        let is_away = |seat: &Seat| seat.state == SeatState::Offline && seat.gone_ms == since_ms && seat.open > 0;
+        let is_away =
+            |seat: &Seat| seat.state == SeatState::Offline && seat.offline_since_ms == since_ms && seat.open > 0;
         if requeue_ms == 0 || !self.desk.seats.get(&agent).is_some_and(is_away) {
             return;
         }
@@ -224,15 +235,15 @@ impl At<'_> {
         self.watch_absence(agent);
     }
 
-    /// Passes on all offers of an agent who takes no conversations now.
+    /// Passes all offers of an unavailable agent on to other agents.
     pub(super) fn withdraw_all(&mut self, agent: AgentId) -> Result<(), ApplyError> {
         let offers = self.desk.seats.get(&agent).map(|seat| seat.offers.clone()).unwrap_or_default();
         for session in offers {
-            let want = self.find(session)?;
-            if let Some(want) =
-                want.filter(|want| matches!(want.place, PlaceRow::Offered { agent: asked, .. } if asked == agent))
+            let request = self.find(session)?;
+            if let Some(request) = request
+                .filter(|request| matches!(request.place, PlaceRow::Offered { agent: asked, .. } if asked == agent))
             {
-                self.offer_to_next(session, want, agent, false)?;
+                self.offer_to_next(session, request, agent, false)?;
             }
         }
         Ok(())

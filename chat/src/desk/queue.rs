@@ -1,4 +1,4 @@
-//! A lane of the queue: tickets in order, each with a row of its own.
+//! A lane of the queue, which holds tickets in order, each in its own row.
 //! Invariant: the lowest ticket leaves first, whether it is in memory or not.
 
 use crate::limits::QUEUE_ROWS_PER_READ;
@@ -8,9 +8,9 @@ use crate::state::keys;
 use crate::state::rows::{self, QueuedRow, Rows, corrupt};
 use proto::ids::SiteId;
 
-/// Site, lane, ticket.
-pub(crate) type Place = (SiteId, u32, u64);
-pub(crate) type Queue = Table<Place, Option<QueuedRow>>;
+/// The site, lane and ticket of a queue entry.
+pub(crate) type QueueKey = (SiteId, u32, u64);
+pub(crate) type Queue = Table<QueueKey, Option<QueuedRow>>;
 
 impl Weight for QueuedRow {
     fn bytes(&self) -> usize {
@@ -18,10 +18,10 @@ impl Weight for QueuedRow {
     }
 }
 
-/// The counters of a lane. Tickets are counted from 1 over all lanes of a desk.
+/// The counters of a lane. Tickets are numbered from 1 across all lanes of a desk.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Waiting {
-    /// No ticket below this one waits.
+    /// No queued ticket is lower than this.
     pub front: u64,
     pub queued: u64,
     pub gap: Gap,
@@ -41,7 +41,7 @@ impl Gap {
         self.from >= self.to
     }
 
-    /// A ticket was dropped from memory.
+    /// Records that a ticket was evicted from memory.
     pub(crate) fn widen(&mut self, ticket: u64) {
         *self = match self.is_closed() {
             true => Gap { from: ticket, to: ticket + 1 },
@@ -55,7 +55,7 @@ impl Waiting {
         Waiting { front: ticket, queued: 0, gap: Gap::CLOSED }
     }
 
-    /// Counts a ticket: a new one, or one that comes back. The caller adds its entry to the queue.
+    /// Counts a new or returning ticket. The caller adds its entry to the queue.
     pub(crate) fn push(&mut self, ticket: u64) {
         if self.queued == 0 {
             (self.front, self.gap) = (ticket, Gap::CLOSED);
@@ -64,7 +64,7 @@ impl Waiting {
         self.queued += 1;
     }
 
-    /// The lowest ticket that waits. Call this only if `queued > 0`.
+    /// Returns the lowest queued ticket. Call this only if `queued > 0`.
     pub(crate) fn first(
         &mut self,
         queue: &mut Queue,
@@ -98,7 +98,7 @@ impl Waiting {
     ) -> Result<(), ApplyError> {
         let gap = Gap { from: self.gap.from.max(self.front), to: self.gap.to };
         let mut from = gap.to;
-        let mut broken = None;
+        let mut failure = None;
         let mut count = 0;
         rows.scan(&keys::lane(site, lane), Some(&keys::queued(site, lane, gap.from)), false, &mut |key, value| {
             let ticket = keys::last_number(key).unwrap_or(u64::MAX);
@@ -112,11 +112,11 @@ impl Waiting {
             count += 1;
             match rows::decode("queue", value) {
                 Ok(queued) => queue.fill((site, lane, ticket), tick, Some(queued)),
-                Err(error) => broken = Some(error),
+                Err(error) => failure = Some(error),
             }
-            broken.is_none()
+            failure.is_none()
         })?;
         self.gap = Gap { from, to: gap.to };
-        broken.map_or(Ok(()), Err)
+        failure.map_or(Ok(()), Err)
     }
 }

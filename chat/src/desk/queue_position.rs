@@ -1,24 +1,25 @@
 //! Computes positions in the queue and expected waiting times.
-//! Invariant: most positions are computed without reading rows, because a queue of 100,000 conversations is asked for them all the time.
+//! Invariant: most positions are computed without reading rows, because they are requested constantly, even for a queue
+//! of 100,000 conversations.
 
 use super::{Desk, Lane};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::keys;
-use crate::state::rows::{self, PaceRow, PlaceRow, QueuedRow, Rows, WantRow};
+use crate::state::rows::{self, PaceRow, PlaceRow, QueuedRow, RequestRow, Rows};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::model::desk::Hours;
 use proto::peer::{QueuedPosition, Waiting};
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
-/// Tickets in one bucket of a `TicketCounts`.
+/// Tickets per bucket of `TicketCounts`.
 const BUCKET_TICKETS: u64 = 256;
 /// How many of the first tickets are counted exactly when a lane is not in memory.
-const EXACT: usize = 32;
-/// A new interval has a weight of one in this many.
-const PACE_PARTS: u64 = 8;
-/// The longest interval that counts, in milliseconds, so that a night without agents does not distort the pace.
+const EXACT_TICKETS: usize = 32;
+/// The smoothing of the moving average: a new interval has the weight `1 / PACE_SMOOTHING`.
+const PACE_SMOOTHING: u64 = 8;
+/// Intervals are capped at this many milliseconds, so that a night without agents does not distort the pace.
 const PACE_MS_MAX: u64 = 3_600_000;
 
 /// How many conversations wait in each bucket of tickets. Empty buckets are left out.
@@ -26,12 +27,12 @@ const PACE_MS_MAX: u64 = 3_600_000;
 pub(crate) struct TicketCounts(BTreeMap<u64, u32>);
 
 impl TicketCounts {
-    pub(super) fn of_row(stretches: Vec<(u64, u32)>) -> TicketCounts {
-        TicketCounts(stretches.into_iter().collect())
+    pub(super) fn of_row(buckets: Vec<(u64, u32)>) -> TicketCounts {
+        TicketCounts(buckets.into_iter().collect())
     }
 
     pub(super) fn row(&self) -> Vec<(u64, u32)> {
-        self.0.iter().map(|(stretch, count)| (*stretch, *count)).collect()
+        self.0.iter().map(|(bucket, count)| (*bucket, *count)).collect()
     }
 
     pub(super) fn total(&self) -> u64 {
@@ -50,21 +51,22 @@ impl TicketCounts {
         }
     }
 
-    /// How many conversations wait with a lower ticket. `within`: the exact number in the ticket's own bucket; `None`: it is estimated.
+    /// Counts the queued conversations with a lower ticket. `within` is the exact count in the ticket's own bucket. If
+    /// it is `None`, that count is estimated.
     fn before(&self, ticket: u64, within: Option<u64>) -> u64 {
-        let stretch = ticket / BUCKET_TICKETS;
-        let own = self.0.get(&stretch).map_or(0, |count| u64::from(*count));
-        let earlier: u64 = self.0.range(..stretch).map(|(_, count)| u64::from(*count)).sum();
+        let bucket = ticket / BUCKET_TICKETS;
+        let own = self.0.get(&bucket).map_or(0, |count| u64::from(*count));
+        let earlier: u64 = self.0.range(..bucket).map(|(_, count)| u64::from(*count)).sum();
         earlier + within.unwrap_or(own * (ticket % BUCKET_TICKETS) / BUCKET_TICKETS).min(own)
     }
 }
 
-/// How fast a team takes conversations from its queue.
+/// How fast a team drains its queue.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Pace {
-    /// When the team last took one, or when its queue began, in milliseconds since 1970.
+    /// When the team last took a conversation, or when its queue started, in milliseconds since 1970.
     last_ms: u64,
-    /// The average time between two conversations, in milliseconds; 0: unknown.
+    /// The average time between two conversations, in milliseconds, or 0 if unknown.
     every_ms: u64,
 }
 
@@ -83,20 +85,20 @@ impl Desk {
         self.lanes.iter().filter(move |(_, lane)| lane.need.team == team)
     }
 
-    /// Call this before a conversation is queued: starts the clock if the team had no queue.
+    /// Starts the clock if the team had no queue. Call this before queuing a conversation.
     pub(super) fn queue_begins(&mut self, team: TeamId, now_ms: u64) {
         if self.in_team(team).next().is_none() {
             self.paces.entry(team).or_default().last_ms = now_ms;
         }
     }
 
-    /// The team took a conversation from its queue.
+    /// Records that the team took a conversation from its queue.
     pub(super) fn served(&mut self, team: TeamId, now_ms: u64) {
         let pace = self.paces.entry(team).or_default();
         let took = now_ms.saturating_sub(pace.last_ms).clamp(1, PACE_MS_MAX);
         pace.every_ms = match pace.every_ms {
             0 => took,
-            every => (every * (PACE_PARTS - 1) + took) / PACE_PARTS,
+            every => (every * (PACE_SMOOTHING - 1) + took) / PACE_SMOOTHING,
         }
         .max(1);
         pace.last_ms = now_ms;
@@ -116,42 +118,48 @@ impl Shard {
         }
     }
 
-    fn read_want(&self, rows: &dyn Rows, site: SiteId, session: SessionId) -> Result<Option<WantRow>, ApplyError> {
-        match self.wants.peek(&(site, session)) {
-            Some(want) => Ok(want.clone()),
-            None => rows::read(rows, "want", &keys::want(site, session)),
+    fn read_request(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+    ) -> Result<Option<RequestRow>, ApplyError> {
+        match self.requests.peek(&(site, session)) {
+            Some(request) => Ok(request.clone()),
+            None => rows::read(rows, "want", &keys::request(site, session)),
         }
     }
 
-    /// The positions of these sessions in the queue of their site. Sessions that do not wait are left out. A position far from the front may be off
-    /// by a few hundred.
+    /// Returns the queue positions of these sessions, omitting those that are not waiting. A position far from the
+    /// front may be off by a few hundred.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn places(
+    pub fn positions(
         &self,
         rows: &dyn Rows,
         site: SiteId,
         sessions: &[SessionId],
     ) -> Result<Vec<QueuedPosition>, ApplyError> {
         self.read_desk(rows, site, |desk| {
-            let mut places = Vec::new();
+            let mut positions = Vec::new();
             for session in sessions {
-                let Some(want) = self.read_want(rows, site, *session)? else { continue };
-                let position = match want.place {
-                    PlaceRow::Queued { .. } => 1 + self.before(rows, site, desk, &want)?,
+                let Some(request) = self.read_request(rows, site, *session)? else { continue };
+                let position = match request.place {
+                    PlaceRow::Queued { .. } => 1 + self.before(rows, site, desk, &request)?,
                     PlaceRow::Aside { .. } => 1,
                     PlaceRow::Offered { .. } => 0,
                     PlaceRow::Assigned { .. } => continue,
                 };
-                let every_ms = desk.paces.get(&want.need.team).map_or(0, |pace| pace.every_ms);
+                let every_ms = desk.paces.get(&request.need.team).map_or(0, |pace| pace.every_ms);
                 let wait_ms = (every_ms > 0).then(|| position.saturating_mul(every_ms));
-                places.push(QueuedPosition { session: *session, position, wait_ms, opens_ms: desk.closed });
+                positions.push(QueuedPosition { session: *session, position, wait_ms, opens_ms: desk.closed });
             }
-            Ok(places)
+            Ok(positions)
         })
     }
 
-    /// A site's opening hours, and when it opens again: see [`Shard::closed_until`]. `None`: the site has no opening hours.
+    /// Returns a site's opening hours and when it reopens (see [`Shard::closed_until`]), or `None` if it has no opening
+    /// hours.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn hours(&self, rows: &dyn Rows, site: SiteId) -> Result<Option<(Hours, Option<u64>)>, ApplyError> {
@@ -162,21 +170,22 @@ impl Shard {
         Ok(row.and_then(|row| Some((row.rules.hours?, row.closed))))
     }
 
-    /// When a closed site opens, in milliseconds since 1970; 0: unknown. `None`: it is open.
+    /// Returns when a closed site opens in milliseconds since 1970, or 0 if that is unknown. Returns `None` if the site
+    /// is open.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn closed_until(&self, rows: &dyn Rows, site: SiteId) -> Result<Option<u64>, ApplyError> {
         Ok(self.hours(rows, site)?.and_then(|(_, closed)| closed))
     }
 
-    /// How many conversations of the same team are served before this one, if no more urgent ones arrive.
-    fn before(&self, rows: &dyn Rows, site: SiteId, desk: &Desk, want: &WantRow) -> Result<u64, ApplyError> {
+    /// Counts the conversations of the same team that will be served before this one, unless more urgent ones arrive.
+    fn before(&self, rows: &dyn Rows, site: SiteId, desk: &Desk, request: &RequestRow) -> Result<u64, ApplyError> {
         let mut before = 0;
-        for (number, lane) in desk.in_team(want.need.team) {
-            before += match lane.need.priority.cmp(&want.need.priority) {
+        for (number, lane) in desk.in_team(request.need.team) {
+            before += match lane.need.priority.cmp(&request.need.priority) {
                 Ordering::Less => 0,
                 Ordering::Equal => {
-                    lane.spread.before(want.ticket, self.within(rows, (site, *number), lane, want.ticket)?)
+                    lane.buckets.before(request.ticket, self.within(rows, (site, *number), lane, request.ticket)?)
                 }
                 Ordering::Greater => lane.waiting.queued,
             };
@@ -184,7 +193,8 @@ impl Shard {
         Ok(before)
     }
 
-    /// How many tickets of the same bucket wait before this one; `None`: they are not in memory, and too far from the front to be counted.
+    /// Counts the tickets in the same bucket that are ahead of this one. Returns `None` if they are not in memory and
+    /// are too far from the front to count.
     fn within(
         &self,
         rows: &dyn Rows,
@@ -197,10 +207,10 @@ impl Shard {
             let known = self.queue.range((site, number, from)).take_while(|(key, _)| **key < (site, number, ticket));
             return Ok(Some(known.filter(|(_, queued)| queued.is_some()).count() as u64));
         }
-        if ticket > lane.waiting.front + EXACT as u64 {
+        if ticket > lane.waiting.front + EXACT_TICKETS as u64 {
             return Ok(None);
         }
-        let first = self.first_of(rows, (site, number), lane, EXACT)?;
+        let first = self.first_of(rows, (site, number), lane, EXACT_TICKETS)?;
         Ok(Some(first.range(..ticket).count() as u64))
     }
 
@@ -212,7 +222,7 @@ impl Shard {
             let mut first: BTreeMap<(Reverse<u8>, u64), (TeamId, QueuedRow)> = BTreeMap::new();
             for (number, lane) in &desk.lanes {
                 let key = |ticket| (Reverse(lane.need.priority), ticket);
-                // Skip a lane whose oldest ticket comes after the end of a full list.
+                // If the list is full, skip a lane whose oldest ticket sorts after its end.
                 if first.len() >= limit && first.keys().next_back().is_none_or(|last| *last < key(lane.waiting.front)) {
                     continue;
                 }
@@ -242,7 +252,7 @@ impl Shard {
         let front = lane.waiting.front;
         let mut found = BTreeMap::new();
         if !lane.waiting.gap.is_closed() {
-            let mut broken = None;
+            let mut failure = None;
             rows.scan(
                 &keys::lane(site, number),
                 Some(&keys::queued(site, number, front)),
@@ -253,13 +263,13 @@ impl Shard {
                     if self.queue.peek(&(site, number, ticket)).is_none() {
                         match rows::decode("queue", value) {
                             Ok(queued) => drop(found.insert(ticket, queued)),
-                            Err(error) => broken = Some(error),
+                            Err(error) => failure = Some(error),
                         }
                     }
-                    broken.is_none() && found.len() < limit
+                    failure.is_none() && found.len() < limit
                 },
             )?;
-            broken.map_or(Ok(()), Err)?;
+            failure.map_or(Ok(()), Err)?;
         }
         let in_lane = self.queue.range((site, number, front)).take_while(|(key, _)| (key.0, key.1) == (site, number));
         found.extend(in_lane.filter_map(|(key, queued)| Some((key.2, (*queued)?))).take(limit));

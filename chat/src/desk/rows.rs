@@ -26,56 +26,57 @@ impl Desk {
             aside: row.aside,
             turn: row.turn,
             next_ticket: row.next_ticket,
-            nudged: row.nudged,
-            again: row.again,
+            scan_pending: row.scan_pending,
+            needs_rescan: row.needs_rescan,
             closed: row.closed,
             paces: row.paces.into_iter().map(|pace| (pace.team, Pace::of_row(pace))).collect(),
             changed: BTreeMap::new(),
         };
         rows::each(rows, "team", &keys::teams(site), TEAMS_PER_SITE_MAX, |key, row: TeamRow| {
-            let team = TeamId(keys::last_small(key).unwrap_or(0));
+            let team = TeamId(keys::last_u32(key).unwrap_or(0));
             if team == ALL_AGENTS || team == OVERFLOW_AGENTS {
                 return Err(corrupt("team", "the team number is unknown"));
             }
             desk.teams.insert(team, row.rules);
             Ok(())
         })?;
-        // No limit, because an operator can assign a conversation to an agent who had no place at a full desk.
+        // There is no limit here, because an operator can assign a conversation to an agent who had no seat at a full
+        // desk.
         rows::each(rows, "seat", &keys::seats(site), usize::MAX, |key, row: SeatRow| {
-            rows::counted("seat", &[row.last_turn])?;
+            rows::check_counters("seat", &[row.last_turn])?;
             desk.seats.insert(AgentId(keys::last_number(key).unwrap_or(0)), Seat::of_row(row));
             Ok(())
         })?;
-        // Lanes with skills or priorities, and a plain one for each team and channel.
+        // Allow for the lanes with skills or priorities, plus a plain lane for each team and channel.
         let lanes_max = LANES_PER_SITE_MAX + (TEAMS_PER_SITE_MAX + 1) * 256;
         rows::each(rows, "lane", &keys::lanes(site), lanes_max, |key, row: LaneRow| {
-            rows::counted("lane", &[row.front, row.queued])?;
-            let number = keys::last_small(key).unwrap_or(0);
+            rows::check_counters("lane", &[row.front, row.queued])?;
+            let number = keys::last_u32(key).unwrap_or(0);
             let waiting =
                 Waiting { front: row.front, queued: row.queued, gap: Gap { from: row.front, to: desk.next_ticket } };
             desk.queued = desk.queued.saturating_add(row.queued);
             let is_new = desk.lane_of.insert(row.need.clone(), number).is_none();
-            let spread = TicketCounts::of_row(row.spread);
-            let is_whole = spread.total() == row.queued;
-            desk.lanes.insert(number, Lane { need: row.need, waiting, spread });
-            if is_new && row.queued > 0 && is_whole {
+            let buckets = TicketCounts::of_row(row.buckets);
+            let is_complete = buckets.total() == row.queued;
+            desk.lanes.insert(number, Lane { need: row.need, waiting, buckets });
+            if is_new && row.queued > 0 && is_complete {
                 Ok(())
             } else {
                 Err(corrupt("lane", "it is a duplicate, is empty, or has inconsistent counts"))
             }
         })?;
-        desk.list_all();
+        desk.rebuild_idle();
         Ok(desk)
     }
 
     /// Decodes a desk's row.
     pub(crate) fn row(bytes: &[u8]) -> Result<DeskRow, ApplyError> {
         let row: DeskRow = rows::decode("desk", bytes)?;
-        rows::counted("desk", &[row.turn, row.next_ticket, row.aside])?;
+        rows::check_counters("desk", &[row.turn, row.next_ticket, row.aside])?;
         Ok(row)
     }
 
-    /// The row of a desk that was never used.
+    /// Returns the row of a desk that was never used.
     pub(crate) fn empty_row() -> DeskRow {
         let rules = SiteRules { requeue_ms: REQUEUE_MS, ..SiteRules::default() };
         DeskRow {
@@ -83,8 +84,8 @@ impl Desk {
             aside: 0,
             turn: 0,
             next_ticket: 1,
-            nudged: false,
-            again: false,
+            scan_pending: false,
+            needs_rescan: false,
             paces: Vec::new(),
             closed: None,
         }
@@ -96,8 +97,8 @@ impl Desk {
             aside: self.aside,
             turn: self.turn,
             next_ticket: self.next_ticket,
-            nudged: self.nudged,
-            again: self.again,
+            scan_pending: self.scan_pending,
+            needs_rescan: self.needs_rescan,
             closed: self.closed,
             paces: self.paces.iter().map(|(team, pace)| pace.row(*team)).collect(),
         };
@@ -119,9 +120,9 @@ impl Desk {
                         need: lane.need.clone(),
                         front: lane.waiting.front,
                         queued: lane.waiting.queued,
-                        spread: lane.spread.row(),
+                        buckets: lane.buckets.row(),
                     });
-                    (keys::lane_facts(site, *lane), row.as_ref().map(proto::codec::encode))
+                    (keys::lane_row(site, *lane), row.as_ref().map(proto::codec::encode))
                 }
             });
         }
@@ -138,9 +139,9 @@ impl Desk {
 
 impl Seat {
     fn of_row(row: SeatRow) -> Seat {
-        let SeatRow { state, open, channels, last_turn, rules, offers, gone_ms } = row;
+        let SeatRow { state, open, channels, last_turn, rules, offers, offline_since_ms } = row;
         let (channels, offers) = (channels.into_iter().collect(), offers.into_iter().collect());
-        Seat { state, open, channels, last_turn, rules, offers, gone_ms }
+        Seat { state, open, channels, last_turn, rules, offers, offline_since_ms }
     }
 
     fn row(&self) -> SeatRow {
@@ -151,7 +152,7 @@ impl Seat {
             last_turn: self.last_turn,
             rules: self.rules.clone(),
             offers: self.offers.iter().copied().collect(),
-            gone_ms: self.gone_ms,
+            offline_since_ms: self.offline_since_ms,
         }
     }
 }

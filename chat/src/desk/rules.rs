@@ -1,9 +1,9 @@
-//! Checks and sets the rules of teams, seats and sites, and applies them to waiting conversations.
-//! Invariant: new rules count from the next command on.
+//! Validates and stores the rules of teams, seats and sites, and applies them to queued conversations.
+//! Invariant: new rules take effect from the next command on.
 
 use super::{ALL_AGENTS, Part};
 use crate::apply::Shard;
-use crate::desk::assignment::At;
+use crate::desk::assignment::DeskContext;
 use crate::limits::{
     ACCEPT_MS_MAX, CHANNEL_MAX, DATE_MAX, DAY_MINUTES, FACTS_MAX, HOURS_MAX, NAME_BYTES_MAX, OPEN_MAX_PER_AGENT,
     ROUTES_PER_SITE_MAX, SKILLS_MAX, TEAMS_PER_SEAT_MAX, TEAMS_PER_SITE_MAX,
@@ -14,11 +14,11 @@ use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::desk::{Day, Hours, SeatRules, SiteRules, Stretch, TeamRules, Test};
 
-/// The rules of a seat that has none of its own.
+/// The default rules of a seat.
 pub(crate) const SEAT_DEFAULT: SeatRules =
     SeatRules { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
 
-/// A hash by which callers notice that a site's rules have changed.
+/// Returns a hash that lets callers detect changes to a site's rules.
 pub fn rules_hash(rules: &SiteRules) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&proto::codec::encode_bare(rules))
 }
@@ -31,15 +31,15 @@ impl Shard {
         team: TeamId,
         rules: Option<TeamRules>,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = invalid_team_field(team, rules.as_ref()) {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
+        let mut ctx = self.desk_context(rows, site)?;
+        if let Some(field) = invalid_team_field(team, rules.as_ref()) {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));
         }
-        if rules.is_some() && !at.desk.teams.contains_key(&team) && at.desk.teams.len() >= TEAMS_PER_SITE_MAX {
+        if rules.is_some() && !ctx.desk.teams.contains_key(&team) && ctx.desk.teams.len() >= TEAMS_PER_SITE_MAX {
             return Ok(Reply::Rejected(Rejection::LimitReached("TEAMS_PER_SITE_MAX")));
         }
-        at.note_rules(&(0_u8, team, &rules));
-        let desk = at.desk.change();
+        ctx.note_rules(&(0_u8, team, &rules));
+        let desk = ctx.desk.change();
         match rules {
             Some(rules) => desk.teams.insert(team, rules),
             None => {
@@ -48,8 +48,8 @@ impl Shard {
             }
         };
         desk.touch(Part::Team(team));
-        desk.list_all();
-        at.serve_all()?;
+        desk.rebuild_idle();
+        ctx.serve_all()?;
         Ok(Reply::Done)
     }
 
@@ -61,16 +61,16 @@ impl Shard {
         rules: SeatRules,
     ) -> Result<Reply, ApplyError> {
         let is_too_new = rules.channels.iter().any(|(channel, _)| channel.version() > self.work.version);
-        let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = invalid_seat_field(&rules).or(is_too_new.then_some("the agent's channel list")) {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
+        let mut ctx = self.desk_context(rows, site)?;
+        if let Some(field) = invalid_seat_field(&rules).or(is_too_new.then_some("the agent's channel list")) {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));
         }
-        if !at.desk.seats.contains_key(&agent) && !at.desk.change().make_room() {
+        if !ctx.desk.seats.contains_key(&agent) && !ctx.desk.change().make_room() {
             return Ok(Reply::Rejected(Rejection::LimitReached("AGENTS_PER_SITE_MAX")));
         }
-        at.note_rules(&(1_u8, agent, &rules));
-        at.desk.change().change_seat(agent, |seat| seat.rules = rules);
-        at.serve(agent)?;
+        ctx.note_rules(&(1_u8, agent, &rules));
+        ctx.desk.change().change_seat(agent, |seat| seat.rules = rules);
+        ctx.serve(agent)?;
         Ok(Reply::Done)
     }
 
@@ -82,9 +82,9 @@ impl Shard {
         rules: SiteRules,
         before: u64,
     ) -> Result<Reply, ApplyError> {
-        let known = rules_hash(&self.at_desk(rows, site)?.desk.rules);
+        let known = rules_hash(&self.desk_context(rows, site)?.desk.rules);
         match known {
-            // The first try succeeded, but its answer was lost.
+            // The first attempt succeeded, but its reply was lost.
             _ if known == rules_hash(&rules) => Ok(Reply::Done),
             _ if known != before => Ok(Reply::Rejected(Rejection::Changed)),
             _ => self.desk_put_site(rows, site, rules),
@@ -97,40 +97,40 @@ impl Shard {
         site: SiteId,
         rules: SiteRules,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = invalid_site_field(&rules) {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
+        let mut ctx = self.desk_context(rows, site)?;
+        if let Some(field) = invalid_site_field(&rules) {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));
         }
-        at.note_rules(&(2_u8, &rules));
+        ctx.note_rules(&(2_u8, &rules));
         let has_hours = rules.hours.is_some();
-        at.desk.change().rules = rules;
-        let gone: Vec<AgentId> = at
+        ctx.desk.change().rules = rules;
+        let offline: Vec<AgentId> = ctx
             .desk
             .seats
             .iter()
-            .filter(|(_, seat)| seat.gone_ms > 0 && seat.open > 0)
+            .filter(|(_, seat)| seat.offline_since_ms > 0 && seat.open > 0)
             .map(|(agent, _)| *agent)
             .collect();
-        gone.into_iter().for_each(|agent| at.watch_absence(agent));
-        // If the site has opening hours, the leader checks them in a moment.
-        if has_hours { Ok(Reply::Done) } else { at.open_or_close(None) }
+        offline.into_iter().for_each(|agent| ctx.watch_absence(agent));
+        // If the site has opening hours, the leader will evaluate them shortly.
+        if has_hours { Ok(Reply::Done) } else { ctx.open_or_close(None) }
     }
 
-    /// The leader reports whether the site is open, by its calendar.
+    /// Records whether the site is open, as the leader computed from its opening hours.
     pub(crate) fn desk_hours(
         &mut self,
         rows: &dyn Rows,
         site: SiteId,
         closed: Option<u64>,
     ) -> Result<Reply, ApplyError> {
-        let mut at = self.at_desk(rows, site)?;
-        // The leader may have looked at opening hours that were removed since.
-        let closed = closed.filter(|_| at.desk.rules.hours.is_some());
-        at.open_or_close(closed)
+        let mut ctx = self.desk_context(rows, site)?;
+        // The opening hours that the leader evaluated may have been removed in the meantime.
+        let closed = closed.filter(|_| ctx.desk.rules.hours.is_some());
+        ctx.open_or_close(closed)
     }
 }
 
-impl At<'_> {
+impl DeskContext<'_> {
     fn open_or_close(&mut self, closed: Option<u64>) -> Result<Reply, ApplyError> {
         if self.desk.closed != closed {
             let until_ms = closed.unwrap_or(u64::MAX);
@@ -146,7 +146,7 @@ impl At<'_> {
     }
 }
 
-/// What is wrong with a team's rules; `None`: nothing.
+/// Returns the name of the invalid field in a team's rules, if any.
 pub fn invalid_team_field(team: TeamId, rules: Option<&TeamRules>) -> Option<&'static str> {
     if !(ALL_AGENTS.0 + 1..u32::MAX).contains(&team.0) {
         return Some("the team id");
@@ -158,7 +158,7 @@ pub fn invalid_team_field(team: TeamId, rules: Option<&TeamRules>) -> Option<&'s
     (rules.accept_ms > ACCEPT_MS_MAX).then_some("the team's accept timeout")
 }
 
-/// What is wrong with a seat's rules; `None`: nothing.
+/// Returns the name of the invalid field in a seat's rules, if any.
 pub fn invalid_seat_field(rules: &SeatRules) -> Option<&'static str> {
     if rules.capacity > OPEN_MAX_PER_AGENT {
         return Some("the agent's capacity");
@@ -178,13 +178,13 @@ pub fn invalid_seat_field(rules: &SeatRules) -> Option<&'static str> {
     (!are_skills(&rules.skills)).then_some("the agent's skill list")
 }
 
-/// What is wrong with a site's rules; `None`: nothing.
+/// Returns the name of the invalid field in a site's rules, if any.
 pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
     if rules.routes.len() > ROUTES_PER_SITE_MAX {
         return Some("the list of routing rules");
     }
     for when in rules.routes.iter().flat_map(|route| &route.when) {
-        let good = match &when.test {
+        let is_valid = match &when.test {
             Test::Is(any) => {
                 is_strictly_ascending(any, String::as_str)
                     && any.len() <= FACTS_MAX
@@ -192,7 +192,7 @@ pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
             }
             Test::StartsWith(part) | Test::Contains(part) => is_name(part),
         };
-        if !good || !is_name(&when.fact) {
+        if !is_valid || !is_name(&when.fact) {
             return Some("a routing rule's condition");
         }
     }
@@ -205,9 +205,9 @@ pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
     rules.routes.iter().any(|route| !are_skills(&route.skills)).then_some("a routing rule's skill list")
 }
 
-/// What is wrong with a site's opening hours; `None`: nothing. The name of the time zone is checked elsewhere.
+/// Returns the name of the invalid field in a site's opening hours, if any. The time zone name is validated elsewhere.
 fn invalid_hours_field(hours: &Hours) -> Option<&'static str> {
-    let follow = |stretches: &[Stretch]| {
+    let are_ordered = |stretches: &[Stretch]| {
         stretches.iter().all(|one| one.from < one.to && one.to <= DAY_MINUTES)
             && stretches.windows(2).all(|pair| pair[0].to < pair[1].from)
     };
@@ -223,11 +223,11 @@ fn invalid_hours_field(hours: &Hours) -> Option<&'static str> {
         () if !is_strictly_ascending(&hours.week, |entry| *entry) || hours.week.iter().any(|(day, _)| day.0 > 6) => {
             Some("the weekly schedule of the business hours")
         }
-        () if !(0..7).all(|day| follow(&of_day(day))) => Some("the weekly schedule of the business hours"),
+        () if !(0..7).all(|day| are_ordered(&of_day(day))) => Some("the weekly schedule of the business hours"),
         () if !is_strictly_ascending(&hours.days, |day| day.date) => Some("the date list of the business hours"),
         () => {
-            let good = |day: &Day| is_date(day.date) && day.date <= DATE_MAX && follow(&day.open);
-            (!hours.days.iter().all(good)).then_some("the date list of the business hours")
+            let is_valid = |day: &Day| is_date(day.date) && day.date <= DATE_MAX && are_ordered(&day.open);
+            (!hours.days.iter().all(is_valid)).then_some("the date list of the business hours")
         }
     }
 }
@@ -242,7 +242,7 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.len() <= NAME_BYTES_MAX && !name.chars().any(char::is_control)
 }
 
-/// True if the list ascends without duplicates.
+/// True if the list is sorted and has no duplicates.
 fn is_strictly_ascending<'a, T, K: Ord + 'a>(list: &'a [T], key: impl Fn(&'a T) -> K) -> bool {
     list.windows(2).all(|pair| key(&pair[0]) < key(&pair[1]))
 }

@@ -1,9 +1,9 @@
-//! The index behind the lists of conversations: one row for each session that had a conversation or has contact details. A checkpoint writes it with the session, so a
-//! message costs nothing more.
+//! The index that serves the inbox lists. It has one row for each session that had a conversation or has contact
+//! details. A checkpoint writes that row together with the session, so a message causes no extra write.
 //! Invariant: from version 2 on, a checkpoint leaves exactly one row for each session that belongs in a list.
 
 use crate::apply::Shard;
-use crate::limits::INBOX_WHO_BYTES_MAX;
+use crate::limits::INBOX_SEARCH_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::state::keys::{self, Dated};
@@ -16,37 +16,37 @@ use proto::peer::search::Standing;
 pub(crate) const VERSION: u16 = 2;
 /// The first version that lists customers who never had a conversation.
 pub(crate) const CONTACTS_SINCE: u16 = 4;
-/// Facts that the widget reports by itself. They do not identify a visitor.
+/// Facts that the widget reports automatically. They do not identify a visitor.
 const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
-/// What identifies a visitor best comes first, because the searchable text is limited.
+/// These details identify a visitor best, so they come first in the searchable text, whose length is limited.
 const CONTACT_DETAILS: [&str; 3] = ["name", "email", "phone"];
 
 /// The state of the index in this shard.
 #[derive(Default)]
 pub(crate) enum Index {
-    /// An older version is in force.
+    /// An older version is active.
     #[default]
     None,
-    /// The next checkpoint must write these rows, of sessions that were stored before.
+    /// The next checkpoint must write these rows for sessions that were stored before the index existed.
     Missing(Changes),
     /// The current checkpoint writes these rows.
     Writing(Changes),
-    Whole,
+    Complete,
 }
 
 impl Index {
     /// The state of the index after the shard was opened.
     pub(crate) fn load(exists: bool) -> Index {
-        if exists { Index::Whole } else { Index::None }
+        if exists { Index::Complete } else { Index::None }
     }
 
-    /// In a new cluster nothing is missing, and lists are available at once.
-    fn lacking(rows: Changes) -> Index {
-        if rows.is_empty() { Index::Whole } else { Index::Missing(rows) }
+    /// A new cluster has no missing rows, so its lists are available immediately.
+    fn from_missing(rows: Changes) -> Index {
+        if rows.is_empty() { Index::Complete } else { Index::Missing(rows) }
     }
 
-    pub(crate) fn is_whole(&self) -> bool {
-        matches!(self, Index::Whole)
+    pub(crate) fn is_complete(&self) -> bool {
+        matches!(self, Index::Complete)
     }
 
     pub(crate) fn save(&mut self, out: &mut Changes) {
@@ -58,12 +58,12 @@ impl Index {
 
     pub(crate) fn saved(&mut self, written: bool) {
         if let Index::Writing(rows) = self {
-            *self = if written { Index::Whole } else { Index::Missing(std::mem::take(rows)) };
+            *self = if written { Index::Complete } else { Index::Missing(std::mem::take(rows)) };
         }
     }
 }
 
-/// The part of the index that has a session's row.
+/// The index section that holds a session's row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum IndexSection {
     Open,
@@ -79,23 +79,24 @@ impl IndexSection {
     }
 }
 
-/// Where the rows have a session.
+/// Where a session's index row is stored.
 #[derive(Debug, Default)]
 pub(crate) struct Indexed {
     written: Option<IndexSection>,
-    /// Where the current checkpoint puts it.
+    /// Where the current checkpoint writes it.
     writing: Option<IndexSection>,
 }
 
 impl SessionRow {
-    /// Whether this is a customer who never had a conversation: one who was added, imported or verified.
+    /// Whether this is a customer who was added, imported or verified, but never had a conversation.
     pub(crate) fn is_contact(&self) -> bool {
         self.conversations == 0 && self.merged_into.is_none() && !self.attributes.is_empty()
     }
 }
 
 impl Session {
-    /// Where the index has the session. `None`: it has neither a conversation nor details, everything is erased, or it was merged into another session.
+    /// Returns the session's index section. Returns `None` if the session has neither a conversation nor contact
+    /// details, is fully erased, or was merged into another session.
     fn index_position(&self) -> Option<IndexSection> {
         if self.open.is_some() {
             return Some(IndexSection::Open);
@@ -110,7 +111,7 @@ impl Session {
         self.indexed.written = self.index_position();
     }
 
-    /// What the index has of the session; `None`: it is in no list of conversations.
+    /// Returns the session's index row, or `None` if it is not in any conversation list.
     pub(crate) fn inbox_row(&self) -> Option<InboxRow> {
         self.index_position().filter(|_| !self.is_contact()).map(|_| self.current_row())
     }
@@ -126,20 +127,20 @@ impl Session {
             labels: self.labels.clone(),
             channel: self.about.channel,
             score: self.rating.map_or(0, |rating| rating.score),
-            who: self.who(),
+            search_text: self.search_text(),
         }
     }
 
-    /// The texts by which a visitor is found in lists: contact details, attributes and form fields.
-    fn who(&self) -> String {
+    /// Builds the text by which lists find a visitor: contact details, attributes and form fields.
+    fn search_text(&self) -> String {
         let set = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
         let reported = self.about.facts.iter().map(|(name, value)| (name, value));
         let mut values: Vec<_> =
             set.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
         values.sort_by_key(|(name, _)| !CONTACT_DETAILS.contains(&name.as_str()));
-        let mut who = values.iter().map(|(_, value)| value.to_lowercase()).collect::<Vec<_>>().join("\n");
-        who.truncate(who.floor_char_boundary(INBOX_WHO_BYTES_MAX));
-        who
+        let mut search_text = values.iter().map(|(_, value)| value.to_lowercase()).collect::<Vec<_>>().join("\n");
+        search_text.truncate(search_text.floor_char_boundary(INBOX_SEARCH_BYTES_MAX));
+        search_text
     }
 
     pub(crate) fn save_index(&mut self, id: SessionId, version: u16, out: &mut Changes) {
@@ -159,9 +160,10 @@ impl Session {
         }
     }
 
-    /// Since when the visitor has waited for an agent or an answer, in milliseconds since 1970; 0: they do not wait.
+    /// Returns when the visitor started waiting for an agent or a reply in milliseconds since 1970, or 0 if they are
+    /// not waiting.
     pub(crate) fn waits_since_ms(&self, standing: Standing) -> u64 {
-        let (asked_ms, queued_ms) = self.talk.waits();
+        let (asked_ms, queued_ms) = self.stats.waits();
         match standing {
             Standing::Open => asked_ms,
             Standing::Waiting if asked_ms > 0 && queued_ms > 0 => asked_ms.min(queued_ms),
@@ -172,19 +174,20 @@ impl Session {
 }
 
 impl Shard {
-    /// Builds the index when version 2 comes into force.
+    /// Builds the index when version 2 becomes active.
     pub(crate) fn begin_inbox(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.inbox_index = Index::lacking(self.missing_rows(rows, VERSION, |_| true)?);
+        self.inbox_index = Index::from_missing(self.missing_rows(rows, VERSION, |_| true)?);
         Ok(())
     }
 
-    /// Adds the customers who never had a conversation when version 4 comes into force.
+    /// Adds the customers who never had a conversation when version 4 becomes active.
     pub(crate) fn begin_contacts(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.contact_index = Index::lacking(self.missing_rows(rows, CONTACTS_SINCE, SessionRow::is_contact)?);
+        self.contact_index = Index::from_missing(self.missing_rows(rows, CONTACTS_SINCE, SessionRow::is_contact)?);
         Ok(())
     }
 
-    /// The index rows of the `wanted` sessions that are only stored. Those in memory are marked, so that the next checkpoint writes theirs.
+    /// Returns the index rows of the `wanted` sessions that are not cached. Cached sessions are marked as changed, so
+    /// that the next checkpoint writes their rows.
     fn missing_rows(
         &mut self,
         rows: &dyn Rows,
@@ -202,7 +205,7 @@ impl Shard {
         let (mut stored, mut missing) = (Vec::new(), Changes::new());
         rows.scan(keys::SESSIONS, None, false, &mut |key, value| {
             // A damaged row is reported when it is loaded below.
-            if Session::facts(value).ok().is_none_or(|row| wanted(&row)) {
+            if Session::decode_row(value).ok().is_none_or(|row| wanted(&row)) {
                 stored.extend(keys::last_session(key).filter(|id| in_memory.binary_search(id).is_err()));
             }
             true

@@ -1,5 +1,5 @@
-//! What a list shows of a conversation: the visitor, the last message, and what waits. It does not read the archive, so archived messages are not
-//! shown.
+//! Builds the summary that a list shows for a conversation: the visitor, the last message, and what is pending. It does
+//! not read the archive, so archived messages are not shown.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, INBOX_UNREAD_MAX};
@@ -15,12 +15,12 @@ use proto::model::action::{Act, Whose};
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
 
-/// About how many bytes of events are read at once, and for one conversation at most.
+/// Approximate limits on the event bytes that are read per batch and per conversation.
 const PAGE_BYTES: usize = 32 << 10;
 const BYTES_MAX: usize = 512 << 10;
 
 impl Shard {
-    /// A conversation as lists show it; `None`: the session is in no list.
+    /// Returns a conversation's summary for lists, or `None` if the session is not in any list.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_line(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
@@ -29,14 +29,14 @@ impl Shard {
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 
-    /// The same for any session of a site, also for a visitor who has not written yet; `None`: there is no such session, or it was merged into
-    /// another one.
+    /// Returns the summary of any session of a site, even if the visitor has not written yet. Returns `None` if the
+    /// session does not exist or was merged into another one.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn line_of(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line = |session: &Session| {
-            let is_there = session.site == site && session.merged_into.is_none();
-            is_there.then(|| line(&self.work, rows, id, session, session.current_row())).transpose()
+            let is_visible = session.site == site && session.merged_into.is_none();
+            is_visible.then(|| line(&self.work, rows, id, session, session.current_row())).transpose()
         };
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
@@ -50,51 +50,52 @@ fn line(
     row: InboxRow,
 ) -> Result<InboxLine, ApplyError> {
     let needs_agent = !matches!(row.standing, Standing::Closed | Standing::Bot);
-    let said = LastMessage::of(rows, id, session, needs_agent)?;
+    let last = LastMessage::of(rows, id, session, needs_agent)?;
     Ok(InboxLine {
         session: id,
         visitor: session.visitor,
         state: row.standing,
         conversation: session.conversations,
         agent: row.agent,
-        // Team 0 means everybody and is not shown as a team.
+        // Team 0 means all agents and is not shown as a team.
         team: row.team.filter(|team| team.0 > 0),
         labels: row.labels,
         channel: row.channel.name().to_owned(),
-        name: session.known("name"),
-        email: session.known("email"),
+        name: session.detail("name"),
+        email: session.detail("email"),
         identified: session.is_identified(),
-        text: said.text,
-        by: said.from.map(|from| match from {
+        text: last.text,
+        by: last.from.map(|from| match from {
             Party::Visitor => SaidBy::Visitor,
             Party::Agent(_) => SaidBy::Agent,
             Party::System | Party::Bot(_) => SaidBy::System,
         }),
-        author: match said.from {
+        author: match last.from {
             Some(Party::Agent(agent)) => Some(agent),
             _ => None,
         },
         at_ms: row.last_ms,
         waits_since_ms: (row.waits_ms > 0).then_some(row.waits_ms),
-        unread: said.unread,
+        unread: last.unread,
         score: session.rating.map(|rating| rating.score),
-        comment: said.comment,
+        comment: last.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),
         sla: session.open.and_then(|_| session.sla_clock(work)),
-        left_ms: session.open.and(session.talk.departure()).map(|mark| mark.left_ms),
+        left_ms: session.open.and(session.stats.departure()).map(|mark| mark.left_ms),
     })
 }
 
 impl Session {
-    /// A value that is known of the visitor. Attributes, which were proved or set by agents, take precedence over what a page reports.
-    pub(crate) fn known(&self, name: &str) -> Option<String> {
+    /// Looks up a detail of the visitor. Attributes, which are verified or set by agents, take precedence over page
+    /// facts.
+    pub(crate) fn detail(&self, name: &str) -> Option<String> {
         let set = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
-        let said = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
-        set.map(|row| &row.value).or_else(said).filter(|value| !value.is_empty()).cloned()
+        let reported = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
+        set.map(|row| &row.value).or_else(reported).filter(|value| !value.is_empty()).cloned()
     }
 }
 
-/// The last message of a session, and what follows from the last events.
+/// The last message of a session, and other values derived from its latest events.
 #[derive(Default)]
 struct LastMessage {
     text: String,
@@ -104,10 +105,11 @@ struct LastMessage {
 }
 
 impl LastMessage {
-    /// Reads backwards until it has found the last message and all unread ones. If an agent is needed, what a bot wrote is skipped.
+    /// Reads backward until it has found the last message and all unread ones. Bot messages are skipped if the
+    /// conversation needs an agent.
     fn of(rows: &dyn Rows, id: SessionId, session: &Session, needs_agent: bool) -> Result<LastMessage, ApplyError> {
         let log = &session.log;
-        let oldest = log.cold.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
+        let oldest = log.archived.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
         let (mut found, mut edits) = (LastMessage::default(), BTreeMap::new());
         let (mut next, mut bytes, mut is_counting, mut is_rated) = (log.head(), 0, needs_agent, false);
         while next > oldest && bytes < BYTES_MAX && (found.from.is_none() || is_counting) {
@@ -134,7 +136,7 @@ impl LastMessage {
                     }
                     _ => continue,
                 };
-                // An agent who answers has read the messages before.
+                // An agent who replies has read the earlier messages.
                 is_counting &= !matches!(from, Party::Agent(_));
                 found.unread += u64::from(is_counting && from == Party::Visitor);
                 if found.from.is_none() && !(needs_agent && matches!(from, Party::Bot(_))) {

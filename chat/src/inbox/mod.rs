@@ -1,15 +1,15 @@
-//! Lists of a site's conversations. They are read from an index that has everything that filters need, so their cost does not grow with closed
-//! conversations.
-//! Invariant: a page is the same as if every session had been read.
+//! Lists a site's conversations. The lists are served from an index that holds every field that filters need, so their
+//! cost does not grow with the number of closed conversations.
+//! Invariant: a page equals the result of scanning every session.
 
 /// The rows of the index.
 pub(crate) mod index;
-/// What a list shows of a conversation.
+/// Builds the summary that a list shows for a conversation.
 mod line;
 mod sla;
 
 use crate::apply::Shard;
-use crate::limits::INBOX_LOOKS_MAX;
+use crate::limits::INBOX_SCAN_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::state::keys::{self, Dated};
@@ -32,20 +32,20 @@ pub struct InboxFilter {
     pub team: Option<TeamId>,
     pub label: Option<String>,
     pub channel: Option<Channel>,
-    /// The visitor's last rating: the lowest and the highest.
+    /// The inclusive range of the visitor's last rating.
     pub rating: Option<(u8, u8)>,
-    /// The last change was at `from_ms` or later, and before `to_ms`; in milliseconds since 1970.
+    /// The last change must be at or after `from_ms` and before `to_ms`, both in milliseconds since 1970.
     pub from_ms: Option<u64>,
     pub to_ms: Option<u64>,
-    /// Each of these texts must be part of what is known of the visitor, in whatever case, accents or groups of digits it is written.
-    pub who: Vec<String>,
+    /// Each term must occur in the visitor's details. Case, accents and digit grouping are ignored.
+    pub search_terms: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InboxOrder {
-    /// The newest activity first.
+    /// Sorts by most recent activity.
     Activity,
-    /// The visitor who has waited longest for an answer first, then by activity.
+    /// Sorts by the longest wait for a reply, then by activity.
     Wait,
 }
 
@@ -54,16 +54,17 @@ pub enum InboxOrder {
 pub struct InboxPosition {
     /// Group 0 comes before group 1.
     pub group: u8,
-    /// Milliseconds since 1970. Where the newest comes first, the bits are inverted.
+    /// Milliseconds since 1970. The bits are inverted when the newest sorts first.
     pub ms: u64,
     pub session: SessionId,
 }
 
-/// A page of a list, from the top down.
+/// A page of a list, in display order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InboxPage {
-    pub places: Vec<InboxPosition>,
-    /// Continue after this position; `None`: this is the last page. A page may be short or even empty although more follow.
+    pub positions: Vec<InboxPosition>,
+    /// The position to continue after, or `None` on the last page. A page may be short or even empty although more
+    /// pages follow.
     pub next: Option<InboxPosition>,
     /// The number of conversations in the whole list that are not closed.
     pub open: u64,
@@ -79,25 +80,25 @@ pub struct InboxCount {
 }
 
 impl InboxFilter {
-    fn wants(&self, standing: Standing) -> bool {
+    fn includes(&self, standing: Standing) -> bool {
         self.standings.is_empty() || self.standings.contains(&standing)
     }
 
-    fn wants_open(&self) -> bool {
+    fn includes_open(&self) -> bool {
         let has_open = self.standings.iter().any(|standing| *standing != Standing::Closed);
         !self.contacts && (self.standings.is_empty() || has_open)
     }
 
-    fn is_about(&self, known: &str) -> bool {
-        if self.who.is_empty() {
+    fn matches_visitor(&self, known: &str) -> bool {
+        if self.search_terms.is_empty() {
             return true;
         }
         let known = folded_with_whole_numbers(known);
-        self.who.iter().all(|word| known.contains(&folded_with_whole_numbers(word)))
+        self.search_terms.iter().all(|word| known.contains(&folded_with_whole_numbers(word)))
     }
 
-    fn takes(&self, row: &InboxRow) -> bool {
-        self.wants(row.standing)
+    fn matches(&self, row: &InboxRow) -> bool {
+        self.includes(row.standing)
             && self.agent.is_none_or(|agent| row.agent == Some(agent))
             && self.team.is_none_or(|team| row.team == Some(team))
             && self.label.as_ref().is_none_or(|label| row.labels.iter().any(|known| is_same(known, label)))
@@ -105,12 +106,12 @@ impl InboxFilter {
             && self.rating.is_none_or(|(low, high)| row.score > 0 && (low..=high).contains(&row.score))
             && self.from_ms.is_none_or(|from_ms| row.last_ms >= from_ms)
             && self.to_ms.is_none_or(|to_ms| row.last_ms < to_ms)
-            && self.is_about(&row.who)
+            && self.matches_visitor(&row.search_text)
     }
 }
 
 impl InboxOrder {
-    /// The group of conversations in which nobody waits for an answer.
+    /// The group of conversations in which no visitor is waiting for a reply.
     fn last_group(self) -> u8 {
         match self {
             InboxOrder::Activity => 0,
@@ -118,7 +119,7 @@ impl InboxOrder {
         }
     }
 
-    fn place(self, session: SessionId, row: &InboxRow) -> InboxPosition {
+    fn position(self, session: SessionId, row: &InboxRow) -> InboxPosition {
         if self == InboxOrder::Wait && row.waits_ms > 0 {
             return InboxPosition { group: 0, ms: row.waits_ms, session };
         }
@@ -126,20 +127,20 @@ impl InboxOrder {
     }
 }
 
-/// Entries that are newer in memory than in rows; `None`: the session is in no list any more.
-type Newer = BTreeMap<SessionId, Option<InboxRow>>;
+/// Index entries that are newer in memory than in rows. `None` means that the session is no longer in any list.
+type Unwritten = BTreeMap<SessionId, Option<InboxRow>>;
 
 impl Shard {
-    /// True if lists can be read: version 2 is in force, and the index is complete.
+    /// True if lists can be read: version 2 is active, and the index is complete.
     pub fn has_inbox(&self) -> bool {
-        self.inbox_index.is_whole()
+        self.inbox_index.is_complete()
     }
 
-    fn newer(&self, site: SiteId) -> Newer {
-        self.newer_by(site, Session::inbox_row)
+    fn unwritten(&self, site: SiteId) -> Unwritten {
+        self.unwritten_by(site, Session::inbox_row)
     }
 
-    fn newer_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> Newer {
+    fn unwritten_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> Unwritten {
         let unwritten = self.sessions.unwritten().filter(|(_, session)| session.site == site);
         unwritten.map(|(id, session)| (*id, row(session))).collect()
     }
@@ -149,18 +150,18 @@ impl Shard {
         &self,
         rows: &dyn Rows,
         site: SiteId,
-        newer: &Newer,
+        unwritten: &Unwritten,
         visit: &mut dyn FnMut(SessionId, &InboxRow),
     ) -> Result<(), ApplyError> {
         let in_rows = |key: &[u8], row: InboxRow| {
             let session = keys::last_session(key).ok_or_else(|| rows::corrupt("inbox", "its key is too short"))?;
-            if !newer.contains_key(&session) {
+            if !unwritten.contains_key(&session) {
                 visit(session, &row);
             }
             Ok(())
         };
         rows::each(rows, "inbox", &keys::inbox_open_all(site), usize::MAX, in_rows)?;
-        for (session, row) in newer {
+        for (session, row) in unwritten {
             if let Some(row) = row.as_ref().filter(|row| row.standing != Standing::Closed) {
                 visit(*session, row);
             }
@@ -168,7 +169,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Up to `limit` conversations after `after`. Only a limited number of closed ones is read.
+    /// Returns up to `limit` conversations after `after`. Only a limited number of closed conversations is scanned.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn inbox(
@@ -179,34 +180,34 @@ impl Shard {
         after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
-        let newer = match filter.contacts {
-            true => self.newer_by(filter.site, |session| session.is_contact().then(|| session.current_row())),
-            false => self.newer(filter.site),
+        let unwritten = match filter.contacts {
+            true => self.unwritten_by(filter.site, |session| session.is_contact().then(|| session.current_row())),
+            false => self.unwritten(filter.site),
         };
-        let mut places: Vec<InboxPosition> = Vec::new();
+        let mut positions: Vec<InboxPosition> = Vec::new();
         let mut open = 0;
-        if filter.wants_open() {
-            self.each_open(rows, filter.site, &newer, &mut |session, row| {
-                if filter.takes(row) {
+        if filter.includes_open() {
+            self.each_open(rows, filter.site, &unwritten, &mut |session, row| {
+                if filter.matches(row) {
                     open += 1;
-                    places.push(order.place(session, row));
+                    positions.push(order.position(session, row));
                 }
             })?;
         }
         let mut stopped = None;
-        if filter.wants(Standing::Closed) {
-            let closed = newer.iter().filter_map(|(session, row)| Some((*session, row.as_ref()?)));
-            let closed = closed.filter(|(_, row)| row.standing == Standing::Closed && filter.takes(row));
-            places.extend(closed.map(|(session, row)| order.place(session, row)));
-            stopped = closed_in_rows(rows, filter, order, after, (limit, &newer), &mut places)?;
+        if filter.includes(Standing::Closed) {
+            let closed = unwritten.iter().filter_map(|(session, row)| Some((*session, row.as_ref()?)));
+            let closed = closed.filter(|(_, row)| row.standing == Standing::Closed && filter.matches(row));
+            positions.extend(closed.map(|(session, row)| order.position(session, row)));
+            stopped = closed_in_rows(rows, filter, order, after, (limit, &unwritten), &mut positions)?;
         }
-        places.retain(|place| after.is_none_or(|after| *place > after));
-        // After the row where the search stopped, the list would have gaps.
-        places.retain(|place| stopped.is_none_or(|stopped| *place <= stopped));
-        places.sort_unstable();
-        let next = if places.len() > limit { places.get(limit.saturating_sub(1)).copied() } else { stopped };
-        places.truncate(limit);
-        Ok(InboxPage { places, next, open })
+        positions.retain(|position| after.is_none_or(|after| *position > after));
+        // Drop everything after the row where the scan stopped, because the list would have gaps there.
+        positions.retain(|position| stopped.is_none_or(|stopped| *position <= stopped));
+        positions.sort_unstable();
+        let next = if positions.len() > limit { positions.get(limit.saturating_sub(1)).copied() } else { stopped };
+        positions.truncate(limit);
+        Ok(InboxPage { positions, next, open })
     }
 
     /// Counts a site's open conversations by state, agent and team.
@@ -214,7 +215,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_counts(&self, rows: &dyn Rows, site: SiteId) -> Result<Vec<InboxCount>, ApplyError> {
         let mut counts: Vec<InboxCount> = Vec::new();
-        self.each_open(rows, site, &self.newer(site), &mut |_, row| {
+        self.each_open(rows, site, &self.unwritten(site), &mut |_, row| {
             let is_same = |known: &&mut InboxCount| {
                 (known.standing, known.agent, known.team) == (row.standing, row.agent, row.team)
             };
@@ -230,14 +231,15 @@ impl Shard {
     }
 }
 
-/// Adds closed conversations after `after` until there is one more than `limit`. Returns where the search stopped; `None`: it reached the end.
+/// Adds closed conversations after `after` until it has found one more than `limit`. Returns where the scan stopped, or
+/// `None` if it reached the end.
 fn closed_in_rows(
     rows: &dyn Rows,
     filter: &InboxFilter,
     order: InboxOrder,
     after: Option<InboxPosition>,
-    (limit, newer): (usize, &Newer),
-    places: &mut Vec<InboxPosition>,
+    (limit, unwritten): (usize, &Unwritten),
+    positions: &mut Vec<InboxPosition>,
 ) -> Result<Option<InboxPosition>, ApplyError> {
     let section = if filter.contacts { Dated::Contact } else { Dated::Closed };
     let after = after.filter(|after| after.group == order.last_group());
@@ -247,25 +249,25 @@ fn closed_in_rows(
         let session = after.filter(|after| !after.ms == ms).map_or(SessionId(0), |after| after.session);
         keys::inbox_dated(filter.site, section, ms, session)
     });
-    let (mut found, mut looks, mut stopped, mut broken) = (0, 0, None, None);
+    let (mut found, mut scanned, mut stopped, mut failure) = (0, 0, None, None);
     rows.scan(&keys::inbox_dated_all(filter.site, section), from.as_deref(), false, &mut |key, value| {
         let (Some(session), Ok(row)) = (keys::last_session(key), rows::decode::<InboxRow>("inbox", value)) else {
-            broken = Some(rows::corrupt("inbox", "a closed conversation cannot be read"));
+            failure = Some(rows::corrupt("inbox", "a closed conversation cannot be read"));
             return false;
         };
         if filter.from_ms.is_some_and(|from_ms| row.last_ms < from_ms) {
             return false;
         }
-        let place = order.place(session, &row);
-        looks += 1;
-        if after != Some(place) && !newer.contains_key(&session) && filter.takes(&row) {
-            places.push(place);
+        let position = order.position(session, &row);
+        scanned += 1;
+        if after != Some(position) && !unwritten.contains_key(&session) && filter.matches(&row) {
+            positions.push(position);
             found += 1;
         }
-        if found > limit || looks >= INBOX_LOOKS_MAX {
-            stopped = Some(place);
+        if found > limit || scanned >= INBOX_SCAN_MAX {
+            stopped = Some(position);
         }
         stopped.is_none()
     })?;
-    broken.map_or(Ok(stopped), Err)
+    failure.map_or(Ok(stopped), Err)
 }

@@ -5,13 +5,13 @@ use super::{InboxFilter, InboxOrder, InboxPage, InboxPosition};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::keys;
-use crate::state::rows::{self, InboxRow, Rows, TalkRow};
+use crate::state::rows::{self, InboxRow, Rows, StatsRow};
 use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::Standing;
 
 impl Shard {
-    /// The conversations of a site that are in this state at `now_ms`.
+    /// Returns the conversations of a site that are in this SLA state at `now_ms`.
     pub(crate) fn in_sla_state(
         &self,
         rows: &dyn Rows,
@@ -29,23 +29,24 @@ impl Shard {
                 .any(|target| schedule.clock(target, row.team, row.waits_ms).as_ref().is_some_and(is_late)),
         };
         let mut candidates = Vec::new();
-        self.each_open(rows, site, &self.newer(site), &mut |id, row| {
+        self.each_open(rows, site, &self.unwritten(site), &mut |id, row| {
             if may_be_late(row) {
                 candidates.push((id, row.clone()));
             }
         })?;
         let mut found = Vec::new();
         for (id, row) in candidates {
-            let talk: TalkRow = match self.sessions.peek(&id) {
-                Some(session) => *session.talk.row(),
-                None => rows::read(rows, "talk", &keys::talk(id))?.unwrap_or_default(),
+            let stats: StatsRow = match self.sessions.peek(&id) {
+                Some(session) => *session.stats.row(),
+                None => rows::read(rows, "talk", &keys::stats(id))?.unwrap_or_default(),
             };
-            found.extend(talk.sla_clock(schedule, row.team).filter(is_late).map(|clock| (id, row, clock)));
+            found.extend(stats.sla_clock(schedule, row.team).filter(is_late).map(|clock| (id, row, clock)));
         }
         Ok(found)
     }
 
-    /// Like [`Shard::inbox`], for the conversations that are in an SLA state at a time in milliseconds since 1970.
+    /// Like [`Shard::inbox`], but only for conversations that are in the given SLA state at the given time, in
+    /// milliseconds since 1970.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_by_sla(
@@ -56,15 +57,15 @@ impl Shard {
         after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
-        let late = if filter.wants_open() { self.in_sla_state(rows, filter.site, sla)? } else { Vec::new() };
-        let late = late.iter().filter(|(_, row, _)| filter.takes(row));
-        let mut places: Vec<InboxPosition> = late.map(|(id, row, _)| order.place(*id, row)).collect();
-        let open = places.len() as u64;
-        places.retain(|place| after.is_none_or(|after| *place > after));
-        places.sort_unstable();
-        let has_more = places.len() > limit;
-        places.truncate(limit);
-        Ok(InboxPage { next: places.last().copied().filter(|_| has_more), places, open })
+        let late = if filter.includes_open() { self.in_sla_state(rows, filter.site, sla)? } else { Vec::new() };
+        let late = late.iter().filter(|(_, row, _)| filter.matches(row));
+        let mut positions: Vec<InboxPosition> = late.map(|(id, row, _)| order.position(*id, row)).collect();
+        let open = positions.len() as u64;
+        positions.retain(|position| after.is_none_or(|after| *position > after));
+        positions.sort_unstable();
+        let has_more = positions.len() > limit;
+        positions.truncate(limit);
+        Ok(InboxPage { next: positions.last().copied().filter(|_| has_more), positions, open })
     }
 
     /// Counts a site's conversations that are at risk or breached at `now_ms`.

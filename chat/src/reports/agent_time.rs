@@ -1,5 +1,6 @@
 //! Counts agents' time for reports: how long they were online, busy and away, and how many conversations they had.
-//! Invariant: every millisecond is counted once, in the hour in which it passed; no command counts more than `AGENT_TIME_MS_MAX`.
+//! Invariant: every millisecond is counted once, in the hour that contains it. No command counts more than
+//! `AGENT_TIME_MS_MAX`.
 
 use crate::apply::Shard;
 use crate::limits::AGENT_TIME_MS_MAX;
@@ -7,8 +8,8 @@ use crate::outcome::ApplyError;
 use crate::reports::rollup::RollupKey;
 use crate::state::cache::Weight;
 use crate::state::keys;
-use crate::state::rows::{self, AgentTimeRow, DueRow, Rows};
-use crate::state::timers::Due;
+use crate::state::rows::{self, AgentTimeRow, Rows, TimerRow};
+use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::model::desk::SeatState;
 use proto::peer::report::{Figures, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
@@ -19,18 +20,19 @@ impl Weight for AgentTimeRow {
     }
 }
 
-/// The key of an agent's timer has an id that no session has. The timer for an agent's absence uses the agent's id alone.
-fn due_of(agent: AgentId, site: SiteId, due_ms: u64) -> Due {
-    Due { due_ms, site, session: SessionId(1 << 127 | u128::from(agent.0)) }
+/// Builds the key of an agent's timer. Its high bit sets it apart from session IDs and from the absence timer, which
+/// uses the plain agent ID.
+fn timer_key(agent: AgentId, site: SiteId, due_ms: u64) -> TimerKey {
+    TimerKey { due_ms, site, session: SessionId(1 << 127 | u128::from(agent.0)) }
 }
 
-/// The agent of such a timer.
-pub(crate) fn agent_of(due: Due) -> AgentId {
+/// Returns the agent that such a timer belongs to.
+pub(crate) fn agent_of(due: TimerKey) -> AgentId {
     AgentId(due.session.0 as u64)
 }
 
 impl AgentTimeRow {
-    /// Splits the time up to `now_ms` by hours: each hour, and how many milliseconds of it.
+    /// Splits the time up to `now_ms` into hours, and returns each hour with its milliseconds.
     pub(crate) fn hours(self, now_ms: u64) -> impl Iterator<Item = (u32, u64)> {
         let (from, to) = (self.since_ms, self.until_ms(now_ms));
         let hours = hour_of(from)..=hour_of(to);
@@ -40,7 +42,7 @@ impl AgentTimeRow {
         })
     }
 
-    /// Splits what `hours` has of this hour by its quarters: each quarter, from 0, and how many milliseconds of it.
+    /// Splits one hour of `hours` into quarters, and returns each quarter (from 0) with its milliseconds.
     pub(crate) fn quarters(self, hour: u32, now_ms: u64) -> impl Iterator<Item = (u8, u64)> {
         (0_u8..QUARTERS as u8).filter_map(move |quarter| {
             let begins = hour_ms(hour) + u64::from(quarter) * QUARTER_MS;
@@ -49,12 +51,12 @@ impl AgentTimeRow {
         })
     }
 
-    /// No more is counted at once.
+    /// Caps the time that is counted at once.
     fn until_ms(self, now_ms: u64) -> u64 {
         now_ms.min(self.since_ms.saturating_add(2 * AGENT_TIME_MS_MAX))
     }
 
-    /// Adds `ms` milliseconds in this state to the figures.
+    /// Adds `ms` milliseconds in this state to the statistics.
     pub(crate) fn count(self, ms: u64, to: &mut Figures, kind: ReportKind) {
         match self.state {
             SeatState::Online | SeatState::Unreachable => to.online_ms += ms,
@@ -78,11 +80,11 @@ pub(crate) fn load(rows: &dyn Rows, agent: AgentId) -> Result<Option<AgentTimeRo
 pub(crate) fn check(row: &AgentTimeRow) -> Result<(), ApplyError> {
     // This number is multiplied by time, so it must not be too large.
     let is_well_formed = row.held <= u64::from(u32::MAX);
-    rows::counted("agent_time", &[row.since_ms, row.due_ms, if is_well_formed { 0 } else { u64::MAX }])
+    rows::check_counters("agent_time", &[row.since_ms, row.due_ms, if is_well_formed { 0 } else { u64::MAX }])
 }
 
 impl Shard {
-    /// Call this after the agent's state or conversations have changed: counts the time until now.
+    /// Counts the agent's time up to now. Call this after their state or conversations have changed.
     pub(crate) fn record_agent_activity(&mut self, rows: &dyn Rows, agent: AgentId) -> Result<(), ApplyError> {
         let Some(known) = self.agents.peek(&agent) else { return Ok(()) };
         let state = if known.online { known.state } else { SeatState::Offline };
@@ -95,20 +97,22 @@ impl Shard {
             self.count_agent_time(rows, agent, agent_time)?;
         }
         let (tick, now_ms) = (self.work.tick, self.work.clock_ms);
-        let is_there = state != SeatState::Offline || held > 0;
+        let is_active = state != SeatState::Offline || held > 0;
         let due_ms = before.map_or(now_ms.saturating_add(AGENT_TIME_MS_MAX), |agent_time| agent_time.due_ms);
         match before {
-            None if is_there => self.dues.put(due_of(agent, site, due_ms), tick, DueRow::AgentTime),
-            Some(agent_time) if !is_there => self.dues.remove(due_of(agent, agent_time.site, agent_time.due_ms), tick),
+            None if is_active => self.timers.put(timer_key(agent, site, due_ms), tick, TimerRow::AgentTime),
+            Some(agent_time) if !is_active => {
+                self.timers.remove(timer_key(agent, agent_time.site, agent_time.due_ms), tick)
+            }
             _ => {}
         }
-        let after = is_there.then_some(AgentTimeRow { site, since_ms: now_ms, due_ms, state, held });
+        let after = is_active.then_some(AgentTimeRow { site, since_ms: now_ms, due_ms, state, held });
         self.agent_times.put(agent, tick, after);
         Ok(())
     }
 
-    /// Counts the time of an agent who has been in the same state for long.
-    pub(crate) fn agent_time_due(&mut self, rows: &dyn Rows, due: Due) -> Result<(), ApplyError> {
+    /// Counts the time of an agent who has been in the same state for a long time.
+    pub(crate) fn agent_time_due(&mut self, rows: &dyn Rows, due: TimerKey) -> Result<(), ApplyError> {
         let agent = agent_of(due);
         let Some(agent_time) = self.agent_time(rows, agent)?.filter(|agent_time| agent_time.due_ms == due.due_ms)
         else {
@@ -117,7 +121,7 @@ impl Shard {
         self.count_agent_time(rows, agent, agent_time)?;
         let (since_ms, tick) = (self.work.clock_ms, self.work.tick);
         let due_ms = since_ms.saturating_add(AGENT_TIME_MS_MAX);
-        self.dues.put(due_of(agent, agent_time.site, due_ms), tick, DueRow::AgentTime);
+        self.timers.put(timer_key(agent, agent_time.site, due_ms), tick, TimerRow::AgentTime);
         self.agent_times.put(agent, tick, Some(AgentTimeRow { since_ms, due_ms, ..agent_time }));
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Marks and counts visitors who left while they waited in the queue. The shard's leader watches their connections.
-//! Invariant: a mark exists only while a message is unanswered, and it is counted once. A visitor's return subtracts it again.
+//! Invariant: a mark exists only while a message is unanswered, and it is counted once. It is subtracted when the
+//! visitor returns.
 
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
@@ -13,7 +14,7 @@ use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::peer::search::Standing;
 
-/// The mark of a visitor who left. Since version 4.
+/// The mark of a visitor who left. Added in version 4.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DepartureRow {
     /// Milliseconds since 1970.
@@ -24,23 +25,23 @@ pub(crate) struct DepartureRow {
 
 proto::frozen!(DepartureRow = 211,);
 
-/// A part of the visitors whose connections matter.
+/// One page of the visitors whose connections the leader must watch.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct WaitingVisitors {
-    /// They wait in the queue, and have no mark.
+    /// Visitors who are queued and not marked.
     pub queued: Vec<SessionId>,
-    /// They are marked as gone.
+    /// Visitors who are marked as having left.
     pub left: Vec<SessionId>,
-    /// The cursor for the next part; `None` after the last one.
+    /// The cursor for the next page, or `None` after the last one.
     pub next: Option<Vec<u8>>,
 }
 
 impl Session {
     /// Removes the mark and its count, if there is one.
     pub(super) fn count_returned(&mut self, work: &mut Work) {
-        if let Some(DepartureRow { left_ms, team }) = self.talk.departure() {
+        if let Some(DepartureRow { left_ms, team }) = self.stats.departure() {
             work.untally_at(Scope::of(self.site, Some(team), None), left_ms, Tally::Left);
-            self.talk.set_departure(None);
+            self.stats.set_departure(None);
         }
     }
 }
@@ -49,12 +50,12 @@ impl Shard {
     pub(crate) fn visitor_left(&mut self, rows: &dyn Rows, id: SessionId, has_left: bool) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
-        let is_queued = session.standing() == Standing::Waiting && session.talk.row().asked_ms > 0;
-        match (has_left, session.talk.departure()) {
+        let is_queued = session.standing() == Standing::Waiting && session.stats.row().asked_ms > 0;
+        match (has_left, session.stats.departure()) {
             (true, None) if is_queued => {
                 let mark = DepartureRow { left_ms: work.clock_ms, team: session.team().unwrap_or(ALL_AGENTS) };
                 work.tally_at(Scope::of(session.site, Some(mark.team), None), mark.left_ms, Tally::Left);
-                session.change().talk.set_departure(Some(mark));
+                session.change().stats.set_departure(Some(mark));
             }
             (false, Some(_)) if session.open.is_some() => session.change().count_returned(work),
             _ => return Ok(Reply::Done),
@@ -63,8 +64,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Looks for visitors of all sites who wait in a widget or an app, in up to `limit` rows from the cursor `from` on.
-    /// It reads the last checkpoint, so the result can be a few seconds old.
+    /// Finds the visitors of all sites who are waiting in a widget or an app. Scans up to `limit` rows, starting at the
+    /// cursor `from`. It reads the last checkpoint, so the result can be a few seconds old.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn waiting_visitors(
@@ -81,7 +82,7 @@ impl Shard {
                 continue;
             }
             let has_left = match self.sessions.peek(&id) {
-                Some(session) => session.talk.departure().is_some(),
+                Some(session) => session.stats.departure().is_some(),
                 None => rows.get(&keys::departure(id))?.is_some(),
             };
             if has_left {

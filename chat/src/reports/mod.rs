@@ -1,4 +1,4 @@
-//! Counts what happens in each hour, and answers reports from those counts.
+//! Keeps hourly statistics, and computes reports from them.
 
 pub(crate) mod agent_time;
 pub(crate) mod conversation_stats;

@@ -1,6 +1,6 @@
-//! Reads reports: adds up the roll-ups of periods.
-//! Invariant: a page reads a limited number of rows, ends between two hours, and includes everything that was applied, also time that is still
-//! running.
+//! Computes reports by summing the rollups of each period.
+//! Invariant: a page reads a limited number of rows and ends on an hour boundary. It includes every applied command,
+//! and agent time that is still accruing.
 
 use crate::apply::Shard;
 use crate::desk::ALL_AGENTS;
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 /// Sums by period and id.
 type Sums = BTreeMap<(u32, u128), (String, Figures)>;
 
-/// The unit in which a call and its answer count time.
+/// The time unit of a request and its response.
 #[derive(Debug, Clone, Copy)]
 enum Unit {
     Hour,
@@ -32,7 +32,7 @@ impl Unit {
         }
     }
 
-    /// The number of the unit in which a quarter of an hour lies.
+    /// Returns the number of the unit that contains the given quarter of an hour.
     fn number(self, hour: u32, quarter: u8) -> u32 {
         match self {
             Unit::Hour => hour,
@@ -42,46 +42,48 @@ impl Unit {
 }
 
 /// The period that contains a unit of time.
-fn period_of(ask: &ReportRequest, at: u32) -> Option<u32> {
-    let behind = ask.starts.partition_point(|start| *start <= at);
-    u32::try_from(behind).ok()?.checked_sub(1).filter(|_| at < ask.end)
+fn period_of(request: &ReportRequest, at: u32) -> Option<u32> {
+    let started = request.starts.partition_point(|start| *start <= at);
+    u32::try_from(started).ok()?.checked_sub(1).filter(|_| at < request.end)
 }
 
 impl Shard {
-    /// Adds up the figures from the hour `ask.from` on. After about `rows_max` roll-ups the page ends at the next full hour.
+    /// Sums the statistics starting at the hour `request.from`. After about `rows_max` rollups, the page ends at the
+    /// next full hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn report(&self, rows: &dyn Rows, ask: &ReportRequest, rows_max: usize) -> Result<ReportPage, ApplyError> {
-        self.report_in(rows, ask, Unit::Hour, rows_max)
+    pub fn report(&self, rows: &dyn Rows, request: &ReportRequest, rows_max: usize) -> Result<ReportPage, ApplyError> {
+        self.report_in(rows, request, Unit::Hour, rows_max)
     }
 
-    /// As `report`, but everything that is an hour there is a quarter of an hour, in the call and in the answer. What was counted before version 3
-    /// lies in the first quarter of its hour.
+    /// Like `report`, but the request and the response count quarters of an hour instead of hours. Data from before
+    /// version 3 is attributed to the first quarter of its hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn report_by_quarters(
         &self,
         rows: &dyn Rows,
-        ask: &ReportRequest,
+        request: &ReportRequest,
         rows_max: usize,
     ) -> Result<ReportPage, ApplyError> {
-        self.report_in(rows, ask, Unit::Quarter, rows_max)
+        self.report_in(rows, request, Unit::Quarter, rows_max)
     }
 
     fn report_in(
         &self,
         rows: &dyn Rows,
-        ask: &ReportRequest,
+        request: &ReportRequest,
         unit: Unit,
         rows_max: usize,
     ) -> Result<ReportPage, ApplyError> {
-        let (found, next) = self.rollups_between(rows, ask, unit, rows_max)?;
-        let of_label = ask.label.as_deref().map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) });
-        let only = ask.id.map(u128::from).or(of_label);
-        let is_asked = |id: u128| only.is_none_or(|only| only == id);
+        let (found, next) = self.rollups_between(rows, request, unit, rows_max)?;
+        let of_label =
+            request.label.as_deref().map(|label| if label.is_empty() { OTHER_LABELS } else { label_id(label) });
+        let only = request.id.map(u128::from).or(of_label);
+        let is_requested = |id: u128| only.is_none_or(|only| only == id);
         let mut sums = Sums::new();
         let mut sum = |at: u32, id: u128, label: &str, add: &dyn Fn(&mut Figures)| {
-            let Some(stretch) = period_of(ask, at).filter(|_| is_asked(id)) else { return };
+            let Some(stretch) = period_of(request, at).filter(|_| is_requested(id)) else { return };
             let (known, figures) = sums.entry((stretch, id)).or_default();
             if known.is_empty() {
                 label.clone_into(known);
@@ -93,13 +95,13 @@ impl Shard {
                 sum(unit.number(key.hour, quarter), key.id, &row.row.label, &|total| total.merge(figures));
             }
         }
-        let now_ms = ask.now_ms.max(self.work.clock_ms);
-        let end = next.unwrap_or(ask.end);
-        for (agent, agent_time) in self.agent_times_of(rows, ask)? {
-            let id = if ask.kind == ReportKind::Agent { u128::from(agent.0) } else { 0 };
+        let now_ms = request.now_ms.max(self.work.clock_ms);
+        let end = next.unwrap_or(request.end);
+        for (agent, agent_time) in self.agent_times_of(rows, request)? {
+            let id = if request.kind == ReportKind::Agent { u128::from(agent.0) } else { 0 };
             let mut count = |at: u32, ms: u64| {
-                if (ask.from..end).contains(&at) {
-                    sum(at, id, "", &|figures| agent_time.count(ms, figures, ask.kind));
+                if (request.from..end).contains(&at) {
+                    sum(at, id, "", &|figures| agent_time.count(ms, figures, request.kind));
                 }
             };
             for (hour, ms) in agent_time.hours(now_ms) {
@@ -111,9 +113,9 @@ impl Shard {
                 }
             }
         }
-        for (id, clock) in self.open_breaches(rows, ask, now_ms)? {
+        for (id, clock) in self.open_breaches(rows, request, now_ms)? {
             let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
-            if (ask.from..end).contains(&at) {
+            if (request.from..end).contains(&at) {
                 sum(at, id, "", &|figures| rollup::add(figures, Tally::SlaBreached(clock.target)));
             }
         }
@@ -121,34 +123,34 @@ impl Shard {
         Ok(ReportPage { sums: sums.collect(), next })
     }
 
-    /// The overdue conversations, which no roll-up has yet, each with the id that it counts for.
+    /// Returns the overdue conversations, which no rollup includes yet, each with the ID that it counts toward.
     fn open_breaches(
         &self,
         rows: &dyn Rows,
-        ask: &ReportRequest,
+        request: &ReportRequest,
         now_ms: u64,
     ) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
-        let id_of: fn(&InboxRow) -> Option<u128> = match ask.kind {
+        let id_of: fn(&InboxRow) -> Option<u128> = match request.kind {
             ReportKind::SiteSla => |_| Some(0),
             ReportKind::TeamSla => |row| Some(row.team.unwrap_or(ALL_AGENTS).0.into()),
             ReportKind::AgentSla => |row| row.agent.map(|agent| agent.0.into()),
             _ => return Ok(Vec::new()),
         };
-        let overdue = self.in_sla_state(rows, ask.site, (SlaState::Breached, now_ms))?;
+        let overdue = self.in_sla_state(rows, request.site, (SlaState::Breached, now_ms))?;
         Ok(overdue.into_iter().filter_map(|(_, row, clock)| Some((id_of(&row)?, clock))).collect())
     }
 
     fn rollups_between(
         &self,
         rows: &dyn Rows,
-        ask: &ReportRequest,
+        request: &ReportRequest,
         unit: Unit,
         rows_max: usize,
     ) -> Result<(BTreeMap<RollupKey, QuartersRow>, Option<u32>), ApplyError> {
-        let (from, end) = (ask.from / unit.per_hour(), ask.end.div_ceil(unit.per_hour()));
-        let first = RollupKey { site: ask.site, kind: ask.kind, hour: from, id: 0 };
+        let (from, end) = (request.from / unit.per_hour(), request.end.div_ceil(unit.per_hour()));
+        let first = RollupKey { site: request.site, kind: request.kind, hour: from, id: 0 };
         let (mut found, mut next, mut failed, mut last) = (BTreeMap::new(), None, None, from);
-        rows.scan(&keys::rollups(ask.site, ask.kind), Some(&keys::rollup(first)), false, &mut |key, value| {
+        rows.scan(&keys::rollups(request.site, request.kind), Some(&keys::rollup(first)), false, &mut |key, value| {
             let Some((hour, id)) = keys::last_hour(key).filter(|(hour, _)| *hour < end) else { return false };
             if found.len() >= rows_max && hour > last {
                 next = Some(hour);
@@ -165,8 +167,8 @@ impl Shard {
             return Err(error);
         }
         let end = next.unwrap_or(end);
-        let is_asked = |key: &RollupKey| (key.site, key.kind) == (ask.site, ask.kind) && key.hour < end;
-        for (key, row) in self.rollups.range(first).take_while(|(key, _)| is_asked(key)) {
+        let is_requested = |key: &RollupKey| (key.site, key.kind) == (request.site, request.kind) && key.hour < end;
+        for (key, row) in self.rollups.range(first).take_while(|(key, _)| is_requested(key)) {
             match row {
                 Some(row) => drop(found.insert(*key, row.clone())),
                 None => drop(found.remove(key)),
@@ -180,10 +182,10 @@ impl Shard {
     fn agent_times_of(
         &self,
         rows: &dyn Rows,
-        ask: &ReportRequest,
+        request: &ReportRequest,
     ) -> Result<BTreeMap<AgentId, AgentTimeRow>, ApplyError> {
         let mut found = BTreeMap::new();
-        if !matches!(ask.kind, ReportKind::Site | ReportKind::Agent) {
+        if !matches!(request.kind, ReportKind::Site | ReportKind::Agent) {
             return Ok(found);
         }
         rows::each(rows, "agent_time", keys::AGENT_TIMES, usize::MAX, |key, row: AgentTimeRow| {
@@ -197,7 +199,7 @@ impl Shard {
                 None => drop(found.remove(agent)),
             }
         }
-        found.retain(|_, agent_time| agent_time.site == ask.site);
+        found.retain(|_, agent_time| agent_time.site == request.site);
         Ok(found)
     }
 }

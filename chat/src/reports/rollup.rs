@@ -1,14 +1,15 @@
-//! Roll-ups: the figures of each hour (UTC) for a site, a team, an agent, a label or a channel; since version 3, by quarters of the hour.
-//! Invariant: everything that a command counts is in memory when the command ends, and a checkpoint writes each changed row once. Roll-ups hold
-//! numbers and labels, but nothing that a visitor wrote.
+//! Rollups hold the statistics of each hour (UTC) for a site, team, agent, label or channel. Since version 3, they are
+//! split into quarters of an hour.
+//! Invariant: everything that a command counts is in memory when the command ends, and a checkpoint writes each changed
+//! row once. Rollups hold numbers and labels, but nothing that a visitor wrote.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{ROLLUP_HOURS_KEPT, ROLLUP_LABELS_MAX, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
 use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
-use crate::state::rows::{self, DueRow, DurationsRow, QuartersRow, RollupRow, Rows, corrupt};
-use crate::state::timers::Due;
+use crate::state::rows::{self, DurationsRow, QuartersRow, RollupRow, Rows, TimerRow, corrupt};
+use crate::state::timers::TimerKey;
 use proto::client::SlaTarget;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
@@ -18,26 +19,26 @@ use proto::peer::report::{Figures, HOUR_MS, QUARTER_MS, QUARTERS, ReportKind, ho
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// What a roll-up counts for, and its hour.
+/// The subject of a rollup, and its hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RollupKey {
     pub site: SiteId,
     pub kind: ReportKind,
     /// The number of the hour since 1970, UTC.
     pub hour: u32,
-    /// The number of the team or agent, or the hash of the label; 0 for a site.
+    /// The team ID, the agent ID or the label's hash. It is 0 for a site.
     pub id: u128,
 }
 
-/// `None`: the roll-up was deleted.
+/// `None` marks a deleted rollup.
 pub(crate) type Rollups = Table<RollupKey, Option<QuartersRow>>;
 
-/// The first version that tells the quarters of an hour apart.
+/// The first version that splits an hour into quarters.
 const QUARTERS_SINCE: u16 = 3;
 
-/// The id for all labels that were too many to have rows of their own.
+/// The shared ID of all labels beyond the hourly limit.
 pub(crate) const OTHER_LABELS: u128 = 0;
-/// No session has this number. The timers for deleting a site's roll-ups use it.
+/// A session ID that no real session has. The timers that delete a site's old rollups use it.
 const SWEEP: SessionId = SessionId(u128::MAX);
 
 impl Weight for QuartersRow {
@@ -52,13 +53,14 @@ impl Weight for QuartersRow {
 }
 
 impl QuartersRow {
-    /// Whether nothing was counted yet. Every message asks this, and comparing with a default row would take far longer.
+    /// Whether nothing was counted yet. This runs forevery message, and comparing with a default row would be much
+    /// slower.
     fn is_empty(&self) -> bool {
         let RollupRow { figures, label, labels } = &self.row;
         self.later.is_empty() && label.is_empty() && *labels == 0 && *figures == Figures::default()
     }
 
-    /// The figures of a quarter of the hour, counted from 0.
+    /// The statistics of a quarter of the hour, counted from 0.
     pub(crate) fn quarter(&mut self, quarter: u8) -> &mut Figures {
         if quarter == 0 {
             return &mut self.row.figures;
@@ -70,7 +72,7 @@ impl QuartersRow {
         &mut self.later[at].1
     }
 
-    /// The quarters with figures. A row without any has an empty first one.
+    /// Returns the quarters that have statistics. An empty row yields an empty first quarter.
     pub(crate) fn quarters(&self) -> impl Iterator<Item = (u8, &Figures)> {
         let has_first = self.later.is_empty() || self.row.figures != Figures::default();
         let first = has_first.then_some((0, &self.row.figures));
@@ -78,17 +80,17 @@ impl QuartersRow {
     }
 }
 
-/// The quarter of its hour in which a time lies, counted from 0.
+/// Returns the quarter of the hour that contains this time, counted from 0.
 pub(super) fn quarter_of(ms: u64) -> u8 {
     (ms % HOUR_MS / QUARTER_MS) as u8
 }
 
-/// The id in the reports of a label or a knowledge base entry.
+/// Returns the report ID of a label or a knowledge base entry.
 pub fn label_id(label: &str) -> u128 {
     xxh3_128(label.as_bytes())
 }
 
-/// Something to count. Times are in milliseconds.
+/// A value to count. Times are in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tally {
     Opened,
@@ -104,7 +106,7 @@ pub(crate) enum Tally {
     FromVisitors(u64),
     FromAgents(u64),
     FromSystem,
-    /// The score from 1 on, and by how much its count changes.
+    /// The score, starting at 1, and the change to its count.
     Score(u8, i64),
     FirstResponse(u64),
     Response(u64),
@@ -112,7 +114,7 @@ pub(crate) enum Tally {
     Wait(u64),
     Responses(DurationsRow),
     Waits(DurationsRow),
-    /// This and the following ones go into the roll-ups of the SLA kinds.
+    /// This variant and the following ones are counted in the SLA rollups.
     SlaMet(SlaTarget),
     SlaBreached(SlaTarget),
     /// The visitor left while waiting.
@@ -153,7 +155,7 @@ pub(super) fn add(to: &mut Figures, tally: Tally) {
     }
 }
 
-/// What something is counted for.
+/// The set of rollups that a tally counts toward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Scope {
     pub site: SiteId,
@@ -161,7 +163,7 @@ pub(crate) struct Scope {
     pub team: Option<TeamId>,
     pub agent: Option<AgentId>,
     channel: Option<Channel>,
-    /// An index into the labels that the command named.
+    /// An index into `Tallies::labels`.
     label: Option<usize>,
 }
 
@@ -191,17 +193,17 @@ impl Scope {
     }
 }
 
-/// What a command has counted so far. It is added to the roll-ups when the command ends, because that may read rows.
+/// The tallies of the current command. They are added to the rollups when the command ends, because that may read rows.
 #[derive(Default)]
 pub(crate) struct Tallies {
     pending: Vec<(Scope, Tally)>,
     labels: Vec<String>,
-    /// The figures of bots, knowledge base entries and variants.
+    /// The statistics of bots, knowledge base entries and variants.
     keyed: Vec<(RollupKey, Tally)>,
     dated: Vec<DatedTally>,
 }
 
-/// A tally for a given time, which may be in the past. Since version 4.
+/// A tally for a given time, which may be in the past. Added in version 4.
 #[derive(Clone, Copy)]
 struct DatedTally {
     scope: Scope,
@@ -230,7 +232,7 @@ impl Work {
         self.tallies.keyed.push((key, tally));
     }
 
-    /// Counts by the day, because a site has up to 10,000 entries.
+    /// Counts per day, because a site has up to 10,000 entries.
     pub(crate) fn tally_entry(&mut self, site: SiteId, entry: &str, tally: Tally) {
         self.tally_by_day(site, ReportKind::Entry, label_id(entry), tally);
     }
@@ -244,17 +246,17 @@ impl Work {
         self.tallies.keyed.push((RollupKey { site, kind, hour, id }, tally));
     }
 
-    /// True if the quarters of an hour are told apart.
+    /// True if hours are split into quarters.
     pub(crate) fn has_quarters(&self) -> bool {
         self.version >= QUARTERS_SINCE
     }
 
-    /// The quarter of the hour for which the command counts.
+    /// Returns the quarter of the hour that the current command counts toward.
     fn quarter(&self) -> u8 {
         if self.has_quarters() { quarter_of(self.clock_ms) } else { 0 }
     }
 
-    /// Counts for a label. The scope is only valid while this command is applied.
+    /// Returns the scope of a label. It is valid only during the current command.
     pub(crate) fn label_scope(&mut self, site: SiteId, label: &str) -> Scope {
         self.tallies.labels.push(label.to_owned());
         Scope { whole_site: false, label: Some(self.tallies.labels.len() - 1), ..Scope::of(site, None, None) }
@@ -262,7 +264,7 @@ impl Work {
 }
 
 impl Shard {
-    /// Adds everything that the command counted to the roll-ups.
+    /// Adds everything that the command counted to the rollups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
         while let Some((key, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };
@@ -326,7 +328,7 @@ impl Shard {
         drop(held);
         if is_new {
             let due_ms = hour_ms(hour_of(self.work.clock_ms).saturating_add(1)) + ROLLUP_SWEEP_AFTER_MS;
-            self.dues.put(Due { due_ms, site: key.site, session: SWEEP }, self.work.tick, DueRow::Sweep);
+            self.timers.put(TimerKey { due_ms, site: key.site, session: SWEEP }, self.work.tick, TimerRow::Sweep);
         }
         Ok(())
     }
@@ -336,7 +338,7 @@ impl Shard {
         rows: &dyn Rows,
         key: RollupKey,
     ) -> Result<Hold<'_, RollupKey, Option<QuartersRow>>, ApplyError> {
-        // The clock never goes back, so an hour that begins with this command has no row yet.
+        // The clock never moves backward, so an hour that starts with this command has no row yet.
         let is_fresh = key.hour >= self.work.fresh_hour;
         let load = || {
             let row = if is_fresh { None } else { read(rows, key)? };
@@ -345,7 +347,7 @@ impl Shard {
         self.rollups.hold(key, self.work.tick, load)?.ok_or_else(|| corrupt("roll-up", "the row is missing"))
     }
 
-    /// The key of a label's roll-up, or that of the common one if there are too many labels.
+    /// Returns the key of a label's rollup, or the key of the shared rollup if there are too many labels.
     fn label_key(&mut self, rows: &dyn Rows, site: SiteId, hour: u32, label: &str) -> Result<RollupKey, ApplyError> {
         let key = RollupKey { site, kind: ReportKind::Label, hour, id: label_id(label) };
         let of_site = RollupKey { site, kind: ReportKind::Site, hour, id: 0 };
@@ -362,7 +364,7 @@ impl Shard {
         Ok(key)
     }
 
-    /// Deletes roll-ups that are too old, a limited number at a time.
+    /// Deletes rollups that are too old, a limited number at a time.
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
         let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_HOURS_KEPT);
         let mut old = BTreeSet::new();
@@ -375,12 +377,12 @@ impl Shard {
         }
         if old.len() >= ROLLUP_SWEEP_MAX {
             let due_ms = self.work.clock_ms.saturating_add(1);
-            self.dues.put(Due { due_ms, site, session: SWEEP }, self.work.tick, DueRow::Sweep);
+            self.timers.put(TimerKey { due_ms, site, session: SWEEP }, self.work.tick, TimerRow::Sweep);
         }
         Ok(())
     }
 
-    /// The oldest roll-ups of a kind from before `first_kept`, from memory and rows.
+    /// The oldest rollups of a kind from before `first_kept`, from memory and rows.
     fn oldest(
         &self,
         rows: &dyn Rows,
@@ -396,7 +398,7 @@ impl Shard {
         rows.scan(&keys::rollups(site, kind), None, false, &mut |key, _| {
             let Some((hour, id)) = keys::last_hour(key).filter(|(hour, _)| *hour < first_kept) else { return false };
             let key = RollupKey { site, kind, hour, id };
-            // Skip roll-ups that were deleted, but whose rows still exist.
+            // Skip rollups that were deleted, but whose rows still exist.
             if self.rollups.peek(&key).is_none_or(Option::is_some) {
                 found.insert(key);
             }
@@ -413,18 +415,18 @@ impl Shard {
     }
 }
 
-/// Reads a roll-up from its row.
+/// Reads a rollup from its row.
 fn read(rows: &dyn Rows, key: RollupKey) -> Result<Option<QuartersRow>, ApplyError> {
     rows.get(&keys::rollup(key))?.map(|bytes| decode(&bytes)).transpose()
 }
 
-/// Decodes a roll-up, whichever version wrote it.
+/// Decodes a rollup written by any version.
 pub(crate) fn decode(bytes: &[u8]) -> Result<QuartersRow, ApplyError> {
     let rollup = match bytes.first() == Some(&QuartersRow::TAG) {
         true => rows::decode("roll-up", bytes)?,
         false => QuartersRow { row: rows::decode("roll-up", bytes)?, later: Vec::new() },
     };
-    rows::counted("roll-up", &[rollup.row.labels])?;
+    rows::check_counters("roll-up", &[rollup.row.labels])?;
     let is_well_formed = rollup.row.figures.is_well_formed()
         && rollup
             .later
@@ -434,7 +436,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<QuartersRow, ApplyError> {
     if is_well_formed { Ok(rollup) } else { Err(corrupt("roll-up", "a count is out of range")) }
 }
 
-/// The bytes of a roll-up's row. Those without later quarters are as they always were.
+/// Encodes a rollup. One without later quarters keeps the format from before version 3.
 pub(crate) fn encode(rollup: &QuartersRow) -> Vec<u8> {
     if rollup.later.is_empty() { proto::codec::encode(&rollup.row) } else { proto::codec::encode(rollup) }
 }

@@ -1,5 +1,6 @@
 //! Stores the SLA schedules of sites, and counts met and breached targets. Every shard has a copy of each schedule.
-//! Invariant: a wait is counted once, by the command that ends it. Until then, reports compute its breach from the open conversation.
+//! Invariant: a wait is counted once, by the command that ends it. Until then, reports compute its breach from the open
+//! conversation.
 
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
@@ -8,14 +9,14 @@ use crate::reports::rollup::{Scope, Tally};
 use crate::session::Session;
 use crate::state::cache::{Table, Weight};
 use crate::state::keys;
-use crate::state::rows::{self, Rows, TalkRow};
+use crate::state::rows::{self, Rows, StatsRow};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::client::{SlaClock, SlaTarget};
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::sla::SlaSchedule;
 
-/// A site's SLA. Since version 4.
+/// A site's SLA. Added in version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SlaRow {
     pub schedule: SlaSchedule,
@@ -47,7 +48,7 @@ impl Work {
     }
 }
 
-impl TalkRow {
+impl StatsRow {
     /// The deadlines of the visitor's oldest unanswered message.
     pub(crate) fn sla_clock(&self, schedule: &SlaSchedule, team: Option<TeamId>) -> Option<SlaClock> {
         let target = if self.first_ms > 0 { SlaTarget::FirstResponse } else { SlaTarget::NextResponse };
@@ -59,14 +60,15 @@ impl Session {
     /// The deadlines of the last conversation, whether it is open or not. No target applies while a bot has it.
     pub(crate) fn sla_clock(&self, work: &Work) -> Option<SlaClock> {
         let schedule = work.sla(self.site).filter(|_| self.bot.active().is_none())?;
-        self.talk.row().sla_clock(schedule, self.team())
+        self.stats.row().sla_clock(schedule, self.team())
     }
 
     pub(super) fn sla_scope(&self, agent: Option<AgentId>) -> Scope {
         Scope::of(self.site, Some(self.team().unwrap_or(ALL_AGENTS)), agent)
     }
 
-    /// Counts an agent's reply. A breach counts at its due time, where reports have shown it since.
+    /// Counts an agent's reply. A breach is counted at its due time, because reports have already been showing it
+    /// there.
     pub(super) fn count_sla_reply(&self, work: &mut Work, agent: AgentId) {
         let Some(SlaClock { target, due_ms, .. }) = self.sla_clock(work) else { return };
         let tally = if work.clock_ms <= due_ms { Tally::SlaMet(target) } else { Tally::SlaBreached(target) };

@@ -1,5 +1,5 @@
-//! Checks and applies acts: what people do in a session besides writing messages.
-//! Invariant: an act that was refused has changed nothing.
+//! Validates and applies acts, which are the actions in a session other than messages.
+//! Invariant: a rejected act changes nothing.
 
 use crate::apply::Work;
 use crate::archive::{files_of, is_message};
@@ -20,96 +20,98 @@ use proto::model::action::{Act, Whose};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Who does an act, and when.
+/// Who performs an act, and when.
 #[derive(Clone, Copy)]
 pub(crate) struct Author {
     pub party: Party,
-    /// The site of an agent or a system.
+    /// The site of the agent or system that performs the act.
     pub site: Option<SiteId>,
     pub now_ms: u64,
-    /// The version in force for the shard.
+    /// The active version for the shard.
     pub version: u16,
 }
 
 impl Session {
-    /// Why the act is refused; `None`: it is allowed.
+    /// Returns the reason to reject the act, or `None` if it is allowed.
     pub(crate) fn check_act(
         &self,
         rows: &dyn Rows,
         id: SessionId,
-        doer: Author,
+        author: Author,
         act: &Act,
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
             // The platform would keep showing the original.
             Act::Edit { .. } | Act::Recall { .. } | Act::React { .. }
-                if self.link.get().is_some() && doer.party != Party::Visitor =>
+                if self.link.get().is_some() && author.party != Party::Visitor =>
             {
                 Some(Rejection::ActInvalid)
             }
             Act::Edit { seq, .. } if self.is_encrypted_event(rows, id, *seq)? => Some(Rejection::PlainText),
             Act::Note { text, mentions } => self
-                .check_site(doer)
+                .check_site(author)
                 .or_else(|| check_text(text))
                 .or_else(|| (mentions.len() > MENTIONS_MAX).then_some(Rejection::ActInvalid)),
-            Act::Label { label, on } => self.check_site(doer).or_else(|| self.check_label(label, *on)),
+            Act::Label { label, on } => self.check_site(author).or_else(|| self.check_label(label, *on)),
             Act::React { seq, emoji, .. } => {
-                match self.check_sender_allowed(doer).or_else(|| check_emoji(emoji, doer.version)) {
+                match self.check_sender_allowed(author).or_else(|| check_emoji(emoji, author.version)) {
                     None => (!self.is_target(rows, id, *seq)?).then_some(Rejection::TargetInvalid),
                     refusal => refusal,
                 }
             }
-            Act::Edit { seq, text } => match self.check_sender_allowed(doer).or_else(|| check_text(text)) {
-                None => self.check_own(rows, id, doer, *seq, EDIT_WITHIN_MS)?,
+            Act::Edit { seq, text } => match self.check_sender_allowed(author).or_else(|| check_text(text)) {
+                None => self.check_own(rows, id, author, *seq, EDIT_WITHIN_MS)?,
                 refusal => refusal,
             },
-            Act::Recall { seq } => match self.check_sender_allowed(doer) {
-                None => self.check_own(rows, id, doer, *seq, RECALL_WITHIN_MS)?,
+            Act::Recall { seq } => match self.check_sender_allowed(author) {
+                None => self.check_own(rows, id, author, *seq, RECALL_WITHIN_MS)?,
                 refusal => refusal,
             },
-            Act::Snooze { conversation, until_ms } => self.check_snooze(doer, *conversation, *until_ms),
-            // Supervisors and API keys wake the snoozed conversations of others in the name of the site.
+            Act::Snooze { conversation, until_ms } => self.check_snooze(author, *conversation, *until_ms),
+            // Supervisors and API keys act on behalf of the site when they wake another agent's snoozed conversation.
             Act::Reopen { conversation }
-                if doer.party == Party::System && doer.version >= 4 && self.is_snoozed(*conversation) =>
+                if author.party == Party::System && author.version >= 4 && self.is_snoozed(*conversation) =>
             {
-                self.check_site(doer)
+                self.check_site(author)
             }
-            Act::Reopen { conversation } => self.check_agent(doer).or_else(|| self.check_reopen(doer, *conversation)),
-            Act::Rate { conversation, score, comment } => self.check_rating(doer, *conversation, *score, comment),
+            Act::Reopen { conversation } => {
+                self.check_agent(author).or_else(|| self.check_reopen(author, *conversation))
+            }
+            Act::Rate { conversation, score, comment } => self.check_rating(author, *conversation, *score, comment),
             Act::Attribute { whose, name, value } => {
-                self.check_site(doer).or_else(|| self.check_attribute(*whose, name, value.as_deref()))
+                self.check_site(author).or_else(|| self.check_attribute(*whose, name, value.as_deref()))
             }
             // Only a mail from the other session adds this act.
             Act::Merge { .. } => Some(Rejection::NotYours),
             // Only `Shard::prompt` adds this act: see `proactive`.
             Act::Prompt { .. } => Some(Rejection::ActInvalid),
             Act::Invite { text, until_ms } => {
-                self.check_agent(doer).or_else(|| self.check_invite(doer.now_ms, text, *until_ms))
+                self.check_agent(author).or_else(|| self.check_invite(author.now_ms, text, *until_ms))
             }
-            Act::Decline { seq } => self.check_decline(doer, *seq),
+            Act::Decline { seq } => self.check_decline(author, *seq),
             Act::Ask { text, choices } => {
-                let is_system = doer.party == Party::System;
-                let refusal = if is_system { self.check_site(doer) } else { Some(Rejection::NotYours) };
+                let is_system = author.party == Party::System;
+                let refusal = if is_system { self.check_site(author) } else { Some(Rejection::NotYours) };
                 refusal.or_else(|| check_text(text)).or_else(|| check_choices(choices))
             }
         })
     }
 
     /// Refuses parties that may not write in this session, and visitors who are blocked.
-    pub(crate) fn check_sender_allowed(&self, doer: Author) -> Option<Rejection> {
-        self.check_write_access(doer.party).or_else(|| self.check_visitor(doer.party, doer.now_ms))
+    pub(crate) fn check_sender_allowed(&self, author: Author) -> Option<Rejection> {
+        self.check_write_access(author.party).or_else(|| self.check_visitor(author.party, author.now_ms))
     }
 
-    /// Allows agents and systems of the session's site, whoever has the conversation.
-    pub(crate) fn check_site(&self, doer: Author) -> Option<Rejection> {
-        let is_of_site = doer.party != Party::Visitor && doer.site == Some(self.site);
+    /// Allows agents and systems of the session's site, regardless of who has the conversation.
+    pub(crate) fn check_site(&self, author: Author) -> Option<Rejection> {
+        let is_of_site = author.party != Party::Visitor && author.site == Some(self.site);
         (!is_of_site).then_some(Rejection::NotYours)
     }
 
     /// Allows agents of the session's site only.
-    fn check_agent(&self, doer: Author) -> Option<Rejection> {
-        let is_agent = matches!(doer.party, Party::Agent(_));
-        if is_agent { self.check_site(doer) } else { Some(Rejection::NotYours) }
+    fn check_agent(&self, author: Author) -> Option<Rejection> {
+        let is_agent = matches!(author.party, Party::Agent(_));
+        if is_agent { self.check_site(author) } else { Some(Rejection::NotYours) }
     }
 
     fn check_label(&self, label: &str, on: bool) -> Option<Rejection> {
@@ -127,20 +129,20 @@ impl Session {
         self.labels.binary_search_by(|known| known.as_str().cmp(label)).is_ok()
     }
 
-    /// The message at `seq`; `None` if it is no message or was recalled.
+    /// Returns the message at `seq`, or `None` if that event is not a message or was recalled.
     fn target(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<Option<Arc<Event>>, ApplyError> {
         Ok(self.log.find(rows, id, seq)?.filter(|event| is_message(&event.body)))
     }
 
     /// True if there is a message at `seq`. Archived events are looked up by their marks, without reading the archive.
     fn is_target(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
-        match seq <= self.log.cold.last() {
-            true => Ok(self.log.cold.is_message(seq)),
+        match seq <= self.log.archived.last() {
+            true => Ok(self.log.archived.is_message(seq)),
             false => Ok(self.target(rows, id, seq)?.is_some()),
         }
     }
 
-    /// Refuses an answer to something that is no message.
+    /// Rejects a reply to an event that is not a message.
     pub(crate) fn check_reply_to(
         &self,
         rows: &dyn Rows,
@@ -151,23 +153,23 @@ impl Session {
         Ok((!self.is_target(rows, id, seq)?).then_some(Rejection::TargetInvalid))
     }
 
-    /// Allows a message of the doer's own that is neither too old nor too far back.
+    /// Allows only the author's own message, and only if it is neither too old nor too many events back.
     fn check_own(
         &self,
         rows: &dyn Rows,
         id: SessionId,
-        doer: Author,
+        author: Author,
         seq: u64,
         within_ms: u64,
     ) -> Result<Option<Rejection>, ApplyError> {
-        if seq <= self.log.cold.last() {
-            let is_late = self.log.cold.is_message(seq);
+        if seq <= self.log.archived.last() {
+            let is_late = self.log.archived.is_message(seq);
             return Ok(Some(if is_late { Rejection::TooLate } else { Rejection::TargetInvalid }));
         }
-        let is_own = |event: &Arc<Event>| event.body.message_author() == Some(doer.party);
+        let is_own = |event: &Arc<Event>| event.body.message_author() == Some(author.party);
         let Some(event) = self.target(rows, id, seq)?.filter(is_own) else { return Ok(Some(Rejection::TargetInvalid)) };
         // A messaging platform has its own time limits.
-        let is_old = doer.now_ms > event.ts_ms + within_ms && self.link.get().is_none();
+        let is_old = author.now_ms > event.ts_ms + within_ms && self.link.get().is_none();
         let is_late = is_old || self.log.head() - seq > SEEN_LOOK_MAX;
         Ok(is_late.then_some(Rejection::TooLate))
     }
@@ -176,45 +178,46 @@ impl Session {
         self.open.is_some_and(|open| open.number == conversation && open.snoozed.is_some())
     }
 
-    fn check_snooze(&self, doer: Author, conversation: u64, until_ms: u64) -> Option<Rejection> {
+    fn check_snooze(&self, author: Author, conversation: u64, until_ms: u64) -> Option<Rejection> {
         let open = self.open.filter(|open| open.number == conversation);
-        let is_time = doer.now_ms < until_ms && until_ms - doer.now_ms <= SNOOZE_MS_MAX;
-        match (doer.party, open) {
+        let is_valid_time = author.now_ms < until_ms && until_ms - author.now_ms <= SNOOZE_MS_MAX;
+        match (author.party, open) {
             (Party::Visitor, _) => Some(Rejection::NotYours),
             (_, None) => Some(Rejection::ConversationClosed),
             (Party::Agent(agent), Some(open)) if open.agent == Some(agent) => {
-                (!is_time).then_some(Rejection::ActInvalid)
+                (!is_valid_time).then_some(Rejection::ActInvalid)
             }
-            // A plug-in or an API key snoozes the conversation for its agent.
-            (Party::System, Some(open)) if doer.version >= 4 && open.agent.is_some() => {
-                self.check_site(doer).or((!is_time).then_some(Rejection::ActInvalid))
+            // A plugin or an API key snoozes the conversation for its agent.
+            (Party::System, Some(open)) if author.version >= 4 && open.agent.is_some() => {
+                self.check_site(author).or((!is_valid_time).then_some(Rejection::ActInvalid))
             }
             _ => Some(Rejection::NotYours),
         }
     }
 
-    /// Allows any agent to reopen the last conversation after it was closed. Since version 2, the agent who snoozed a conversation can also bring it
-    /// back early. Since version 3, an agent can write first to a visitor who never had a conversation: 0 opens the first one.
-    fn check_reopen(&self, doer: Author, conversation: u64) -> Option<Rejection> {
-        let can = match self.open {
-            None if conversation == 0 => doer.version >= 3 && self.conversations == 0 && self.merged_into.is_none(),
+    /// Allows any agent to reopen the last conversation after it was closed. Since version 2, the agent who snoozed a
+    /// conversation can also wake it early. Since version 3, an agent can start a visitor's first conversation by
+    /// reopening conversation 0.
+    fn check_reopen(&self, author: Author, conversation: u64) -> Option<Rejection> {
+        let is_allowed = match self.open {
+            None if conversation == 0 => author.version >= 3 && self.conversations == 0 && self.merged_into.is_none(),
             None => self.conversations == conversation,
-            Some(open) if doer.version >= 2 && open.number == conversation => match open.snoozed {
-                Some(snoozed) if doer.party != Party::Agent(snoozed.agent) => return Some(Rejection::NotYours),
+            Some(open) if author.version >= 2 && open.number == conversation => match open.snoozed {
+                Some(snoozed) if author.party != Party::Agent(snoozed.agent) => return Some(Rejection::NotYours),
                 snoozed => snoozed.is_some(),
             },
             Some(_) => false,
         };
-        (!can).then_some(Rejection::Changed)
+        (!is_allowed).then_some(Rejection::Changed)
     }
 
     /// A visitor may change the rating until the next conversation.
-    fn check_rating(&self, doer: Author, conversation: u64, score: u8, comment: &str) -> Option<Rejection> {
+    fn check_rating(&self, author: Author, conversation: u64, score: u8, comment: &str) -> Option<Rejection> {
         match () {
-            () if doer.party != Party::Visitor => Some(Rejection::NotYours),
+            () if author.party != Party::Visitor => Some(Rejection::NotYours),
             () if conversation == 0 || conversation != self.conversations => Some(Rejection::Changed),
             () if !(1..=SCORE_MAX).contains(&score) || comment.len() > COMMENT_BYTES_MAX => Some(Rejection::ActInvalid),
-            () => self.check_visitor(doer.party, doer.now_ms),
+            () => self.check_visitor(author.party, author.now_ms),
         }
     }
 
@@ -222,18 +225,18 @@ impl Session {
         let is_text = |text: &str, bytes_max: usize| {
             !text.trim().is_empty() && text.len() <= bytes_max && !text.chars().any(char::is_control)
         };
-        let of_it = self.attributes.iter().filter(|row| row.whose == whose);
-        let is_known = of_it.clone().any(|row| row.name == name);
+        let same_owner = self.attributes.iter().filter(|row| row.whose == whose);
+        let is_known = same_owner.clone().any(|row| row.name == name);
         match () {
             () if !is_text(name, ATTRIBUTE_NAME_BYTES_MAX) => Some(Rejection::ActInvalid),
             () if value.is_some_and(|value| !is_text(value, ATTRIBUTE_BYTES_MAX)) => Some(Rejection::ActInvalid),
             () if whose == Whose::Conversation && self.conversations == 0 => Some(Rejection::ConversationClosed),
-            () if value.is_some() && !is_known && of_it.count() >= ATTRIBUTES_MAX => Some(Rejection::ActInvalid),
+            () if value.is_some() && !is_known && same_owner.count() >= ATTRIBUTES_MAX => Some(Rejection::ActInvalid),
             () => None,
         }
     }
 
-    /// Refuses what a blocked visitor sends.
+    /// Rejects sends from a blocked visitor.
     pub(crate) fn check_visitor(&self, from: Party, now_ms: u64) -> Option<Rejection> {
         let is_blocked = from == Party::Visitor && self.blocked_ms.is_some_and(|until_ms| now_ms < until_ms);
         is_blocked.then_some(Rejection::Blocked)
@@ -266,7 +269,7 @@ impl Session {
         rows: &dyn Rows,
         id: SessionId,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         (party, seq): (Party, u64),
         act: Act,
     ) -> Result<Vec<AttachmentId>, ApplyError> {
@@ -278,12 +281,12 @@ impl Session {
             }
             Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => return self.recall(rows, id, seq),
-            Act::Snooze { until_ms, .. } => self.snooze(id, work, dues, until_ms),
+            Act::Snooze { until_ms, .. } => self.snooze(id, work, timers, until_ms),
             Act::Reopen { conversation } => {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {
-                    self.wake(id, work, dues);
+                    self.wake(id, work, timers);
                     if let (Party::Agent(agent), 4..) = (party, work.version) {
-                        self.give_back(id, work, agent);
+                        self.assign_back(id, work, agent);
                     }
                 } else if let Party::Agent(agent) = party {
                     match conversation {
@@ -309,7 +312,8 @@ impl Session {
         Ok(Vec::new())
     }
 
-    /// Empties a message and all edits of it, so that none of its texts remains. Returns its attachments, which must be deleted too.
+    /// Clears a message and all of its edits, so that no version of its text remains. Returns its attachments, which
+    /// must be deleted too.
     fn recall(&mut self, rows: &dyn Rows, id: SessionId, target: u64) -> Result<Vec<AttachmentId>, ApplyError> {
         let range = HistoryRange::After(target - 1);
         let page = history::read(rows, id, &self.log, range, usize::MAX, usize::MAX)?;
@@ -334,10 +338,10 @@ impl Session {
             Some((event.seq, body))
         };
         let changes: BTreeMap<u64, EventBody> = page.events.iter().filter_map(emptied).collect();
-        let gone =
+        let files =
             page.events.iter().filter(|event| event.seq == target).flat_map(|event| files_of(&event.body)).collect();
         self.log.amend(rows, id, changes)?;
-        Ok(gone)
+        Ok(files)
     }
 }
 
@@ -345,8 +349,8 @@ pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
     let is_choice = |text: &String| {
         !text.trim().is_empty() && text.len() <= CHOICE_BYTES_MAX && !text.chars().any(char::is_control)
     };
-    let are_some = (1..=CHOICES_MAX).contains(&choices.len());
-    (!are_some || !choices.iter().all(is_choice)).then_some(Rejection::ActInvalid)
+    let is_valid_count = (1..=CHOICES_MAX).contains(&choices.len());
+    (!is_valid_count || !choices.iter().all(is_choice)).then_some(Rejection::ActInvalid)
 }
 
 fn check_emoji(emoji: &str, version: u16) -> Option<Rejection> {

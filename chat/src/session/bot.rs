@@ -1,6 +1,7 @@
-//! A bot's part of a conversation: taking it, answering questions, and handing it off. The leader runs the pipeline that finds the answers.
-//! Invariant: a bot gets a conversation only when it opens, answers each question at most once, and writes nothing after it has lost the
-//! conversation. The desk learns of the conversation at the handoff.
+//! The bot's part of a conversation: taking it, answering questions, and handing it off. The leader runs the pipeline
+//! that finds the answers.
+//! Invariant: a bot gets a conversation only when it opens, answers each question at most once, and writes nothing
+//! after it has lost the conversation. The desk learns of the conversation at the handoff.
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_all;
@@ -13,8 +14,8 @@ use crate::session::snooze::NO_SITE;
 use crate::session::{self, Session};
 use crate::state::cache::Mark;
 use crate::state::keys;
-use crate::state::rows::{self, BotRow, Changes, DueRow, OpenRow, Rows};
-use crate::state::timers::{Due, TimerQueue};
+use crate::state::rows::{self, BotRow, Changes, OpenRow, Rows, TimerRow};
+use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{BotId, SessionId, TeamId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
@@ -22,10 +23,10 @@ use proto::model::bot::{BotAnswer, BotRecord, Candidate, HandoffReason, Step};
 use proto::model::desk::Ask;
 use proto::text::Text;
 
-/// The reason with which an idle conversation is closed.
+/// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
 
-/// The bot of the open conversation, in a row of its own.
+/// The bot of the open conversation, in a separate row.
 #[derive(Default)]
 pub(crate) struct BotState {
     /// Boxed and optional, because most sessions have none.
@@ -80,18 +81,19 @@ impl BotRow {
         self.has_answered && self.missed.is_empty() && !self.has_question()
     }
 
-    fn timer(&self, session: SessionId) -> Due {
-        Due { due_ms: self.due_ms, site: NO_SITE, session }
+    fn timer(&self, session: SessionId) -> TimerKey {
+        TimerKey { due_ms: self.due_ms, site: NO_SITE, session }
     }
 
-    /// Sets the deadline of the pending question or, without one, the time when the idle conversation closes.
-    fn restart_timer(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
+    /// Sets the timer to the pending question's deadline. Without a pending question, the timer closes the idle
+    /// conversation.
+    fn restart_timer(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
         if self.due_ms > 0 {
-            dues.remove(self.timer(id), work.tick);
+            timers.remove(self.timer(id), work.tick);
         }
         let within_ms = if self.has_question() { self.terms.answer_ms } else { self.terms.idle_ms };
         self.due_ms = work.clock_ms.saturating_add(u64::from(within_ms));
-        dues.put(self.timer(id), work.tick, DueRow::Bot { bot: self.terms.bot, has_question: self.has_question() });
+        timers.put(self.timer(id), work.tick, TimerRow::Bot { bot: self.terms.bot, has_question: self.has_question() });
     }
 
     fn note_miss(&mut self, question_seq: u64) {
@@ -128,13 +130,14 @@ impl Session {
         true
     }
 
-    /// Passes the visitor's message at `seq` to the bot, if one has the conversation. A further message keeps the earlier deadline.
-    pub(crate) fn ask_bot(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, seq: u64) {
+    /// Passes the visitor's message at `seq` to the bot, if one has the conversation. A follow-up message keeps the
+    /// earlier deadline.
+    pub(crate) fn ask_bot(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, seq: u64) {
         let Some(row) = self.bot.change() else { return };
         let had_question = row.has_question();
         row.asked_seq = seq;
         if !had_question {
-            row.restart_timer(id, work, dues);
+            row.restart_timer(id, work, timers);
         }
         work.effect(Effect::Bot { session: id });
     }
@@ -144,34 +147,34 @@ impl Session {
         &mut self,
         id: SessionId,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         reason: HandoffReason,
         team: Option<TeamId>,
     ) {
         let Some(row) = self.bot.active() else { return };
         let question_seq = row.missed.last().copied().filter(|_| !row.has_question()).unwrap_or(row.asked_seq);
         let record = BotRecord { question_seq, handoff: Some(reason), ..BotRecord::default() };
-        self.queue_from_bot(id, work, dues, record, team);
+        self.queue_from_bot(id, work, timers, record, team);
     }
 
     fn queue_from_bot(
         &mut self,
         id: SessionId,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         record: BotRecord,
         team: Option<TeamId>,
     ) {
         let (site, Some(open)) = (self.site, self.open) else { return };
         let Some(row) = self.bot.change() else { return };
         row.is_active = false;
-        dues.remove(row.timer(id), work.tick);
+        timers.remove(row.timer(id), work.tick);
         let (bot, name, team) = (row.terms.bot, Text::from(&*row.terms.name), team.or(row.team).or(row.terms.team));
         work.tally_bot(site, bot, Tally::Requeued);
         row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::Requeued));
         let conversation = open.number;
-        let first_seq = self.append(id, work, dues, EventBody::Queued { by: Party::Bot(bot), conversation });
-        self.append(id, work, dues, EventBody::BotRecord { bot, name, record: Box::new(record) });
+        let first_seq = self.append(id, work, timers, EventBody::Queued { by: Party::Bot(bot), conversation });
+        self.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         self.open = Some(OpenRow { first_seq, waits_again: true, team, ..open });
         self.count_handed_off(work);
         let ask = Box::new(Ask { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
@@ -179,12 +182,13 @@ impl Session {
         work.effect(Effect::Bot { session: id });
     }
 
-    /// Deletes the bot's row after the conversation was closed. If agents replied to questions that the bot missed, admins get them for review.
-    pub(crate) fn end_bot(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, has_reply: bool) {
+    /// Deletes the bot's row after the conversation was closed. If agents replied to questions that the bot missed,
+    /// admins get them for review.
+    pub(crate) fn end_bot(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, has_reply: bool) {
         let Some(row) = self.bot.row.take() else { return };
         self.bot.mark.touch();
         if row.is_active {
-            dues.remove(row.timer(id), work.tick);
+            timers.remove(row.timer(id), work.tick);
             work.effect(Effect::Bot { session: id });
             if row.is_resolved() {
                 work.tally_bot(self.site, row.terms.bot, Tally::Closed);
@@ -196,19 +200,19 @@ impl Session {
         }
     }
 
-    fn append(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, body: EventBody) -> u64 {
+    fn append(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, body: EventBody) -> u64 {
         let event = self.log.append(work.clock_ms, body);
         let seq = event.seq;
-        self.publish(id, work, dues, event);
+        self.publish(id, work, timers, event);
         seq
     }
 
     /// Updates the bot's row and the reports for an answer.
-    fn note_answer(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, answer: &BotAnswer) {
+    fn note_answer(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, answer: &BotAnswer) {
         let (site, record) = (self.site, &answer.record);
         let Some(row) = self.bot.change() else { return };
         row.answered_seq = record.question_seq;
-        row.restart_timer(id, work, dues);
+        row.restart_timer(id, work, timers);
         if answer.is_clarification {
             row.has_answered = false;
         } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin)) {
@@ -243,7 +247,7 @@ impl Shard {
         bot: BotId,
         answer: BotAnswer,
     ) -> Result<Reply, ApplyError> {
-        let (work, dues) = (&mut self.work, &mut self.dues);
+        let (work, timers) = (&mut self.work, &mut self.timers);
         let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
@@ -258,7 +262,7 @@ impl Shard {
             return Ok(Reply::Rejected(refusal));
         }
         let (session, from) = (held.change(), Party::Bot(bot));
-        session.note_answer(id, work, dues, &answer);
+        session.note_answer(id, work, timers, &answer);
         let BotAnswer { text, choices, acts, record, team, close, .. } = answer;
         let has_text = !text.is_empty();
         let of_act = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
@@ -270,23 +274,23 @@ impl Shard {
             } else {
                 of_act(cid, Act::Ask { text, choices })
             };
-            session.append(id, work, dues, body);
+            session.append(id, work, timers, body);
             session.count_message(work, from);
         }
         let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
         for act in acts {
             let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
             if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
-                let seq = session.append(id, work, dues, of_act("".into(), act.clone()));
-                session.do_act(rows, id, work, dues, (from, seq), act)?;
+                let seq = session.append(id, work, timers, of_act("".into(), act.clone()));
+                session.do_act(rows, id, work, timers, (from, seq), act)?;
             }
         }
         if record.handoff.is_some() {
-            session.queue_from_bot(id, work, dues, record, team);
+            session.queue_from_bot(id, work, timers, record, team);
             return Ok(Reply::Done);
         }
         if has_text {
-            session.append(id, work, dues, EventBody::BotRecord { bot, name, record: Box::new(record) });
+            session.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         }
         let has_question = session.bot.active().is_some_and(BotRow::has_question);
         drop(held);
@@ -310,7 +314,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         if session.bot.active().is_some() && session.open.is_some_and(|open| open.first_seq <= seen) {
-            session.change().hand_off(id, work, &mut self.dues, reason, None);
+            session.change().hand_off(id, work, &mut self.timers, reason, None);
         }
         Ok(Reply::Done)
     }
@@ -325,12 +329,13 @@ impl Shard {
         }
     }
 
-    /// The conversations that bots have: the session, the bot, and whether a question is pending. `None` until the first `Tick` has loaded the timers.
+    /// Lists the conversations that bots have: the session, the bot, and whether a question is pending. Returns `None`
+    /// until the first `Tick` has loaded the timers.
     pub fn bot_conversations(&self) -> Option<Vec<(SessionId, BotId, bool)>> {
-        let of_bot = |(due, what): (Due, DueRow)| match what {
-            DueRow::Bot { bot, has_question } => Some((due.session, bot, has_question)),
+        let of_bot = |(due, timer): (TimerKey, TimerRow)| match timer {
+            TimerRow::Bot { bot, has_question } => Some((due.session, bot, has_question)),
             _ => None,
         };
-        Some(self.dues.all()?.filter_map(of_bot).collect())
+        Some(self.timers.all()?.filter_map(of_bot).collect())
     }
 }

@@ -1,5 +1,6 @@
 //! Links a session to a messaging platform, and queues the messages that the shard's leader sends to it.
-//! Invariant: a message for the visitor is queued in the command that appends it, and leaves the queue with an event that says sent or failed.
+//! Invariant: a message for the visitor is queued by the command that appends it. It leaves the queue with an event
+//! that marks it as sent or failed.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
@@ -9,9 +10,9 @@ use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
 use crate::state::cache::Mark;
 use crate::state::keys;
-use crate::state::rows::{self, Changes, DueRow, Rows};
+use crate::state::rows::{self, Changes, Rows, TimerRow};
 use crate::state::state_hash::Note;
-use crate::state::timers::{Due, TimerQueue};
+use crate::state::timers::{TimerKey, TimerQueue};
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Event, EventBody, Party};
@@ -24,9 +25,10 @@ use proto::model::desk::{About, Channel};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Sessions with waiting work have a timer at this time, which never comes. The timers are a durable list that is always in memory.
+/// Sessions with pending work get a timer at this time, which is never reached. This uses the timers as a durable list
+/// that is always in memory.
 pub(crate) const PARKED_MS: u64 = u64::MAX;
-/// The queued messages that are read at a time.
+/// How many queued messages are read at a time.
 const PENDING_MAX: usize = 32;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -36,7 +38,7 @@ pub(crate) struct ChannelRow {
 
 proto::frozen!(ChannelRow = 212,);
 
-/// The session's link, in a row of its own.
+/// The session's link, in a separate row.
 #[derive(Default)]
 pub(crate) struct LinkState {
     /// Boxed and optional, because most sessions have none.
@@ -49,7 +51,7 @@ pub(crate) struct LinkState {
 pub struct ChannelWork {
     pub site: SiteId,
     pub link: ChannelLink,
-    /// `None`: the message is in the archive.
+    /// The event is `None` if the message is archived.
     pub messages: Vec<(QueuedSend, Option<Arc<Event>>)>,
 }
 
@@ -98,7 +100,7 @@ impl LinkState {
     }
 }
 
-/// Whether the platform must get this event.
+/// Whether this event must be sent to the platform.
 fn is_outbound(body: &EventBody) -> bool {
     match body {
         EventBody::Message { from: Party::Visitor, .. } => false,
@@ -115,8 +117,8 @@ impl Session {
         !self.proofs.is_empty() || self.link.get().is_some_and(|link| link.to.is_verified)
     }
 
-    /// Passes on an event that was just appended: to subscribers and, if the session is linked, to the platform.
-    pub(crate) fn publish(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, event: Arc<Event>) {
+    /// Publishes a newly appended event to subscribers and, if the session is linked, to the platform.
+    pub(crate) fn publish(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
         let site = self.site;
         let Some(link) = self.link.change() else { return work.event(site, id, event) };
         work.event(site, id, event.clone());
@@ -127,11 +129,11 @@ impl Session {
             if link.queue.len() > CHANNEL_QUEUE_MAX {
                 self.fail_send(id, work, (event.seq, 0), FailureReason::Other, "too many messages are waiting".into());
             }
-            self.list_work(id, work, dues);
+            self.track_pending_work(id, work, timers);
         }
     }
 
-    /// Replaces a visitor's number with the choice that it selects.
+    /// If a visitor replies with the number of a choice, replaces the number with that choice's text.
     pub(crate) fn with_choice(&self, from: Party, mut content: SendContent) -> SendContent {
         if let (Party::Visitor, SendContent::Message { text, .. }) = (from, &mut content)
             && let Some(choice) = self.numbered_choice(text)
@@ -147,18 +149,20 @@ impl Session {
     }
 
     /// Removes the link, and with it the visitor's address.
-    pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
+    pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
         if self.link.row.take().is_some() {
             self.link.mark.touch();
-            self.list_work(id, work, dues);
+            self.track_pending_work(id, work, timers);
         }
     }
 
-    fn list_work(&self, id: SessionId, work: &Work, dues: &mut TimerQueue) {
-        let due = Due { due_ms: PARKED_MS, site: self.site, session: id };
+    fn track_pending_work(&self, id: SessionId, work: &Work, timers: &mut TimerQueue) {
+        let due = TimerKey { due_ms: PARKED_MS, site: self.site, session: id };
         match self.link.get().map(|link| (!link.queue.is_empty(), !link.downloads.is_empty())) {
-            None | Some((false, false)) => dues.remove(due, work.tick),
-            Some((has_sends, has_downloads)) => dues.put(due, work.tick, DueRow::Channel { has_sends, has_downloads }),
+            None | Some((false, false)) => timers.remove(due, work.tick),
+            Some((has_sends, has_downloads)) => {
+                timers.put(due, work.tick, TimerRow::Channel { has_sends, has_downloads })
+            }
         }
     }
 
@@ -239,7 +243,7 @@ impl Shard {
         if let ChannelChange::Open { visitor, channel, to, facts } = change {
             return self.open_link(rows, (id, site, visitor), (channel, account, to), facts);
         }
-        // An account reaches only the sessions that are linked to it.
+        // An account can access only the sessions that are linked to it.
         let is_linked = |one: &Session| one.site == site && one.link.get().is_some_and(|link| link.account == account);
         if self.with_session(rows, id, is_linked)? != Some(true) {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
@@ -322,21 +326,21 @@ impl Shard {
             ChannelChange::Resend { seq } => refusal = session.resend(id, work, seq),
             _ => {}
         }
-        session.list_work(id, work, &mut self.dues);
+        session.track_pending_work(id, work, &mut self.timers);
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))
     }
 
-    /// The work that waits for platforms. Empty until the first `Tick` has loaded the timers.
+    /// Returns the pending work for messaging platforms. It is empty until the first `Tick` has loaded the timers.
     pub fn channel_tasks(&self) -> Vec<(SessionId, ChannelTask)> {
-        let tasks = self.dues.from(PARKED_MS).flat_map(|(due, what)| {
-            let DueRow::Channel { has_sends, has_downloads } = what else { return [None, None] };
+        let tasks = self.timers.from(PARKED_MS).flat_map(|(due, timer)| {
+            let TimerRow::Channel { has_sends, has_downloads } = timer else { return [None, None] };
             let task = |task| (due.session, task);
             [has_sends.then(|| task(ChannelTask::Send)), has_downloads.then(|| task(ChannelTask::Download))]
         });
         tasks.flatten().collect()
     }
 
-    /// `None`: the session has no link.
+    /// Returns the session's link and queued messages, or `None` if it has no link.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn channel_work(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<ChannelWork>, ApplyError> {
@@ -344,7 +348,7 @@ impl Shard {
             let Some(link) = session.link.get() else { return Ok(None) };
             let mut messages = Vec::new();
             for queued in link.queue.iter().take(PENDING_MAX) {
-                let is_archived = queued.seq <= session.log.cold.last();
+                let is_archived = queued.seq <= session.log.archived.last();
                 messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
             }
             Ok(Some(ChannelWork { site: session.site, link: link.clone(), messages }))

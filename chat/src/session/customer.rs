@@ -1,5 +1,6 @@
-//! Creates, changes and reads customers: visitors with their contact details.
-//! Invariant: a change is applied completely or not at all, and a new email address ends the links that were sent to the old one.
+//! Creates, updates and reads customers, which are visitors with contact details.
+//! Invariant: a change is applied completely or not at all. A new email address invalidates the links that were sent to
+//! the old one.
 
 use crate::apply::Shard;
 use crate::limits::ATTRIBUTES_MAX;
@@ -35,7 +36,7 @@ pub struct Customer {
     pub last_ms: u64,
     pub blocked_ms: Option<u64>,
     pub merged_into: Option<SessionId>,
-    /// Whether the visitor was erased and nothing is known of them any more.
+    /// Whether the visitor was erased and no data about them remains.
     pub is_erased: bool,
 }
 
@@ -56,7 +57,7 @@ impl Shard {
     ) -> Result<Reply, ApplyError> {
         match change {
             CustomerChange::Set { by, create, values } => self.set_details(rows, (id, site), (by, create), values),
-            CustomerChange::Merge { into } => self.merge_by_hand(rows, id, site, into),
+            CustomerChange::Merge { into } => self.merge_manually(rows, id, site, into),
         }
     }
 
@@ -68,7 +69,7 @@ impl Shard {
         values: Vec<(String, Option<String>)>,
     ) -> Result<Reply, ApplyError> {
         let new = || create.map(|visitor| Session::new(site, visitor));
-        // Checked before the session is created, so that a refusal leaves nothing behind.
+        // Validate before creating the session, so that a rejection leaves nothing behind.
         let refusal = self.with_session(rows, id, |session| session.check_details(site, &values))?;
         match refusal.or_else(|| new().map(|session| session.check_details(site, &values))) {
             None => return Ok(Reply::Rejected(Rejection::UnknownSession)),
@@ -80,14 +81,14 @@ impl Shard {
         let Some(mut held) = self.sessions.hold(id, work.tick, load)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let address = held.known(EMAIL);
+        let address = held.detail(EMAIL);
         for (name, value) in values {
             let is_set = held.attribute(&name) == value.as_deref();
-            if is_set && (value.is_some() || held.known(&name).is_none()) {
+            if is_set && (value.is_some() || held.detail(&name).is_none()) {
                 continue;
             }
             let session = held.change();
-            // What the page reported would show again once the attribute is removed.
+            // Otherwise the page fact would reappear once the attribute is removed.
             session.about.facts.retain(|(fact, _)| value.is_some() || *fact != name);
             session.set_attribute(Whose::Visitor, name.clone(), value.clone());
             let act = Act::Attribute { whose: Whose::Visitor, name, value };
@@ -95,7 +96,7 @@ impl Shard {
             let event = session.log.append(work.clock_ms, body);
             work.event(site, id, event);
         }
-        let is_replaced = address.is_some() && held.known(EMAIL) != address;
+        let is_replaced = address.is_some() && held.detail(EMAIL) != address;
         drop(held);
         if is_replaced {
             self.revoke_email_keys(rows, id)?;
@@ -103,7 +104,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    fn merge_by_hand(
+    fn merge_manually(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -133,7 +134,7 @@ impl Session {
         row.map(|row| row.value.as_str())
     }
 
-    /// Whether the site knows this visitor as one of its users.
+    /// Whether the site has identified this visitor as one of its users.
     fn has_identity(&self) -> bool {
         !self.proofs.is_empty() || self.attribute("user").is_some() || self.link.get().is_some()
     }
@@ -154,9 +155,9 @@ impl Session {
         let has_facts = !self.about.facts.is_empty();
         Customer {
             visitor: self.visitor,
-            name: self.known("name"),
-            email: self.known(EMAIL),
-            phone: self.known("phone"),
+            name: self.detail("name"),
+            email: self.detail(EMAIL),
+            phone: self.detail("phone"),
             attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
             is_identified: self.is_identified(),
             channel: self.about.channel,

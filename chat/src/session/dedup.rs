@@ -1,5 +1,5 @@
-//! Recognises repeated sends: remembers the answer to every send, by device.
-//! Invariant: a send that was answered once gets the same answer for ever.
+//! Detects duplicate sends by storing the reply to every send, per device.
+//! Invariant: every retry of a send gets the original reply, with no time limit.
 
 use crate::limits::{CIDS_CACHED_MAX, DEVICES_CACHED_MAX, PAGE_SENDS, PAGES_CACHED_MAX};
 use crate::outcome::ApplyError;
@@ -12,7 +12,7 @@ use proto::testing::mutants::Mutant;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-/// The devices that sent in one session. Those that are not in memory have rows.
+/// The devices that have sent in one session. Devices that are not cached are stored in rows.
 #[derive(Default)]
 pub(crate) struct Devices {
     /// Sorted by party and name.
@@ -28,7 +28,8 @@ pub(crate) struct Device {
     party: Party,
     name: String,
     pub last_n: u64,
-    /// The number of all unnumbered sends. If `cids` has as many, an unknown `cid` is new, and no row must be read.
+    /// The total number of unnumbered sends. If `cids` holds all of them, an unknown `cid` is new, and no row needs to
+    /// be read.
     cid_total: u64,
     /// The sends of the last page, which is not full yet.
     page: Vec<SentRow>,
@@ -39,12 +40,12 @@ pub(crate) struct Device {
     used: u64,
 }
 
-/// What memory says about a send.
-pub(crate) enum Known {
+/// The result of looking up a send in memory.
+pub(crate) enum Lookup {
     Sent(SentRow),
     New,
-    /// Only a row can tell.
-    Unread,
+    /// The send is not cached, so a row must be read.
+    NotCached,
 }
 
 const DEVICE_BYTES: usize = size_of::<Device>() + 64 + PAGE_SENDS as usize * size_of::<SentRow>();
@@ -73,7 +74,7 @@ impl Devices {
         &self.cached[at]
     }
 
-    /// Loads a device from its row. `Err` has the index at which a new device belongs.
+    /// Loads a device from its row. The inner `Err` holds the index at which a new device belongs.
     pub(crate) fn load(
         &mut self,
         rows: &dyn Rows,
@@ -101,12 +102,12 @@ impl Devices {
         self.bytes += DEVICE_BYTES;
     }
 
-    /// Remembers the answer to a new send.
+    /// Stores the reply to a new send.
     pub(crate) fn record(&mut self, at: usize, tick: u64, (n, cid): (u64, &str), sent: SentRow) {
         if n == 0 { self.record_cid(at, tick, cid, sent) } else { self.record_numbered(at, tick, sent) }
     }
 
-    /// Remembers the answer to the numbered send `last_n + 1`.
+    /// Stores the reply to the numbered send `last_n + 1`.
     fn record_numbered(&mut self, at: usize, tick: u64, sent: SentRow) {
         let device = &mut self.cached[at];
         device.mark.touch();
@@ -120,7 +121,7 @@ impl Devices {
         }
     }
 
-    /// Remembers the answer to a new unnumbered send.
+    /// Stores the reply to a new unnumbered send.
     fn record_cid(&mut self, at: usize, tick: u64, cid: &str, sent: SentRow) {
         let device = &mut self.cached[at];
         device.mark.touch();
@@ -136,7 +137,7 @@ impl Devices {
         }
     }
 
-    /// Ends a checkpoint: drops from memory what rows hold now, except for the newest devices.
+    /// Ends a checkpoint, and drops the written data from memory, except for the most recently used devices.
     pub(crate) fn saved(&mut self, written: bool) {
         for device in &mut self.cached {
             self.bytes -= device.saved(written);
@@ -151,11 +152,11 @@ impl Devices {
         let Some(oldest) = uses.get(surplus.min(uses.len()).saturating_sub(1)).copied() else { return };
         let bytes = &mut self.bytes;
         self.cached.retain(|device| {
-            let stays = !device.is_clean() || device.used > oldest;
-            if !stays {
+            let keep = !device.is_clean() || device.used > oldest;
+            if !keep {
                 *bytes -= device.bytes();
             }
-            stays
+            keep
         });
     }
 }
@@ -184,7 +185,7 @@ impl Device {
         let Some(row) = rows::read::<DeviceRow>(rows, "device", &keys::device(session, party, name))? else {
             return Ok(None);
         };
-        rows::counted("device", &[row.last_n, row.cids])?;
+        rows::check_counters("device", &[row.last_n, row.cids])?;
         if row.page.len() as u64 != row.last_n % PAGE_SENDS {
             return Err(corrupt("device", "the page does not end at the last number"));
         }
@@ -197,26 +198,26 @@ impl Device {
         self.party.cmp(&party).then_with(|| self.name.as_str().cmp(name))
     }
 
-    /// What memory says about a send. With `n` 0, the `cid` identifies it.
-    pub(crate) fn known(&self, n: u64, cid: &str) -> Known {
+    /// Looks up a send in memory. If `n` is 0, `cid` identifies it.
+    pub(crate) fn lookup(&self, n: u64, cid: &str) -> Lookup {
         if n == 0 {
             return match self.cids.get(cid) {
-                Some((sent, _)) => Known::Sent(*sent),
-                None if self.cids.len() as u64 == self.cid_total => Known::New,
-                None => Known::Unread,
+                Some((sent, _)) => Lookup::Sent(*sent),
+                None if self.cids.len() as u64 == self.cid_total => Lookup::New,
+                None => Lookup::NotCached,
             };
         }
         if n > self.last_n {
-            return Known::New;
+            return Lookup::New;
         }
         let (page, index) = ((n - 1) / PAGE_SENDS, ((n - 1) % PAGE_SENDS) as usize);
         if page == self.last_n / PAGE_SENDS {
-            return Known::Sent(self.page[index]);
+            return Lookup::Sent(self.page[index]);
         }
-        self.full.get(&page).map_or(Known::Unread, |(page, _)| Known::Sent(page[index]))
+        self.full.get(&page).map_or(Lookup::NotCached, |(page, _)| Lookup::Sent(page[index]))
     }
 
-    /// The remembered answer to a repeated send; `None`: the send is new.
+    /// Returns the stored reply to a duplicate send, or `None` if the send is new.
     pub(crate) fn sent(
         &self,
         rows: &dyn Rows,
@@ -224,11 +225,11 @@ impl Device {
         n: u64,
         cid: &str,
     ) -> Result<Option<SentRow>, ApplyError> {
-        match self.known(n, cid) {
-            Known::Sent(sent) => Ok(Some(sent)),
-            Known::New => Ok(None),
-            Known::Unread if n == 0 => rows::read(rows, "cid", &keys::cid(session, self.party, &self.name, cid)),
-            Known::Unread => {
+        match self.lookup(n, cid) {
+            Lookup::Sent(sent) => Ok(Some(sent)),
+            Lookup::New => Ok(None),
+            Lookup::NotCached if n == 0 => rows::read(rows, "cid", &keys::cid(session, self.party, &self.name, cid)),
+            Lookup::NotCached => {
                 let (number, index) = ((n - 1) / PAGE_SENDS, ((n - 1) % PAGE_SENDS) as usize);
                 let key = keys::page(session, self.party, &self.name, number);
                 let page: Option<PageRow> = rows::read(rows, "page", &key)?;
@@ -273,16 +274,16 @@ impl Device {
         let mut surplus = self.full.len().saturating_sub(PAGES_CACHED_MAX);
         self.full.retain(|_, (_, mark)| {
             mark.end(written);
-            let goes = surplus > 0 && mark.is_clean();
-            surplus -= usize::from(goes);
-            !goes
+            let evict = surplus > 0 && mark.is_clean();
+            surplus -= usize::from(evict);
+            !evict
         });
         let mut surplus = self.cids.len().saturating_sub(CIDS_CACHED_MAX);
         self.cids.retain(|_, (_, mark)| {
             mark.end(written);
-            let goes = surplus > 0 && mark.is_clean();
-            surplus -= usize::from(goes);
-            !goes
+            let evict = surplus > 0 && mark.is_clean();
+            surplus -= usize::from(evict);
+            !evict
         });
         before - self.bytes()
     }

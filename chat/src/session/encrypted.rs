@@ -14,7 +14,8 @@ use proto::log::command::{EventBody, Party};
 use proto::model::bot::HandoffReason;
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 
-/// Replaces a session's row while its open or last conversation is encrypted. A separate row would cost every session a read.
+/// Replaces a session's row while its open or last conversation is encrypted. A separate row would cost every session a
+/// read.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EncryptedSessionRow {
     pub session: SessionRow,
@@ -23,12 +24,13 @@ pub(crate) struct EncryptedSessionRow {
 proto::frozen!(EncryptedSessionRow = 228);
 
 impl Session {
-    /// `may_open`: the text is a visitor's message, which opens a conversation if none is open.
+    /// `may_open` is true for a visitor's message, which opens a conversation if none is open.
     fn refuses_plain_text(&self, may_open: bool, is_site_encrypted: bool) -> bool {
         if may_open && self.open.is_none() { is_site_encrypted && self.link.get().is_none() } else { self.is_encrypted }
     }
 
-    /// Whether this send would add plain text to an encrypted conversation. Only the leader knows the site's rule for new ones.
+    /// Whether this send would add plain text to an encrypted conversation. Only the leader knows the site's rule for
+    /// new ones.
     pub(crate) fn is_forbidden_text(&self, from: Party, content: &SendContent) -> bool {
         match content {
             SendContent::Message { .. } => self.refuses_plain_text(from == Party::Visitor, false),
@@ -39,13 +41,13 @@ impl Session {
         }
     }
 
-    /// Whether the event at `seq` is encrypted and not archived. It stays so when a plain conversation follows.
+    /// Whether the event at `seq` is encrypted and not archived. It stays encrypted when a plain conversation follows.
     pub(crate) fn is_encrypted_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
-        let event = if seq > self.log.cold.last() { self.log.find(rows, id, seq)? } else { None };
+        let event = if seq > self.log.archived.last() { self.log.find(rows, id, seq)? } else { None };
         Ok(event.is_some_and(|event| matches!(event.body, EventBody::Encrypted(_))))
     }
 
-    /// Why an encrypted send is refused; `None`: it is allowed.
+    /// Returns the reason to reject an encrypted send, or `None` if it is allowed.
     pub(crate) fn check_encrypted(&self, author: Author, content: &EncryptedContent) -> Option<Rejection> {
         let is_encrypted = match author.party {
             Party::Visitor => {
@@ -60,15 +62,15 @@ impl Session {
             .or((!is_encrypted).then_some(Rejection::NotEncrypted))
     }
 
-    /// Marks the open conversation as encrypted, and takes it from a bot, which could not read it.
-    pub(crate) fn encrypt(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
-        self.hand_off(id, work, dues, HandoffReason::Disabled, None);
+    /// Marks the open conversation as encrypted, and hands it off if a bot has it, because the bot could not read it.
+    pub(crate) fn encrypt(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
+        self.hand_off(id, work, timers, HandoffReason::Disabled, None);
         self.is_encrypted = true;
     }
 }
 
 impl Shard {
-    /// Whether plain text must be kept out of the log. `may_open`: it is a visitor's message, file or draft.
+    /// Whether plain text must be kept out of the log. `may_open` is true for a visitor's message, file or draft.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn refuses_plain_text(
@@ -82,17 +84,17 @@ impl Shard {
             == Some(true))
     }
 
-    /// Keeps a conversation encrypted that a merge has moved here from the session `from`.
+    /// Keeps a conversation encrypted after a merge has moved it here from the session `from`.
     pub(crate) fn keep_encrypted(&mut self, rows: &dyn Rows, id: SessionId, from: SessionId) -> Result<(), ApplyError> {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
         if session.merged.contains(&from) && session.open.is_some() && session.link.get().is_none() {
-            session.change().encrypt(id, &mut self.work, &mut self.dues);
+            session.change().encrypt(id, &mut self.work, &mut self.timers);
         }
         Ok(())
     }
 }
 
-/// What remains of an encrypted message or note after a recall.
+/// Returns what remains of an encrypted message or note after a recall.
 pub(crate) fn recalled(event: &EncryptedEvent) -> EventBody {
     let mut event = Box::new(event.clone());
     (event.envelope.data, event.attachments) = Default::default();

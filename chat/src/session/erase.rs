@@ -1,5 +1,6 @@
-//! Erases events that are too old, and everything that is known of a visitor who asked for that. Also blocks visitors.
-//! Invariant: seqs and the answers to repeated sends stay. So no acknowledged message is stored twice, and no seq is used again.
+//! Erases expired events, and all data about a visitor on request. Also blocks visitors.
+//! Invariant: seqs and the stored replies to sends are kept, so no acknowledged message is stored twice and no seq is
+//! reused.
 
 use crate::apply::Shard;
 use crate::archive::files_of;
@@ -15,8 +16,8 @@ use proto::model::desk::About;
 use std::collections::BTreeMap;
 
 impl Shard {
-    /// Erases the events up to `upto`, at most `ERASE_EVENTS_MAX` at once: repeat it until `Reply::Sent` has the last seq that must go. `forget`: the
-    /// first call also erases what is known of the visitor.
+    /// Erases the events up to `upto`, at most `ERASE_EVENTS_MAX` per call. Repeat the call until `Reply::Sent` returns
+    /// the last seq to erase. With `forget`, the first call also erases the visitor's details.
     pub(crate) fn erase(
         &mut self,
         rows: &dyn Rows,
@@ -33,19 +34,20 @@ impl Shard {
         }
         let session = held.change();
         let (objects, mut files, from) = session.erase_archived(upto, forget);
-        // An archived range is erased as a whole, and alone. Events after a range that stays must stay too.
-        let upto = if session.log.cold.holds_after(from) || !objects.is_empty() { from } else { upto };
-        let from = from.max(session.log.cold.last().min(upto));
-        let goes = if from < upto {
+        // An archived range is erased as a whole, in its own command. Events that follow a remaining range must remain
+        // too.
+        let upto = if session.log.archived.holds_after(from) || !objects.is_empty() { from } else { upto };
+        let from = from.max(session.log.archived.last().min(upto));
+        let events = if from < upto {
             let range = HistoryRange::After(from);
             history::read(rows, id, &session.log, range, ERASE_EVENTS_MAX, usize::MAX)?.events
         } else {
             Vec::new()
         };
-        let old: Vec<_> = goes.iter().filter(|event| event.seq <= upto).collect();
-        let is_told = |body: &EventBody| matches!(body, EventBody::Gone | EventBody::Erased { .. });
-        let goes: BTreeMap<u64, EventBody> =
-            old.iter().filter(|event| !is_told(&event.body)).map(|event| (event.seq, EventBody::Gone)).collect();
+        let old: Vec<_> = events.iter().filter(|event| event.seq <= upto).collect();
+        let is_tombstone = |body: &EventBody| matches!(body, EventBody::Gone | EventBody::Erased { .. });
+        let changes: BTreeMap<u64, EventBody> =
+            old.iter().filter(|event| !is_tombstone(&event.body)).map(|event| (event.seq, EventBody::Gone)).collect();
         files.extend(old.iter().flat_map(|event| files_of(&event.body)));
         let last = old.last().map_or(from, |event| event.seq);
         work.journal.note_session(Note::Erase, id, &[last, u64::from(forget)]);
@@ -61,19 +63,19 @@ impl Shard {
             session.proofs.clear();
             session.merged.clear();
             session.merged_into = None;
-            session.reach.forget();
+            session.outreach.forget();
             session.experiments.forget();
-            session.unlink(id, work, &mut self.dues);
+            session.unlink(id, work, &mut self.timers);
         }
         session.erased = last;
-        if !goes.is_empty() || !objects.is_empty() {
-            session.log.amend(rows, id, goes)?;
+        if !changes.is_empty() || !objects.is_empty() {
+            session.log.amend(rows, id, changes)?;
             let event = session.log.append(work.clock_ms, EventBody::Erased { upto: last });
             work.event(session.site, id, event);
         }
         drop(held);
         for file in files {
-            self.attachments.remove(rows, work, &mut self.dues, &mut self.objects, (id, file))?;
+            self.attachments.remove(rows, work, &mut self.timers, &mut self.objects, (id, file))?;
         }
         if forget {
             self.emails.forget(rows, work, id)?;
@@ -84,7 +86,7 @@ impl Shard {
         Ok(Reply::Sent { seq: last, ts_ms: self.work.clock_ms, dup: false })
     }
 
-    /// Refuses everything from the visitor until then, in milliseconds since 1970; `None` unblocks them.
+    /// Blocks the visitor until `until_ms`, in milliseconds since 1970. `None` unblocks them.
     pub(crate) fn block(&mut self, rows: &dyn Rows, id: SessionId, until_ms: Option<u64>) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
@@ -97,7 +99,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// The last event that is older than `before_ms` and not erased yet, if no conversation is open. Looks at no more than `ERASE_EVENTS_MAX` events.
+    /// Returns the last unerased event that is older than `before_ms`, if no conversation is open. Scans at most
+    /// `ERASE_EVENTS_MAX` events.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn erasable(&self, rows: &dyn Rows, id: SessionId, before_ms: u64) -> Result<Option<u64>, ApplyError> {
@@ -107,7 +110,7 @@ impl Shard {
         }
     }
 
-    /// Like [`Shard::erasable`], also while a conversation is open.
+    /// Like [`Shard::erasable`], but also works while a conversation is open.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn unerased_before(&self, rows: &dyn Rows, id: SessionId, before_ms: u64) -> Result<Option<u64>, ApplyError> {
@@ -116,14 +119,14 @@ impl Shard {
                 return Ok(None);
             }
             let archived = Shard::old_archived(session, before_ms);
-            if archived.is_some() || session.log.cold.holds_after(session.erased) {
+            if archived.is_some() || session.log.archived.holds_after(session.erased) {
                 return Ok(archived);
             }
-            let range = HistoryRange::After(session.erased.max(session.log.cold.last()));
+            let range = HistoryRange::After(session.erased.max(session.log.archived.last()));
             let page = history::read(rows, id, &session.log, range, ERASE_EVENTS_MAX, usize::MAX)?;
             let old = page.events.iter().take_while(|event| event.ts_ms < before_ms);
-            let is_there = |body: &EventBody| !matches!(body, EventBody::Gone | EventBody::Erased { .. });
-            Ok(old.filter(|event| is_there(&event.body)).map(|event| event.seq).last())
+            let has_content = |body: &EventBody| !matches!(body, EventBody::Gone | EventBody::Erased { .. });
+            Ok(old.filter(|event| has_content(&event.body)).map(|event| event.seq).last())
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }

@@ -1,5 +1,5 @@
-//! The events of one session: the newest in memory, the rest in block rows.
-//! Invariant: seqs are gapless from 1; events that are not yet in rows, and those of the open block, are in memory.
+//! The events of one session. The newest are in memory, and the rest are in block rows.
+//! Invariant: seqs start at 1 and have no gaps. Unwritten events and the events of the open block are always in memory.
 
 use crate::archive::ArchivedLog;
 use crate::attachments::attachment_bytes;
@@ -21,9 +21,10 @@ pub(crate) struct Log {
     /// The newest events, up to `head`.
     events: VecDeque<Arc<Event>>,
     head: u64,
-    /// Time of the last event. It has a copy here because the event itself is seldom in the processor's cache.
+    /// The time of the last event. It is copied here because the event itself is rarely in the CPU cache.
     last_ts_ms: u64,
-    /// The first seqs of the blocks that are not completely in rows. The last one is the open block, which takes the next event.
+    /// The first seqs of the blocks that are not fully written. The last one is the open block, which receives the next
+    /// event.
     starts: VecDeque<u64>,
     open_bytes: usize,
     /// Events up to this seq are in rows.
@@ -34,7 +35,7 @@ pub(crate) struct Log {
     /// Blocks with events that were changed after they had been written to rows.
     pub amended: ChangedBlocks,
     /// The oldest events, which are in the archive.
-    pub cold: ArchivedLog,
+    pub archived: ArchivedLog,
 }
 
 /// The size of an event in memory, which is nearly that of its row.
@@ -63,8 +64,8 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
     size_of::<Event>() + text
 }
 
-/// The bytes of a [`BlockRow`] with these events. To build the row, each `Arc` would be cloned and dropped, which is slow for an event that has left the
-/// processor's cache.
+/// Encodes these events as a [`BlockRow`]. Building the row itself would clone and drop each `Arc`, which is slow for
+/// events that have left the CPU cache.
 pub(crate) fn encode_block(events: &[&Arc<Event>]) -> Vec<u8> {
     codec::encode_bare(&(BlockRow::TAG, events))
 }
@@ -81,13 +82,13 @@ impl Log {
             writing: 0,
             bytes: 0,
             amended: ChangedBlocks::default(),
-            cold: ArchivedLog::default(),
+            archived: ArchivedLog::default(),
         }
     }
 
     /// Loads the log from rows. Only the open block is read.
     pub(crate) fn load(rows: &dyn Rows, session: SessionId, head: u64, block_first: u64) -> Result<Log, ApplyError> {
-        rows::counted("session", &[head, block_first])?;
+        rows::check_counters("session", &[head, block_first])?;
         let mut events = VecDeque::new();
         if block_first == 0 {
             return Err(corrupt("session", "seq must start at 1"));
@@ -95,9 +96,9 @@ impl Log {
         if block_first <= head {
             let block: BlockRow = rows::read(rows, "block", &keys::block(session, block_first))?
                 .ok_or_else(|| corrupt("block", "the open block is missing"))?;
-            let is_whole = block.events.len() as u64 == head - block_first + 1;
+            let is_complete = block.events.len() as u64 == head - block_first + 1;
             let is_gapless = || block.events.iter().zip(block_first..).all(|(event, seq)| event.seq == seq);
-            if !is_whole || !is_gapless() {
+            if !is_complete || !is_gapless() {
                 return Err(corrupt("block", "the open block does not end at the head"));
             }
             events = block.events.into();
@@ -105,10 +106,10 @@ impl Log {
             return Err(corrupt("session", "the open block starts beyond the head"));
         }
         let bytes = events.iter().map(|event| event_bytes(event)).sum();
-        let cold = ArchivedLog::load(rows, session, head)?;
+        let archived = ArchivedLog::load(rows, session, head)?;
         let last_ts_ms = match events.back() {
             Some(event) => event.ts_ms,
-            None if cold.last() == head => cold.last_ms(),
+            None if archived.last() == head => archived.last_ms(),
             None => Log::time_of(rows, session, head)?,
         };
         Ok(Log {
@@ -121,7 +122,7 @@ impl Log {
             writing: 0,
             bytes,
             amended: ChangedBlocks::default(),
-            cold,
+            archived,
         })
     }
 
@@ -140,12 +141,12 @@ impl Log {
         self.head
     }
 
-    /// The time of the last event, in milliseconds since 1970; 0: there is none.
+    /// The time of the last event, in milliseconds since 1970, or 0 if there is none.
     pub(crate) fn last_ms(&self) -> u64 {
         self.last_ts_ms
     }
 
-    /// The first seq of the open block, which takes the next event.
+    /// The first seq of the open block, which receives the next event.
     pub(crate) fn block_first(&self) -> u64 {
         *self.starts.back().expect("the open block always has a start")
     }
@@ -162,7 +163,7 @@ impl Log {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes + 8 * self.events.capacity() + self.amended.bytes() + self.cold.bytes()
+        self.bytes + 8 * self.events.capacity() + self.amended.bytes() + self.archived.bytes()
     }
 
     /// Appends an event with the next seq.
@@ -184,7 +185,7 @@ impl Log {
         event
     }
 
-    /// The first seq and the events of the block with this event; `None`: rows hold the whole block.
+    /// Returns the first seq and the events of the block that contains `seq`, or `None` if the block is fully written.
     pub(crate) fn memory_block(&self, seq: u64) -> Option<(u64, Vec<Arc<Event>>)> {
         let at = self.starts.iter().rposition(|first| *first <= seq)?;
         let end = self.starts.get(at + 1).copied().unwrap_or(self.head + 1);
@@ -192,15 +193,15 @@ impl Log {
         Some((self.starts[at], events))
     }
 
-    /// Replaces the event with the same seq, if that is in memory.
+    /// Replaces the event with the same seq, if it is in memory.
     pub(crate) fn replace(&mut self, event: Arc<Event>) {
         let Some(index) = event.seq.checked_sub(self.memory_first()) else { return };
-        let Some(place) = usize::try_from(index).ok().and_then(|index| self.events.get_mut(index)) else { return };
-        self.bytes = self.bytes + event_bytes(&event) - event_bytes(place);
-        *place = event;
+        let Some(slot) = usize::try_from(index).ok().and_then(|index| self.events.get_mut(index)) else { return };
+        self.bytes = self.bytes + event_bytes(&event) - event_bytes(slot);
+        *slot = event;
     }
 
-    /// The archive has all events up to the head: drops them from memory, and with the next checkpoint from the rows.
+    /// Drops all events from memory after they were archived up to the head. The next checkpoint deletes their rows.
     pub(crate) fn forget(&mut self, rows: &dyn Rows, session: SessionId) -> Result<(), ApplyError> {
         let mut blocks = Vec::new();
         rows.scan(&keys::blocks(session), None, false, &mut |key, _| {
@@ -210,7 +211,7 @@ impl Log {
         // The checkpoint that is being written may contain some of these.
         blocks.extend(&self.starts);
         blocks.extend(self.amended.firsts());
-        self.cold.leave(blocks);
+        self.archived.delete_blocks(blocks);
         self.amended = ChangedBlocks::default();
         self.events = VecDeque::new();
         self.starts = VecDeque::from([self.head + 1]);
@@ -218,9 +219,9 @@ impl Log {
         Ok(())
     }
 
-    /// Adds the blocks with new or changed events, including the open block.
+    /// Adds the blocks with new or changed events to a checkpoint, including the open block.
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        self.cold.save(session, out);
+        self.archived.save(session, out);
         self.amended.save(session, out);
         self.writing = self.head;
         if self.head == self.written {
@@ -241,9 +242,9 @@ impl Log {
         }
     }
 
-    /// Ends a checkpoint: drops from memory what rows hold now, except for the newest events.
+    /// Ends a checkpoint, and drops the written events from memory, except for the newest ones.
     pub(crate) fn saved(&mut self, written: bool) {
-        self.cold.saved(written);
+        self.archived.saved(written);
         self.amended.saved(written);
         if !written {
             return;

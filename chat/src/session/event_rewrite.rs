@@ -1,5 +1,5 @@
-//! Changes events that are already stored: keeps the new form of their blocks until a checkpoint has written it.
-//! Invariant: no seq moves or disappears; readers see a change as soon as its command is applied.
+//! Rewrites stored events. The changed blocks stay in memory until a checkpoint has written them.
+//! Invariant: no seq moves or disappears. Readers see a change as soon as its command is applied.
 
 use crate::outcome::ApplyError;
 use crate::session::event_log::{Log, event_bytes};
@@ -11,7 +11,7 @@ use proto::log::command::{Event, EventBody};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Changed blocks, each complete, by their first seq.
+/// Complete copies of the changed blocks, by first seq.
 #[derive(Default)]
 pub(crate) struct ChangedBlocks {
     blocks: BTreeMap<u64, Block>,
@@ -24,7 +24,7 @@ struct Block {
 }
 
 impl ChangedBlocks {
-    /// The current form of a block, if rows may hold an older one.
+    /// Returns the current version of a block, if its row may hold an older one.
     pub(crate) fn block(&self, first_seq: u64) -> Option<&[Arc<Event>]> {
         self.blocks.get(&first_seq).map(|block| block.events.as_slice())
     }
@@ -45,7 +45,7 @@ impl ChangedBlocks {
         self.bytes = self.blocks.values().flat_map(|block| &block.events).map(|event| event_bytes(event)).sum();
     }
 
-    /// Adds the changed blocks. Call this before newer events are added to the same blocks.
+    /// Adds the changed blocks to a checkpoint. Call this before adding newer events to the same blocks.
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         for (first, block) in &mut self.blocks {
             if block.mark.begin() {
@@ -76,14 +76,14 @@ impl Log {
         if let Some(event) = self.get(seq) {
             return Ok(Some(Arc::clone(event)));
         }
-        if seq <= self.cold.last() {
-            return Ok(self.cold.events(rows, seq)?.iter().find(|event| event.seq == seq).cloned());
+        if seq <= self.archived.last() {
+            return Ok(self.archived.events(rows, seq)?.iter().find(|event| event.seq == seq).cloned());
         }
         let (_, events) = self.stored_block(rows, session, seq)?;
         Ok(events.into_iter().find(|event| event.seq == seq))
     }
 
-    /// Replaces the bodies of events, by seq. Seqs and times stay. Each block is read and changed only once.
+    /// Replaces the bodies of events, keeping their seqs and times. Each block is read and changed only once.
     pub(crate) fn amend(
         &mut self,
         rows: &dyn Rows,
@@ -110,7 +110,7 @@ impl Log {
         Ok(())
     }
 
-    /// The block of an event that only rows hold completely.
+    /// Reads the block that contains `seq` when it is not fully in memory.
     fn stored_block(
         &self,
         rows: &dyn Rows,

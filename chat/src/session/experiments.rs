@@ -1,5 +1,6 @@
-//! A visitor's part in experiments: their variants, and what is counted for each.
-//! Invariant: an experiment counts a visitor once, for their first variant and with their first conversation, so its samples are independent.
+//! A visitor's enrollment in experiments, and the statistics for each variant.
+//! Invariant: an experiment counts a visitor once, for their first variant and with their first conversation, so its
+//! samples are independent.
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_all;
@@ -15,7 +16,7 @@ use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::experiment::{Assignment, ExperimentStep};
 
-/// Most experiments that a session remembers. The oldest is dropped first.
+/// The maximum number of experiments that a session remembers. The oldest is dropped first.
 const ENROLLMENTS_MAX: usize = 32;
 /// The device name of the acts that add the labels of variants.
 const DEVICE: &str = "experiment";
@@ -39,7 +40,7 @@ pub(crate) struct Enrollment {
 
 proto::frozen!(ExperimentsRow = 223,);
 
-/// A session's experiments, in a row of their own.
+/// A session's experiments, in a separate row.
 #[derive(Default)]
 pub(crate) struct Experiments {
     /// Boxed and optional, because most sessions have none.
@@ -74,7 +75,7 @@ impl Experiments {
         }
     }
 
-    /// Whether a variant gave the conversation this label, which nobody can remove.
+    /// Whether a variant gave the conversation this label. Such labels cannot be removed.
     pub(crate) fn has_label(&self, label: &str) -> bool {
         self.row.iter().flat_map(|row| &row.labels).any(|known| known == label)
     }
@@ -126,15 +127,15 @@ impl Session {
         }
     }
 
-    /// Counts the open conversation, which is being closed. `had_agent`: an agent has it.
+    /// Counts the close of the open conversation. `had_agent` is true if it is assigned to an agent.
     pub(crate) fn count_closed_for_variants(&mut self, work: &mut Work, had_agent: bool) {
-        let (site, conversation, talk) = (self.site, Some(self.conversations), self.talk.row());
+        let (site, conversation, stats) = (self.site, Some(self.conversations), self.stats.row());
         let tallies = [
             Some(Tally::Closed),
             self.bot.active().is_some_and(BotRow::is_resolved).then_some(Tally::FromSystem),
             self.bot.has_handed_off().then_some(Tally::Requeued),
-            talk.first_response_ms.map(Tally::FirstResponse),
-            had_agent.then(|| Tally::Resolution(work.clock_ms.saturating_sub(talk.opened_ms))),
+            stats.first_response_ms.map(Tally::FirstResponse),
+            had_agent.then(|| Tally::Resolution(work.clock_ms.saturating_sub(stats.opened_ms))),
         ];
         for first in self.experiments.enrollments().filter(|of| of.conversation == conversation && !of.was_closed) {
             first.was_closed = true;

@@ -1,5 +1,5 @@
 //! Reads pages of a session's events from memory, rows and the archive.
-//! Invariant: a page is gapless and oldest first.
+//! Invariant: a page has no gaps and is ordered oldest first.
 
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
@@ -10,7 +10,7 @@ use proto::ids::SessionId;
 use proto::log::command::Event;
 use std::sync::Arc;
 
-/// Selects the events of a page. `After` reads upwards from its seq, the others downwards from the end.
+/// Selects the events of a page. `After` reads forward from its seq, and the others read backward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HistoryRange {
     /// The oldest events with a greater seq.
@@ -56,7 +56,7 @@ impl Page {
         }
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
         self.events.push(Arc::clone(event));
-        // Seqs count from 1, so going down ends at 0, which is below every `last`.
+        // Seqs start at 1, so a backward read ends at 0, which is below every `last`.
         self.next = if self.reverse { self.next - 1 } else { self.next + 1 };
     }
 
@@ -78,8 +78,8 @@ impl Page {
 
     /// Adds events from the archive, which has the oldest ones.
     fn take_archived(&mut self, rows: &dyn Rows, log: &Log) -> Result<(), ApplyError> {
-        while !self.is_full() && self.next <= log.cold.last() {
-            let (next, events) = (self.next, log.cold.events(rows, self.next)?);
+        while !self.is_full() && self.next <= log.archived.last() {
+            let (next, events) = (self.next, log.archived.events(rows, self.next)?);
             self.take_block(&events);
             if self.next == next && !self.is_full() {
                 return Err(corrupt("archived", "an object does not contain its events"));
@@ -88,13 +88,13 @@ impl Page {
         Ok(())
     }
 
-    /// Adds events from block rows, as far as they are not in memory.
+    /// Adds the events that are not in memory from block rows.
     fn take_rows(&mut self, rows: &dyn Rows, session: SessionId, log: &Log) -> Result<(), ApplyError> {
         if !self.reverse {
             self.take_archived(rows, log)?;
         }
-        let cold = log.cold.last();
-        if self.is_full() || self.next >= log.memory_first() || self.next <= cold {
+        let archived = log.archived.last();
+        if self.is_full() || self.next >= log.memory_first() || self.next <= archived {
             return if self.reverse { self.take_archived(rows, log) } else { Ok(()) };
         }
         let prefix = keys::blocks(session);
@@ -106,21 +106,21 @@ impl Page {
                 false
             })?;
         }
-        let mut broken = None;
+        let mut failure = None;
         rows.scan(&prefix, Some(&from), self.reverse, &mut |key, value| {
             match log.amended.block(keys::last_number(key).unwrap_or(0)) {
                 Some(events) => self.take_block(events),
                 None => match rows::decode::<BlockRow>("block", value) {
                     Ok(block) => self.take_block(&block.events),
-                    Err(error) => broken = Some(error),
+                    Err(error) => failure = Some(error),
                 },
             }
-            broken.is_none() && !self.is_full() && self.next < log.memory_first() && self.next > cold
+            failure.is_none() && !self.is_full() && self.next < log.memory_first() && self.next > archived
         })?;
-        if broken.is_none() && self.reverse {
+        if failure.is_none() && self.reverse {
             self.take_archived(rows, log)?;
         }
-        match broken {
+        match failure {
             Some(error) => Err(error),
             None if !self.is_full() && self.next < log.memory_first() => {
                 Err(corrupt("block", "events below the head are missing"))
@@ -131,7 +131,8 @@ impl Page {
 }
 
 impl Shard {
-    /// A page of up to `limit` events and about `bytes_max` bytes, but with at least one event; `None`: there is no such session.
+    /// Returns up to `limit` events and about `bytes_max` bytes, but at least one event. Returns `None` if the session
+    /// does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn history(

@@ -1,8 +1,10 @@
-//! Opens a visitor's session with a proof of who they are, and ends their logins. Nodes verify the proofs, because they know the site's keys.
-//! Invariant: a proof opens a session once, however many nodes get it. Only a repetition whose answer was lost succeeds again.
+//! Opens a visitor's session with an identity proof, and ends their logins. Nodes verify the proofs, because they have
+//! the site's keys.
+//! Invariant: a proof opens a session only once, even if several nodes receive it. Only a retry after a lost reply
+//! succeeds again.
 
 use crate::apply::{Shard, Work};
-use crate::limits::{PROOF_AGAIN_MS, PROOFS_MAX};
+use crate::limits::{PROOF_RETRY_MS, PROOFS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session::{self, Session};
 use crate::state::rows::{ProofRow, Rows};
@@ -11,7 +13,7 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::TokenHash;
 
 impl Shard {
-    /// Opens the session of a visitor who proved who they are.
+    /// Opens the session of a verified visitor.
     pub(crate) fn identify(
         &mut self,
         rows: &dyn Rows,
@@ -21,11 +23,11 @@ impl Shard {
         until_ms: u64,
     ) -> Result<Reply, ApplyError> {
         let now_ms = self.work.clock_ms;
-        let is_spent = |session: &session::Session| {
+        let is_used = |session: &session::Session| {
             let used = session.proofs.iter().find(|row| row.proof == proof);
-            used.is_some_and(|row| now_ms > row.used_ms + PROOF_AGAIN_MS && !session.tokens.contains(&token))
+            used.is_some_and(|row| now_ms > row.used_ms + PROOF_RETRY_MS && !session.tokens.contains(&token))
         };
-        if self.with_session(rows, id, is_spent)? == Some(true) {
+        if self.with_session(rows, id, is_used)? == Some(true) {
             return Ok(Reply::Rejected(Rejection::ProofUsed));
         }
         let reply = self.open_session(rows, id, site, visitor, token)?;
@@ -46,7 +48,7 @@ impl Shard {
         Ok(reply)
     }
 
-    /// Revokes every token of the visitor, and the links and reply addresses in their e-mails.
+    /// Revokes every token of the visitor, and the links and reply addresses in their emails.
     pub(crate) fn end_visitor_logins(&mut self, rows: &dyn Rows, id: SessionId) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {

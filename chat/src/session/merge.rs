@@ -1,5 +1,7 @@
-//! Merges a visitor's anonymous session into their own one when they prove who they are, or when a supervisor merges customers.
-//! Invariant: both sessions keep all their events and name each other. An open conversation continues in the visitor's own session.
+//! Merges a visitor's anonymous session into their verified one when they prove their identity, or when a supervisor
+//! merges customers.
+//! Invariant: both sessions keep all their events and link to each other. An open conversation continues in the
+//! verified session.
 
 use crate::apply::{Shard, Work};
 use crate::delivery::email_keys::KEYS_SINCE;
@@ -15,12 +17,12 @@ use proto::model::desk::About;
 
 /// The device name of the acts that record a merge.
 const DEVICE: &str = "merge";
-/// The reason for closing the conversation in the old session.
+/// The close reason for the conversation in the old session.
 const REASON: &str = "merged";
-/// The name of the attribute, and of the fact, with the visitor's e-mail address.
+/// The name of the attribute and of the fact that hold the visitor's email address.
 pub(crate) const EMAIL: &str = "email";
 
-/// Who says that two sessions belong to one person.
+/// Who requested a merge.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Merger {
     Visitor,
@@ -28,7 +30,8 @@ pub(crate) enum Merger {
 }
 
 impl Shard {
-    /// Moves the visitor with this token to the session `into`. Their open conversation is closed here, and a mail opens it there. Idempotent.
+    /// Moves the visitor with this token to the session `into`. Their open conversation is closed here, and a mail
+    /// opens it there. The command is idempotent.
     pub(crate) fn merge(
         &mut self,
         rows: &dyn Rows,
@@ -37,18 +40,18 @@ impl Shard {
         into: SessionId,
     ) -> Result<Reply, ApplyError> {
         let version = self.work.version;
-        let validate_send = |session: &Session| match session.merged_into {
-            // The merge was done, but its answer was lost. The merge also revoked the token.
+        let check_merge = |session: &Session| match session.merged_into {
+            // This is a retry after a lost reply. The first attempt merged the session and revoked the token.
             Some(known) if version >= 2 && known == into && session.tokens.is_empty() => Ok(0),
             _ if !session.tokens.contains(&token) => Err(Rejection::NotYours),
-            // Sends the mail again, in case a failed cluster lost it.
+            // Send the mail again, in case it was lost in a cluster failure.
             Some(known) if known == into => Ok(session.log.head()),
-            // A session with a proven identity is not merged into another one.
+            // A session with a verified identity is never merged into another one.
             _ if id == into || !session.proofs.is_empty() => Err(Rejection::NotYours),
             Some(_) => Err(Rejection::Changed),
             None => Ok(session.log.head()),
         };
-        match self.with_session(rows, id, validate_send)? {
+        match self.with_session(rows, id, check_merge)? {
             None => Ok(Reply::Rejected(Rejection::UnknownSession)),
             Some(Err(refusal)) => Ok(Reply::Rejected(refusal)),
             Some(Ok(0)) => Ok(Reply::Done),
@@ -56,7 +59,7 @@ impl Shard {
         }
     }
 
-    /// Closes the session, and mails what is known of the visitor to the session `into`.
+    /// Closes the session's conversation, and mails the visitor's details to the session `into`.
     pub(crate) fn move_into(
         &mut self,
         rows: &dyn Rows,
@@ -69,7 +72,7 @@ impl Shard {
         if is_open {
             self.close(rows, id, Party::System, REASON.to_owned())?;
         }
-        let unsubscribed = self.emails.stand(rows, id)?.preferences.unsubscribed;
+        let unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
@@ -88,13 +91,14 @@ impl Shard {
             unsubscribed,
         };
         if work.version >= KEYS_SINCE && by == Merger::Visitor {
-            // At a shared computer, the address may be the previous user's.
+            // On a shared computer, the address may belong to the previous user.
             carried.attributes.retain(|(name, _)| name != EMAIL);
             carried.about.facts.retain(|(name, _)| name != EMAIL);
         }
         let (site, upto) = (session.site, session.log.head());
         if work.version >= 2 {
-            // The page has a new token now. Somebody who finds the old one on a shared computer can read nothing with it.
+            // The page has a new token, so revoke the old one. Otherwise anyone who finds it on a shared computer could
+            // use it.
             session.end_logins(id, work);
         }
         work.mail(Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) });
@@ -104,7 +108,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// The visitor of session `from` now has this session.
+    /// Receives the visitor who was merged from the session `from`.
     pub(crate) fn merged(
         &mut self,
         rows: &dyn Rows,
@@ -118,7 +122,7 @@ impl Shard {
             return Ok(());
         }
         if session.merged_into == Some(from) && work.version >= KEYS_SINCE {
-            // Two customers were merged into each other at the same time. The lower id stays.
+            // Two customers were merged into each other at the same time. The one with the lower ID survives.
             if from < id {
                 return Ok(());
             }
@@ -127,14 +131,14 @@ impl Shard {
         let (unsubscribed, is_open) = (carried.unsubscribed, carried.is_open);
         session.change().take_over(id, work, (from, upto), carried);
         if is_open {
-            // The conversation that was open there continues in this session's snoozed one, which is woken.
-            session.change().wake(id, work, &mut self.dues);
+            // If this session has a snoozed conversation, wake it to continue the one that was open in the old session.
+            session.change().wake(id, work, &mut self.timers);
         }
         drop(session);
-        let mut stand = self.emails.stand(rows, id)?;
-        if unsubscribed && !stand.preferences.unsubscribed {
-            stand.preferences.unsubscribed = true;
-            self.put_preferences(id, stand);
+        let mut settings = self.emails.settings(rows, id)?;
+        if unsubscribed && !settings.preferences.unsubscribed {
+            settings.preferences.unsubscribed = true;
+            self.put_preferences(id, settings);
         }
         Ok(())
     }
@@ -148,7 +152,7 @@ impl Session {
         self.merged.push(from);
         for (name, value) in carried.attributes {
             let known = |row: &AttributeRow| (row.whose, row.name.as_str()).cmp(&(Whose::Visitor, name.as_str()));
-            // Attributes of the proven identity take precedence over those of the anonymous visitor.
+            // Attributes of the verified identity take precedence over those of the anonymous visitor.
             if let Err(at) = self.attributes.binary_search_by(known)
                 && self.attributes.iter().filter(|row| row.whose == Whose::Visitor).count() < ATTRIBUTES_MAX
             {
@@ -164,10 +168,10 @@ impl Session {
         let seq = event.seq;
         work.event(self.site, id, event);
         self.blocked_ms = self.blocked_ms.max(carried.blocked_ms);
-        let is_heard = self.check_visitor(Party::Visitor, work.clock_ms).is_none();
-        if carried.is_open && self.open.is_none() && is_heard {
+        let is_unblocked = self.check_visitor(Party::Visitor, work.clock_ms).is_none();
+        if carried.is_open && self.open.is_none() && is_unblocked {
             if carried.agent.is_some() {
-                // The agent of that conversation comes first, as after any other one.
+                // Prefer the agent of the old conversation, as for any returning visitor.
                 (self.last_agent, self.closed_ms) = (carried.agent, work.clock_ms);
             }
             self.begin(id, work, seq, None, &Default::default());

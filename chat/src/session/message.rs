@@ -1,5 +1,6 @@
-//! Handles a send: recognises a repetition, refuses it, or appends it to the session.
-//! Invariant: each (session, party, device, n or cid) has one answer for ever, a seq or a refusal, whatever a repetition contains.
+//! Handles a send by detecting a duplicate, rejecting it, or appending it to the session.
+//! Invariant: each (session, party, device, n or cid) has one permanent reply, either a seq or a rejection, regardless
+//! of what a retry contains.
 
 use crate::apply::{Shard, Work};
 use crate::attachments::Attachments;
@@ -21,13 +22,13 @@ use proto::model::experiment::Opening;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
 
-/// Stands in place of a seq when the send was refused. Seqs begin at 1.
+/// Stored instead of a seq when a send was rejected. Real seqs start at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
 
-/// The sender, and what identifies the send.
+/// The sender, and the fields that identify the send.
 pub(crate) struct Sender {
     pub from: Party,
-    /// The site of an agent or a system; only acts need it.
+    /// The site of an agent or a system. Only acts need it.
     pub site: Option<SiteId>,
     pub device: Text,
     pub n: u64,
@@ -54,11 +55,11 @@ pub(crate) enum SendContent {
     Barred(Rejection),
 }
 
-/// An event's body, the act that remains to be done, and what applies to a new conversation.
+/// An event's body, the act that must still be applied, and the options for a new conversation.
 type Accepted = (EventBody, Option<Act>, Opening);
 
 impl SendContent {
-    /// The event of an accepted send. A blocked message has none.
+    /// Builds the event for an accepted send. Returns `None` for a blocked message.
     fn into_event(self, sender: Sender, attachments: Vec<Attachment>) -> Option<Accepted> {
         let Sender { from, device, n, cid, .. } = sender;
         Some(match self {
@@ -85,7 +86,7 @@ impl SendContent {
 }
 
 impl Shard {
-    /// A visitor's message, with what applies if it opens a conversation.
+    /// Sends a visitor's message, with the options that apply if it opens a conversation.
     pub(crate) fn send_opening(
         &mut self,
         rows: &dyn Rows,
@@ -103,7 +104,7 @@ impl Shard {
         rows: &dyn Rows,
         id: SessionId,
         sender: Sender,
-        said: SendContent,
+        data: SendContent,
     ) -> Result<Reply, ApplyError> {
         let Sender { from, site, device, n, cid } = sender;
         let work = &mut self.work;
@@ -113,75 +114,75 @@ impl Shard {
         if let Some(refusal) = check_names(&device, &cid) {
             return Ok(Reply::Rejected(refusal));
         }
-        let place = session.fill().devices.load(rows, id, from, &device)?;
-        // A repetition is answered before any other check, so that an acknowledged send stays acknowledged.
-        match repeated(&session.devices, place, rows, id, n, &cid)? {
-            Repeat::Sent(SentRow { seq, ts_ms }) => {
+        let slot = session.fill().devices.load(rows, id, from, &device)?;
+        // Check for a duplicate before anything else, so that an acknowledged send stays acknowledged.
+        match check_duplicate(&session.devices, slot, rows, id, n, &cid)? {
+            Dedup::Sent(SentRow { seq, ts_ms }) => {
                 work.journal.note_session(Note::Duplicate, id, &[seq]);
                 return Ok(Reply::Sent { seq, ts_ms, dup: true });
             }
-            Repeat::Refused(refusal) => return Ok(Reply::Rejected(refusal)),
-            Repeat::Gap { expected } => return Ok(Reply::Rejected(Rejection::CidGap { expected })),
-            Repeat::New => {}
+            Dedup::Refused(refusal) => return Ok(Reply::Rejected(refusal)),
+            Dedup::Gap { expected } => return Ok(Reply::Rejected(Rejection::CidGap { expected })),
+            Dedup::New => {}
         }
-        let doer = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let said = session.with_choice(from, session.private_if_about_note(rows, id, doer, said)?);
-        let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, doer, &said)? {
+        let author = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
+        let data = session.with_choice(from, session.private_if_about_note(rows, id, author, data)?);
+        let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, author, &data)? {
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
         };
-        // Devices whose sends are all refused get only half of the places, so that they cannot keep out others.
+        // Devices whose sends are all rejected get only half of the slots, so that they cannot lock out others.
         let devices_max = if refusal.is_some() { DEVICES_PER_SESSION_MAX / 2 } else { DEVICES_PER_SESSION_MAX };
-        if place.is_err() && session.devices.total >= devices_max {
+        if slot.is_err() && session.devices.total >= devices_max {
             return Ok(Reply::Rejected(Rejection::LimitReached("devices per session")));
         }
         let session = session.change();
-        let at = place.unwrap_or_else(|at| {
+        let at = slot.unwrap_or_else(|at| {
             session.devices.add(at, from, &device);
             at
         });
-        let is_encrypted = matches!(said, SendContent::Encrypted(_));
-        if refusal.is_none() && from == Party::Visitor && (is_encrypted || matches!(said, SendContent::Message { .. }))
+        let is_encrypted = matches!(data, SendContent::Encrypted(_));
+        if refusal.is_none() && from == Party::Visitor && (is_encrypted || matches!(data, SendContent::Message { .. }))
         {
-            session.wake(id, work, &mut self.dues);
+            session.wake(id, work, &mut self.timers);
         }
         let sent = reply_to_duplicate(refusal.as_ref(), session.log.head(), work.clock_ms);
         session.devices.record(at, work.tick, (n, &cid), sent);
         if let Some(refusal) = refusal {
             return Ok(Reply::Rejected(refusal));
         }
-        let dues = &mut self.dues;
-        self.attachments.sent(rows, work, dues, (id, sent.seq), &attachments)?;
-        let Some((body, act, opening)) = said.into_event(Sender { from, site, device, n, cid }, attachments) else {
+        let timers = &mut self.timers;
+        self.attachments.mark_sent(rows, work, timers, (id, sent.seq), &attachments)?;
+        let Some((body, act, opening)) = data.into_event(Sender { from, site, device, n, cid }, attachments) else {
             return Ok(Reply::Rejected(Rejection::Blocked));
         };
         let is_private = matches!(body, EventBody::Private(_));
         let event = session.log.append(sent.ts_ms, body);
         assert_eq!(event.seq, sent.seq, "the answer is the event's place");
-        session.publish(id, work, dues, event);
+        session.publish(id, work, timers, event);
         let files = match act {
             Some(Act::Edit { seq, text }) if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
             Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
-            Some(act) => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
+            Some(act) => session.do_act(rows, id, work, timers, (from, sent.seq), act)?,
             None => {
-                session.said(id, work, dues, (from, sent.seq), &opening, is_encrypted);
+                session.on_message(id, work, timers, (from, sent.seq), &opening, is_encrypted);
                 Vec::new()
             }
         };
-        for gone in files {
-            self.attachments.remove(rows, work, dues, &mut self.objects, (id, gone))?;
+        for file in files {
+            self.attachments.remove(rows, work, timers, &mut self.objects, (id, file))?;
         }
         Ok(Reply::Sent { seq: sent.seq, ts_ms: sent.ts_ms, dup: false })
     }
 }
 
 impl Session {
-    /// Counts a message that was appended. A visitor's message opens a conversation if none is open.
-    fn said(
+    /// Handles a newly appended message. A visitor's message opens a conversation if none is open.
+    fn on_message(
         &mut self,
         id: SessionId,
         work: &mut Work,
-        dues: &mut TimerQueue,
+        timers: &mut TimerQueue,
         (from, seq): (Party, u64),
         opening: &Opening,
         is_encrypted: bool,
@@ -191,16 +192,16 @@ impl Session {
                 self.begin(id, work, seq, None, opening);
             }
             if is_encrypted {
-                self.encrypt(id, work, dues);
+                self.encrypt(id, work, timers);
             }
-            self.ask_bot(id, work, dues, seq);
+            self.ask_bot(id, work, timers, seq);
         }
         self.count_message(work, from);
     }
 
-    /// Opens a conversation that begins with the event at `first_seq`, usually the visitor's message. `by`: the agent who opens it to write first,
-    /// and who gets it. Otherwise the first bot that matches gets it, or else the desk. The visitor's variants can replace the bots and
-    /// choose the team.
+    /// Opens a conversation that starts with the event at `first_seq`, usually the visitor's message. If an agent opens
+    /// it (`by`), that agent gets it. Otherwise it goes to the first matching bot, or else to the desk. The visitor's
+    /// experiment variants can replace the bots and choose the team.
     pub(crate) fn begin(
         &mut self,
         id: SessionId,
@@ -216,7 +217,7 @@ impl Session {
         let conversation = self.conversations;
         let last = self.last_agent.map(|agent| (agent, self.closed_ms));
         let mut ask = Box::new(self.ask(last));
-        let answered = if by.is_none() { self.answers(work, &mut ask) } else { None };
+        let answered = if by.is_none() { self.answer_outreach(work, &mut ask) } else { None };
         ask.back = by.or(ask.back);
         let assignments = opening.assignments.iter().filter(|of| matches_all(&of.when, &ask, work.version));
         let assignments: Vec<_> = assignments.collect();
@@ -234,14 +235,15 @@ impl Session {
             team,
         };
         self.open = Some(open);
-        self.count_begun(work, by);
+        self.count_opened(work, by);
         if !self.start_bot(work, &ask, bots) {
             work.mail(Mail::Want { site: self.site, session: id, conversation, ask });
         }
         self.start_experiments(id, work, &assignments);
     }
 
-    /// Visitors and the system may always write. An agent may only write in an open conversation that is theirs.
+    /// Visitors and the system may always write. An agent may write only in an open conversation that is assigned to
+    /// them.
     pub(crate) fn check_write_access(&self, from: Party) -> Option<Rejection> {
         let Party::Agent(agent) = from else { return None };
         match self.open {
@@ -252,49 +254,49 @@ impl Session {
     }
 }
 
-/// Checks a send. Returns the attachments that it names.
+/// Validates a send, and returns the attachments that it refers to.
 fn validate_send(
     session: &Session,
     attachments: &Attachments,
     rows: &dyn Rows,
     id: SessionId,
-    doer: Author,
-    said: &SendContent,
+    author: Author,
+    content: &SendContent,
 ) -> Result<Result<Vec<Attachment>, Rejection>, ApplyError> {
-    let (text, reply_to, ids) = match said {
-        _ if session.is_forbidden_text(doer.party, said) => return Ok(Err(Rejection::PlainText)),
+    let (text, reply_to, ids) = match content {
+        _ if session.is_forbidden_text(author.party, content) => return Ok(Err(Rejection::PlainText)),
         SendContent::Barred(refusal) => return Ok(Err(refusal.clone())),
         SendContent::Encrypted(content) => {
-            return Ok(match session.check_encrypted(doer, content) {
+            return Ok(match session.check_encrypted(author, content) {
                 Some(refusal) => Err(refusal),
-                None => {
-                    attachments.named(rows, id, doer.party, &content.attachments)?.ok_or(Rejection::AttachmentInvalid)
-                }
+                None => attachments
+                    .resolve(rows, id, author.party, &content.attachments)?
+                    .ok_or(Rejection::AttachmentInvalid),
             });
         }
-        SendContent::Act(act) => return Ok(session.check_act(rows, id, doer, act)?.map_or(Ok(Vec::new()), Err)),
+        SendContent::Act(act) => return Ok(session.check_act(rows, id, author, act)?.map_or(Ok(Vec::new()), Err)),
         SendContent::Private { act, attachments: ids } => {
-            return Ok(match session.check_private(doer, act, !ids.is_empty()) {
+            return Ok(match session.check_private(author, act, !ids.is_empty()) {
                 Some(refusal) => Err(refusal),
-                None => attachments.named(rows, id, doer.party, ids)?.ok_or(Rejection::AttachmentInvalid),
+                None => attachments.resolve(rows, id, author.party, ids)?.ok_or(Rejection::AttachmentInvalid),
             });
         }
         SendContent::Message { text, reply_to, attachments, .. } => (text, *reply_to, attachments),
     };
     // A message with files needs no text.
-    let of_text = if text.is_empty() && !ids.is_empty() { None } else { check_text(text) };
-    let refusal = match of_text.or_else(|| session.check_sender_allowed(doer)) {
+    let text_error = if text.is_empty() && !ids.is_empty() { None } else { check_text(text) };
+    let refusal = match text_error.or_else(|| session.check_sender_allowed(author)) {
         None => session.check_reply_to(rows, id, reply_to)?,
         refusal => refusal,
     };
     if let Some(refusal) = refusal {
         return Ok(Err(refusal));
     }
-    Ok(attachments.named(rows, id, doer.party, ids)?.ok_or(Rejection::AttachmentInvalid))
+    Ok(attachments.resolve(rows, id, author.party, ids)?.ok_or(Rejection::AttachmentInvalid))
 }
 
-/// The answer to every repetition of this send. Refusals are remembered too. Otherwise a late copy could be accepted as a message, or the next
-/// message could be mistaken for this one.
+/// Builds the reply forevery retry of this send. Rejections are stored too. Otherwise a late copy could be accepted as
+/// a message, or the next message could be mistaken for this one.
 fn reply_to_duplicate(refusal: Option<&Rejection>, head: u64, now_ms: u64) -> SentRow {
     match refusal {
         Some(refusal) => SentRow { seq: REFUSED_SEQ, ts_ms: u64::from(refusal.code().0) },
@@ -302,36 +304,36 @@ fn reply_to_duplicate(refusal: Option<&Rejection>, head: u64, now_ms: u64) -> Se
     }
 }
 
-enum Repeat {
+enum Dedup {
     Sent(SentRow),
     Refused(Rejection),
     New,
     Gap { expected: u64 },
 }
 
-/// Checks whether this send was answered before.
-fn repeated(
+/// Checks whether this send is a duplicate.
+fn check_duplicate(
     devices: &Devices,
-    place: Result<usize, usize>,
+    slot: Result<usize, usize>,
     rows: &dyn Rows,
     id: SessionId,
     n: u64,
     cid: &str,
-) -> Result<Repeat, ApplyError> {
-    let (last_n, sent) = match place {
+) -> Result<Dedup, ApplyError> {
+    let (last_n, sent) = match slot {
         Ok(at) => (devices.get(at).last_n, devices.get(at).sent(rows, id, n, cid)?),
         Err(_) => (0, None),
     };
     Ok(match sent {
-        Some(_) if n > 0 && Mutant::DedupeSkipped.is_on() => Repeat::New,
-        Some(SentRow { seq: REFUSED_SEQ, ts_ms: code }) => Repeat::Refused(refusal_of(code)?),
-        Some(sent) => Repeat::Sent(sent),
-        None if n > last_n + 1 => Repeat::Gap { expected: last_n + 1 },
-        None => Repeat::New,
+        Some(_) if n > 0 && Mutant::DedupeSkipped.is_on() => Dedup::New,
+        Some(SentRow { seq: REFUSED_SEQ, ts_ms: code }) => Dedup::Refused(refusal_of(code)?),
+        Some(sent) => Dedup::Sent(sent),
+        None if n > last_n + 1 => Dedup::Gap { expected: last_n + 1 },
+        None => Dedup::New,
     })
 }
 
-/// The refusal with this code, which was stored in place of a time.
+/// Decodes a rejection code, which is stored in place of the timestamp.
 fn refusal_of(code: u64) -> Result<Rejection, ApplyError> {
     let known = [
         Rejection::NotYours,

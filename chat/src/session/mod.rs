@@ -46,21 +46,21 @@ use proto::model::desk::Ask;
 use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
 
-/// A visitor's session in memory: its own row, and the parts that have rows of their own.
+/// A cached session: its main row, and the parts that are stored in separate rows.
 pub(crate) struct Session {
     /// `head`, `block_first` and `devices` are only updated when the row is saved.
     row: SessionRow,
     pub log: Log,
     pub devices: Devices,
     /// Counters of the last conversation, for reports.
-    pub talk: ConversationStats,
+    pub stats: ConversationStats,
     /// Prompts and invitations to the visitor.
-    pub reach: Outreach,
+    pub outreach: Outreach,
     pub bot: BotState,
     pub experiments: Experiments,
     /// The link to a messaging platform.
     pub link: LinkState,
-    /// The session's entry in the index of the inbox.
+    /// The session's entry in the inbox index.
     pub indexed: Indexed,
     /// Whether the open or last conversation is end-to-end encrypted.
     pub is_encrypted: bool,
@@ -96,7 +96,7 @@ impl Weight for Session {
             + attributes
             + self.proofs.capacity() * size_of::<ProofRow>()
             + self.merged.capacity() * size_of::<SessionId>()
-            + self.reach.bytes()
+            + self.outreach.bytes()
             + self.bot.bytes()
             + self.experiments.bytes()
             + self.link.bytes()
@@ -107,8 +107,8 @@ impl Weight for Session {
 
 impl Session {
     /// Assigns the open conversation to the agent, and sets its part.
-    fn give(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
-        self.count_given(work, &open, agent);
+    fn assign_to(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
+        self.count_assigned(work, &open, agent);
         let event = self.log.append(work.clock_ms, EventBody::Assigned { agent, conversation: open.number });
         self.open = Some(OpenRow { part, ..open.assigned_to(agent, event.seq) });
         self.last_agent = Some(agent);
@@ -126,8 +126,9 @@ impl OpenRow {
         self.agent.or(self.snoozed.map(|snoozed| snoozed.agent))
     }
 
-    /// The conversation in the hands of `agent`. Its first event for a new agent is the assignment. If it waited in between, it is the event after
-    /// the one that queued it. An earlier event would end the agent's subscription.
+    /// Returns the conversation as assigned to `agent`. After a transfer, the new agent's first event is the
+    /// assignment. If the conversation was requeued, it is the event after the one that queued it. An earlier event
+    /// would end the agent's subscription.
     fn assigned_to(self, agent: AgentId, seq: u64) -> OpenRow {
         let first_seq = match self.current_or_snoozing_agent() {
             Some(_) => seq,
@@ -143,8 +144,8 @@ impl Session {
             row: SessionRow { site, visitor, ..SessionRow::default() },
             log: Log::new(),
             devices: Devices::default(),
-            talk: ConversationStats::default(),
-            reach: Outreach::default(),
+            stats: ConversationStats::default(),
+            outreach: Outreach::default(),
             bot: BotState::default(),
             experiments: Experiments::default(),
             link: LinkState::default(),
@@ -163,13 +164,13 @@ impl Session {
             let session = Session::of_row(rows, id, row.session)?;
             return Ok(Some(Session { tally: row.tally, ..session }));
         }
-        let mut session = Session::of_row(rows, id, Session::facts(&bytes)?)?;
+        let mut session = Session::of_row(rows, id, Session::decode_row(&bytes)?)?;
         session.is_encrypted = bytes.first() == Some(&EncryptedSessionRow::TAG);
         Ok(Some(session))
     }
 
-    /// Decodes a session's row, whichever version wrote it.
-    pub(crate) fn facts(bytes: &[u8]) -> Result<SessionRow, ApplyError> {
+    /// Decodes a session row written by any version.
+    pub(crate) fn decode_row(bytes: &[u8]) -> Result<SessionRow, ApplyError> {
         #[cfg(feature = "next")]
         if bytes.first() == Some(&crate::next_version::TalliedRow::TAG) {
             return rows::decode::<crate::next_version::TalliedRow>("session", bytes).map(|row| row.session);
@@ -181,15 +182,15 @@ impl Session {
     }
 
     fn of_row(rows: &dyn Rows, id: SessionId, row: SessionRow) -> Result<Session, ApplyError> {
-        rows::counted("session", &[row.conversations, row.erased])?;
+        rows::check_counters("session", &[row.conversations, row.erased])?;
         if row.open.is_some_and(|open| !(1..=row.head).contains(&open.first_seq)) {
             return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
         }
         let mut session = Session {
             log: Log::load(rows, id, row.head, row.block_first)?,
             devices: Devices::with_total(row.devices),
-            talk: ConversationStats::load(rows, id)?,
-            reach: Outreach::load(rows, id)?,
+            stats: ConversationStats::load(rows, id)?,
+            outreach: Outreach::load(rows, id)?,
             bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
             experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
@@ -206,8 +207,8 @@ impl Session {
     pub(crate) fn save(&mut self, id: SessionId, out: &mut Changes) {
         self.log.save(id, out);
         self.devices.save(id, out);
-        self.talk.save(id, out);
-        self.reach.save(id, out);
+        self.stats.save(id, out);
+        self.outreach.save(id, out);
         self.bot.save(id, out);
         self.experiments.save(id, out);
         self.link.save(id, out);
@@ -227,15 +228,15 @@ impl Session {
     pub(crate) fn saved(&mut self, written: bool) {
         self.log.saved(written);
         self.devices.saved(written);
-        self.talk.saved(written);
-        self.reach.saved(written);
+        self.stats.saved(written);
+        self.outreach.saved(written);
         self.bot.saved(written);
         self.experiments.saved(written);
         self.link.saved(written);
         self.index_saved(written);
     }
 
-    /// What the conversation needs from the desk. Routes also look at the attributes that agents set for the visitor.
+    /// Builds the conversation's routing request. It includes the visitor's attributes, so that routes can match them.
     pub(crate) fn ask(&self, last: Option<(AgentId, u64)>) -> Ask {
         let mut ask = Ask::of(&self.about, last);
         let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
@@ -257,7 +258,7 @@ impl Session {
     }
 }
 
-/// A visitor has one session for ever; its id is the hash of site and visitor.
+/// Derives the session ID by hashing the site and the visitor. A visitor keeps the same session forever.
 pub fn session_of(site: SiteId, visitor: VisitorId) -> SessionId {
     let mut key = [0; 20];
     key[..4].copy_from_slice(&site.0.to_be_bytes());
@@ -282,7 +283,7 @@ pub(crate) fn add_token(tokens: &mut Vec<TokenHash>, token: TokenHash) -> bool {
     if tokens.len() >= TOKENS_MAX {
         tokens.remove(0);
     }
-    // Most visitors use one device, and there are many visitors: reserve memory for one token only.
+    // There are many visitors and most use one device, so reserve memory for one token only.
     tokens.reserve_exact(usize::from(tokens.is_empty()));
     tokens.push(token);
     true
@@ -356,9 +357,9 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         let Some(open) = session.open else { return Ok(Reply::Closed { seq: None }) };
-        let had_it = open.current_or_snoozing_agent();
+        let assignee = open.current_or_snoozing_agent();
         if let Party::Agent(agent) = by
-            && had_it != Some(agent)
+            && assignee != Some(agent)
         {
             return Ok(Reply::Rejected(Rejection::NotYours));
         }
@@ -366,20 +367,20 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::ActInvalid));
         }
         let session = session.change();
-        session.unsnooze(id, work, &mut self.dues);
-        let (is_with_bot, has_reply) = (session.bot.active().is_some(), session.talk.has_agent_message());
-        session.count_closed(work, &open, had_it);
+        session.unsnooze(id, work, &mut self.timers);
+        let (is_with_bot, has_reply) = (session.bot.active().is_some(), session.stats.has_agent_message());
+        session.count_closed(work, &open, assignee);
         session.open = None;
-        session.reach.close();
+        session.outreach.close();
         session.last_part = open.part;
-        if had_it.is_some() {
+        if assignee.is_some() {
             session.closed_ms = work.clock_ms;
         }
         let conversation = open.number;
         let event = session.log.append(work.clock_ms, EventBody::Closed { by, conversation, reason });
         let seq = event.seq;
         work.event(session.site, id, event);
-        session.end_bot(id, work, &mut self.dues, has_reply);
+        session.end_bot(id, work, &mut self.timers, has_reply);
         if !is_with_bot {
             work.mail(Mail::Done { site: session.site, session: id, conversation, agent: open.agent });
         }
@@ -389,15 +390,16 @@ impl Shard {
         Ok(Reply::Closed { seq: Some(seq) })
     }
 
-    /// An operator assigns the open conversation to another agent, who sees it from here on. The agent who had it no longer gets its events.
+    /// Lets an operator assign the open conversation to another agent, who sees it from this point on. The previous
+    /// agent stops receiving its events.
     pub(crate) fn reassign(&mut self, rows: &dyn Rows, id: SessionId, agent: AgentId) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         if session.bot.active().is_some() {
-            // The desk queues the conversation, and the reassignment takes it from there.
-            session.change().hand_off(id, work, &mut self.dues, HandoffReason::TakenOver, None);
+            // The desk queues the conversation, and the reassignment then takes it from the queue.
+            session.change().hand_off(id, work, &mut self.timers, HandoffReason::TakenOver, None);
         }
         let Some(open) = session.open else { return Ok(Reply::Rejected(Rejection::ConversationClosed)) };
         if open.agent == Some(agent) {
@@ -405,19 +407,19 @@ impl Shard {
         }
         let (site, conversation, part) = (session.site, open.number, open.part + 1);
         let session = session.change();
-        if session.unsnooze(id, work, &mut self.dues).is_some() {
-            // The desk forgot the conversation when it was snoozed. Queue it there again, so that the reassignment finds it. Anything that the desk
-            // does in between comes too late.
+        if session.unsnooze(id, work, &mut self.timers).is_some() {
+            // The desk dropped the conversation when it was snoozed. Queue it again, so that the reassignment finds it.
+            // Any assignment that the desk makes in between arrives too late.
             let ask = Box::new(session.routing_request(&open));
             work.mail(Mail::Requeued { site, session: id, conversation, part: open.part, ask });
         }
-        session.give(work, id, open, agent, part);
+        session.assign_to(work, id, open, agent, part);
         work.mail(Mail::Reassigned { site, session: id, conversation, part, agent });
         Ok(Reply::Done)
     }
 
-    /// The desk assigns the conversation. `from`: the agent who transfers it; `None`: it waited. An assignment that comes too late is returned to the
-    /// desk, so that the seat becomes free.
+    /// Applies an assignment from the desk. `from` is the agent who transfers the conversation, or `None` if it was
+    /// queued. An outdated assignment is returned to the desk, which frees the seat.
     pub(crate) fn assign(
         &mut self,
         rows: &dyn Rows,
@@ -429,21 +431,21 @@ impl Shard {
         let work = &mut self.work;
         let Some(mut session) = hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         // A transfer from one agent to another begins a new part.
-        let is_it = |open: &OpenRow| {
+        let is_match = |open: &OpenRow| {
             (open.number, open.part + u64::from(from.is_some()), open.agent) == (conversation, part, from)
         };
-        match session.open.filter(is_it) {
+        match session.open.filter(is_match) {
             Some(open) => {
                 let session = session.change();
                 team.into_iter().for_each(|team| session.note_team(team));
-                session.give(work, id, open, agent, part);
+                session.assign_to(work, id, open, agent, part);
             }
             None => work.mail(Mail::Returned { site: session.site, session: id, turn }),
         }
         Ok(())
     }
 
-    /// Returns the open conversation to the desk's queue. `team`: the team that it waits for now; `None`: the same as before.
+    /// Returns the open conversation to the desk's queue. `team` is its new team, or `None` to keep the current one.
     pub(crate) fn release(
         &mut self,
         rows: &dyn Rows,
@@ -461,7 +463,7 @@ impl Shard {
             (Party::Visitor, _) => return Ok(Reply::Rejected(Rejection::NotYours)),
             (_, None) => {
                 if session.bot.active().is_some() {
-                    session.change().hand_off(id, work, &mut self.dues, HandoffReason::TakenOver, team);
+                    session.change().hand_off(id, work, &mut self.timers, HandoffReason::TakenOver, team);
                 }
                 return Ok(Reply::Done);
             }

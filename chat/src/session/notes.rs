@@ -1,5 +1,5 @@
 //! Notes with files, and the editing and deletion of notes.
-//! Invariant: visitors see none of it, and a text that was replaced or deleted is not stored any more.
+//! Invariant: visitors never see notes, and a text that was replaced or deleted is no longer stored.
 
 use crate::limits::{MENTIONS_MAX, SEEN_LOOK_MAX};
 use crate::outcome::{ApplyError, Rejection};
@@ -17,7 +17,8 @@ use std::collections::BTreeMap;
 const EDITABLE_SINCE: u16 = 4;
 
 impl Session {
-    /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be changed.
+    /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be
+    /// changed.
     pub(crate) fn private_if_about_note(
         &self,
         rows: &dyn Rows,
@@ -28,7 +29,7 @@ impl Session {
         let SendContent::Act(act @ (Act::Edit { seq, .. } | Act::Recall { seq })) = &content else {
             return Ok(content);
         };
-        if author.version < EDITABLE_SINCE || author.party == Party::Visitor || *seq <= self.log.cold.last() {
+        if author.version < EDITABLE_SINCE || author.party == Party::Visitor || *seq <= self.log.archived.last() {
             return Ok(content);
         }
         let is_own_note = self.log.find(rows, id, *seq)?.is_some_and(|event| match event.body.note() {
@@ -39,7 +40,7 @@ impl Session {
         Ok(if is_own_note { SendContent::Private { act: act.clone(), attachments: Vec::new() } } else { content })
     }
 
-    /// Why a private act is refused; `None`: it is allowed.
+    /// Returns the reason to reject a private act, or `None` if it is allowed.
     pub(crate) fn check_private(&self, author: Author, act: &Act, has_files: bool) -> Option<Rejection> {
         let check_age = |seq: u64| (self.log.head() - seq > SEEN_LOOK_MAX).then_some(Rejection::TooLate);
         self.check_site(author).or_else(|| match act {
@@ -52,7 +53,8 @@ impl Session {
         })
     }
 
-    /// Gives the note at `target` a new text, or deletes it, and empties its earlier edits. Returns the attachments that must be deleted.
+    /// Replaces or deletes the text of the note at `target`, and clears its earlier edits. Returns the attachments that
+    /// must be deleted.
     pub(crate) fn rewrite_note(
         &mut self,
         rows: &dyn Rows,

@@ -1,4 +1,4 @@
-//! Closes, reassigns and releases conversations as the caller last saw them.
+//! Closes, reassigns or releases a conversation, provided that it has not changed since the caller last saw it.
 //! Invariant: a late or repeated command never affects a later conversation, or a later part of the same one.
 
 use crate::apply::Shard;
@@ -18,20 +18,21 @@ enum Change {
     Snoozed,
 }
 
-/// How many of the events that a caller saw are searched first for whether a conversation was open.
-const SEEN_BACK: u64 = 64;
+/// How many already seen events are scanned first to find out whether a conversation was open.
+const FIRST_SCAN_EVENTS: u64 = 64;
 
 /// What happened after the last event that a caller saw.
 struct Since {
-    /// There are newer events, but no conversation was open before them.
+    /// True if there are newer events, but no conversation was open before them.
     none_was_open: bool,
     /// Changes of the conversation, oldest first.
     changes: Vec<Change>,
 }
 
 impl Shard {
-    /// Closes the conversation that was open after event `seen`. It succeeds without a change if that conversation was closed since, or if a visitor
-    /// saw that none was open. An agent who got the conversation only after `seen` is refused: their first request was refused as well.
+    /// Closes the conversation that was open after event `seen`. Succeeds without a change if that conversation was
+    /// closed since, or if a visitor saw no open conversation. An agent who got the conversation only after `seen` is
+    /// rejected, just as their first attempt was.
     pub(crate) fn close_seen(
         &mut self,
         rows: &dyn Rows,
@@ -55,8 +56,8 @@ impl Shard {
         self.close(rows, id, by, reason)
     }
 
-    /// Reassigns the conversation as it was after event `seen`. A repetition succeeds without a change; a request that comes after another change is
-    /// refused.
+    /// Reassigns the conversation as it was after event `seen`. A retry succeeds without a change. A request that
+    /// follows another change is rejected.
     pub(crate) fn reassign_seen(
         &mut self,
         rows: &dyn Rows,
@@ -74,8 +75,8 @@ impl Shard {
         }
     }
 
-    /// Releases the conversation as it was after event `seen`. As with `reassign_seen`, a repetition succeeds, and one after another change is
-    /// refused.
+    /// Releases the conversation as it was after event `seen`. As in `reassign_seen`, a retry succeeds, and a request
+    /// that follows another change is rejected.
     pub(crate) fn release_seen(
         &mut self,
         rows: &dyn Rows,
@@ -93,11 +94,11 @@ impl Shard {
         }
     }
 
-    /// What happened after event `seen`; nothing if there is no such session.
+    /// Returns the changes after event `seen`. They are empty if the session does not exist.
     fn since(&self, rows: &dyn Rows, id: SessionId, seen: u64) -> Result<Since, ApplyError> {
-        let ends = self.with_session(rows, id, |session| (session.log.head(), session.log.cold.last()))?;
-        let (head, cold) = ends.unwrap_or((0, 0));
-        if seen < cold {
+        let ends = self.with_session(rows, id, |session| (session.log.head(), session.log.archived.last()))?;
+        let (head, archived) = ends.unwrap_or((0, 0));
+        if seen < archived {
             // Archived conversations were closed before they were moved.
             return Ok(Since { none_was_open: false, changes: vec![Change::Closed] });
         }
@@ -105,27 +106,29 @@ impl Shard {
         if from >= head {
             return Ok(Since { none_was_open: false, changes: Vec::new() });
         }
-        // The last events that the caller saw tell whether a conversation was open. Most acts do not, so the search may have to go further back.
-        let near = self.was_open_after(rows, id, (cold, from, head), SEEN_BACK)?;
+        // The last events that the caller saw show whether a conversation was open. Most acts do not show it, so the
+        // scan may have to go further back.
+        let near = self.was_open_after(rows, id, (archived, from, head), FIRST_SCAN_EVENTS)?;
         let (was_open, changes) = match near {
-            (None, _) => self.was_open_after(rows, id, (cold, from, head), SEEN_LOOK_MAX)?,
+            (None, _) => self.was_open_after(rows, id, (archived, from, head), SEEN_LOOK_MAX)?,
             known => known,
         };
         Ok(Since { none_was_open: was_open == Some(false), changes })
     }
 
-    /// Whether a conversation was open after event `from`, as far as the `back` events before it tell, and the changes since.
+    /// Returns whether a conversation was open after event `from`, judging by the `back` events before it, and the
+    /// changes since then.
     fn was_open_after(
         &self,
         rows: &dyn Rows,
         id: SessionId,
-        (cold, from, head): (u64, u64, u64),
+        (archived, from, head): (u64, u64, u64),
         back: u64,
     ) -> Result<(Option<bool>, Vec<Change>), ApplyError> {
-        let after = from.saturating_sub(back).max(cold);
+        let after = from.saturating_sub(back).max(archived);
         let limit = usize::try_from(head - after).expect("SEEN_LOOK_MAX is small");
         let page = self.history(rows, id, HistoryRange::After(after), limit, usize::MAX)?;
-        let mut was_open = (after == cold).then_some(false);
+        let mut was_open = (after == archived).then_some(false);
         let mut changes = Vec::new();
         for event in page.into_iter().flat_map(|page| page.events) {
             if event.seq <= from {
@@ -152,7 +155,7 @@ impl Shard {
     }
 }
 
-/// Whether a conversation is open after this event; `None`: the event does not tell.
+/// Returns whether a conversation is open after this event, or `None` if the event does not show it.
 fn is_open_after(body: &EventBody) -> Option<bool> {
     match body {
         EventBody::Closed { .. } => Some(false),

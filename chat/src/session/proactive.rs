@@ -1,6 +1,7 @@
-//! Prompts of triggers and invitations of agents: messages to visitors who have not written. Nodes evaluate the rules of triggers.
-//! Invariant: neither opens a conversation, and neither is sent while one is open. No trigger speaks more often than it may, and a visitor has at
-//! most one open invitation.
+//! Trigger prompts and agent invitations, which are messages to visitors who have not written. Nodes evaluate the
+//! trigger rules.
+//! Invariant: neither opens a conversation, and neither is sent while one is open. A trigger never fires more often
+//! than allowed, and a visitor has at most one open invitation.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
@@ -23,25 +24,25 @@ use proto::model::desk::Ask;
 const DEVICE: &str = "trigger";
 const DAY_MS: u64 = 86_400_000;
 
-/// Prompts and invitations that one visitor got.
+/// The prompts and invitations that one visitor has received.
 #[derive(Default)]
 pub(crate) struct Outreach {
-    /// Boxed and optional, because most of the many visitors got none.
+    /// Boxed and optional, because most visitors have received none.
     row: Option<Box<OutreachRow>>,
     mark: Mark,
 }
 
-static NOTHING: OutreachRow =
-    OutreachRow { prompts: Vec::new(), said: None, invite: None, invited_ms: Vec::new(), declined_ms: 0 };
+static EMPTY: OutreachRow =
+    OutreachRow { prompts: Vec::new(), last_prompt: None, invite: None, invited_ms: Vec::new(), declined_ms: 0 };
 
 impl Outreach {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Outreach, ApplyError> {
-        let row: Option<OutreachRow> = rows::read(rows, "reach", &keys::reach(session))?;
+        let row: Option<OutreachRow> = rows::read(rows, "reach", &keys::outreach(session))?;
         Ok(Outreach { row: row.map(Box::new), mark: Mark::Clean })
     }
 
     fn row(&self) -> &OutreachRow {
-        self.row.as_deref().unwrap_or(&NOTHING)
+        self.row.as_deref().unwrap_or(&EMPTY)
     }
 
     fn change(&mut self) -> &mut OutreachRow {
@@ -54,8 +55,8 @@ impl Outreach {
             return;
         }
         match &self.row {
-            Some(row) => rows::save(out, keys::reach(session), row.as_ref()),
-            None => out.push((keys::reach(session), None)),
+            Some(row) => rows::save(out, keys::outreach(session), row.as_ref()),
+            None => out.push((keys::outreach(session), None)),
         }
     }
 
@@ -66,8 +67,8 @@ impl Outreach {
     pub(crate) fn bytes(&self) -> usize {
         let Some(row) = &self.row else { return 0 };
         let names: usize = row.prompts.iter().map(|row| size_of::<PromptRow>() + row.trigger.len()).sum();
-        let said = row.said.as_ref().map_or(0, |said| said.trigger.len());
-        size_of::<OutreachRow>() + names + 8 * row.invited_ms.len() + said
+        let last_prompt = row.last_prompt.as_ref().map_or(0, |last_prompt| last_prompt.trigger.len());
+        size_of::<OutreachRow>() + names + 8 * row.invited_ms.len() + last_prompt
     }
 
     pub(crate) fn forget(&mut self) {
@@ -76,21 +77,24 @@ impl Outreach {
         }
     }
 
-    /// A conversation was closed: the visitor's next message no longer answers an earlier prompt or invitation.
+    /// Called when a conversation closes, so that the visitor's next message no longer answers an earlier prompt or
+    /// invitation.
     pub(crate) fn close(&mut self) {
         let row = self.row();
-        if row.said.is_some() || row.invite.is_some() {
+        if row.last_prompt.is_some() || row.invite.is_some() {
             let row = self.change();
-            (row.said, row.invite) = (None, None);
+            (row.last_prompt, row.invite) = (None, None);
         }
     }
 
-    /// The triggers that have spoken, ascending by name. For each: when it last spoke, in milliseconds since 1970, and the number of that visit.
+    /// Returns the triggers that have fired, sorted by name. Each comes with the time when it last fired, in
+    /// milliseconds since 1970, and the number of that visit.
     pub(crate) fn prompts(&self) -> impl Iterator<Item = (&str, u64, u64)> {
         self.row().prompts.iter().map(|row| (row.trigger.as_str(), row.ms, row.visit))
     }
 
-    /// The last invitation: the agent, its event, and when it ends in milliseconds since 1970. It may have ended already.
+    /// Returns the agent, seq and expiry time (in milliseconds since 1970) of the last invitation. It may have expired
+    /// already.
     pub(crate) fn invite(&self) -> Option<(AgentId, u64, u64)> {
         self.row().invite.map(|invite| (invite.agent, invite.seq, invite.until_ms))
     }
@@ -103,7 +107,7 @@ impl Outreach {
         self.row().prompts.binary_search_by(|row| row.trigger.as_str().cmp(trigger))
     }
 
-    /// True if the trigger may not speak to this visitor again yet.
+    /// True if the trigger may not fire again for this visitor yet.
     fn is_trigger_suppressed(&self, prompt: &Prompt, now_ms: u64) -> bool {
         let Ok(at) = self.find(&prompt.trigger) else { return false };
         let row = &self.row().prompts[at];
@@ -114,17 +118,17 @@ impl Outreach {
         }
     }
 
-    /// Why a trigger may not speak now. Call `is_trigger_suppressed` first.
+    /// Returns the reason why a trigger may not fire now. Call `is_trigger_suppressed` first.
     fn check(&self, prompt: &Prompt, now_ms: u64) -> Option<Rejection> {
         let is_name =
             |name: &str| (1..=PROMPT_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control);
-        let has_spoken = self.row().prompts.iter().any(|row| now_ms.saturating_sub(row.ms) < PROMPT_PAUSE_MS);
+        let is_too_soon = self.row().prompts.iter().any(|row| now_ms.saturating_sub(row.ms) < PROMPT_PAUSE_MS);
         match () {
             () if !is_name(&prompt.trigger) || !prompt.name.as_deref().is_none_or(is_name) => {
                 Some(Rejection::ActInvalid)
             }
             () if self.open_invite(now_ms).is_some() => Some(Rejection::Invited),
-            () if has_spoken => Some(Rejection::TooOften),
+            () if is_too_soon => Some(Rejection::TooOften),
             () if self.row().prompts.len() >= PROMPTS_MAX && self.find(&prompt.trigger).is_err() => {
                 Some(Rejection::LimitReached("triggers that have spoken"))
             }
@@ -136,7 +140,7 @@ impl Outreach {
         let (trigger, ms, visit) = (prompt.trigger.clone(), now_ms, prompt.visit);
         let place = self.find(&trigger);
         let row = self.change();
-        row.said = Some(LastPromptRow { trigger: trigger.clone(), ms, seq, team: prompt.team });
+        row.last_prompt = Some(LastPromptRow { trigger: trigger.clone(), ms, seq, team: prompt.team });
         match place {
             Ok(at) => row.prompts[at] = PromptRow { trigger, ms, visit },
             Err(at) => row.prompts.insert(at, PromptRow { trigger, ms, visit }),
@@ -146,29 +150,29 @@ impl Outreach {
 
 impl Session {
     pub(crate) fn check_invite(&self, now_ms: u64, text: &str, until_ms: u64) -> Option<Rejection> {
-        let row = self.reach.row();
-        let of_day = row.invited_ms.iter().filter(|ms| now_ms.saturating_sub(**ms) < DAY_MS).count();
+        let row = self.outreach.row();
+        let invites_today = row.invited_ms.iter().filter(|ms| now_ms.saturating_sub(**ms) < DAY_MS).count();
         let has_declined = row.declined_ms > 0 && now_ms.saturating_sub(row.declined_ms) < DECLINED_MS;
-        let is_time = now_ms < until_ms && until_ms - now_ms <= INVITE_MS_MAX;
+        let is_valid_time = now_ms < until_ms && until_ms - now_ms <= INVITE_MS_MAX;
         match () {
             () if self.open.is_some() => Some(Rejection::Talking),
-            () if self.reach.open_invite(now_ms).is_some() => Some(Rejection::Invited),
-            () if !is_time => Some(Rejection::ActInvalid),
-            () if has_declined || of_day >= INVITES_PER_DAY_MAX => Some(Rejection::TooOften),
+            () if self.outreach.open_invite(now_ms).is_some() => Some(Rejection::Invited),
+            () if !is_valid_time => Some(Rejection::ActInvalid),
+            () if has_declined || invites_today >= INVITES_PER_DAY_MAX => Some(Rejection::TooOften),
             () => check_text(text).or_else(|| self.check_visitor(Party::Visitor, now_ms)),
         }
     }
 
-    pub(crate) fn check_decline(&self, doer: Author, seq: u64) -> Option<Rejection> {
-        match self.reach.row().invite.filter(|invite| invite.seq == seq) {
-            _ if doer.party != Party::Visitor => Some(Rejection::NotYours),
+    pub(crate) fn check_decline(&self, author: Author, seq: u64) -> Option<Rejection> {
+        match self.outreach.row().invite.filter(|invite| invite.seq == seq) {
+            _ if author.party != Party::Visitor => Some(Rejection::NotYours),
             None => Some(Rejection::TargetInvalid),
-            Some(invite) => (doer.now_ms >= invite.until_ms).then_some(Rejection::TooLate),
+            Some(invite) => (author.now_ms >= invite.until_ms).then_some(Rejection::TooLate),
         }
     }
 
     pub(crate) fn invite(&mut self, agent: AgentId, seq: u64, now_ms: u64, until_ms: u64) {
-        let row = self.reach.change();
+        let row = self.outreach.change();
         row.invite = Some(InviteRow { agent, seq, until_ms });
         row.invited_ms.push(now_ms);
         let excess = row.invited_ms.len().saturating_sub(INVITES_PER_DAY_MAX);
@@ -176,22 +180,22 @@ impl Session {
     }
 
     pub(crate) fn decline(&mut self, now_ms: u64) {
-        let row = self.reach.change();
+        let row = self.outreach.change();
         (row.invite, row.declined_ms) = (None, now_ms);
     }
 
-    /// The visitor's message opens a conversation: directs it to the agent who invited them, or to the trigger's team. Returns the event that the
-    /// visitor answers.
-    pub(crate) fn answers(&mut self, work: &mut Work, ask: &mut Ask) -> Option<u64> {
-        let invite = self.reach.open_invite(work.clock_ms);
-        let said = self.reach.row().said.clone();
-        self.reach.close();
+    /// Routes a conversation that the visitor has just opened to the inviting agent or to the trigger's team. Returns
+    /// the seq of the invitation or prompt that the visitor answers.
+    pub(crate) fn answer_outreach(&mut self, work: &mut Work, ask: &mut Ask) -> Option<u64> {
+        let invite = self.outreach.open_invite(work.clock_ms);
+        let last_prompt = self.outreach.row().last_prompt.clone();
+        self.outreach.close();
         if let Some(InviteRow { agent, seq, .. }) = invite {
             ask.back = Some(agent);
             return Some(seq);
         }
         let LastPromptRow { trigger, seq, team, .. } =
-            said.filter(|said| work.clock_ms.saturating_sub(said.ms) < PROMPT_ANSWER_MS)?;
+            last_prompt.filter(|last_prompt| work.clock_ms.saturating_sub(last_prompt.ms) < PROMPT_ANSWER_MS)?;
         ask.team = ask.team.or(team);
         work.mail(Mail::Prompted { site: self.site, trigger, answered: true });
         Some(seq)
@@ -199,7 +203,8 @@ impl Session {
 }
 
 impl Shard {
-    /// Sends a trigger's prompt to the visitor. If the trigger has already spoken, nothing happens, and that is no refusal.
+    /// Sends a trigger's prompt to the visitor. If the trigger has already fired, the command succeeds without a
+    /// change.
     pub(crate) fn prompt(
         &mut self,
         rows: &dyn Rows,
@@ -214,16 +219,16 @@ impl Shard {
         if session.site != site {
             return Ok(Reply::Rejected(Rejection::SiteMismatch));
         }
-        if session.reach.is_trigger_suppressed(&prompt, work.clock_ms) {
+        if session.outreach.is_trigger_suppressed(&prompt, work.clock_ms) {
             return Ok(Reply::Done);
         }
         let talking = session.open.is_some().then_some(Rejection::Talking);
         let blocked = || session.check_visitor(Party::Visitor, work.clock_ms);
-        if let Some(refusal) = talking.or_else(blocked).or_else(|| session.reach.check(&prompt, work.clock_ms)) {
+        if let Some(refusal) = talking.or_else(blocked).or_else(|| session.outreach.check(&prompt, work.clock_ms)) {
             return Ok(Reply::Rejected(refusal));
         }
         let session = session.change();
-        session.reach.note(&prompt, work.clock_ms, session.log.head() + 1);
+        session.outreach.note(&prompt, work.clock_ms, session.log.head() + 1);
         let Prompt { trigger, name, text, .. } = prompt;
         work.mail(Mail::Prompted { site, trigger: trigger.clone(), answered: false });
         let act = Act::Prompt { trigger, name, text };

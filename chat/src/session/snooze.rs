@@ -1,51 +1,53 @@
-//! Snoozes conversations, and brings snoozed and closed ones back to the desk. The agent who had such a conversation comes first.
-//! Invariant: a snoozed conversation has no agent and is not at the desk. It comes back when its time is over, when its visitor writes, or when
-//! somebody reopens or reassigns it.
+//! Snoozes conversations, and returns snoozed and closed ones to the desk, which prefers their previous agent.
+//! Invariant: a snoozed conversation has no agent and is not at the desk. It returns when the snooze expires, when its
+//! visitor writes, or when someone reopens or reassigns it.
 
 use crate::apply::{Shard, Work};
 use crate::outcome::ApplyError;
 use crate::session::{self, Session};
-use crate::state::rows::{DueRow, OpenRow, Rows, SnoozeRow};
-use crate::state::timers::{Due, TimerQueue};
+use crate::state::rows::{OpenRow, Rows, SnoozeRow, TimerRow};
+use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::desk::Ask;
 
-/// No site has this number. So a session's wake-up and a desk's timer for the same time have different rows, even in one shard.
+/// A site ID that no real site has. It gives a session's wake-up timer a different row from a desk timer for the same
+/// time, even in the same shard.
 pub(crate) const NO_SITE: SiteId = SiteId(0);
 
 /// The note that agents see when a conversation comes back from an agent who lost access.
 const BARRED_NOTE: &str = "This conversation is back in the queue: the agent who had it no longer has access.";
 const BARRED_DEVICE: &str = "access";
 
-fn wake_at(due_ms: u64, session: SessionId) -> Due {
-    Due { due_ms, site: NO_SITE, session }
+fn wake_at(due_ms: u64, session: SessionId) -> TimerKey {
+    TimerKey { due_ms, site: NO_SITE, session }
 }
 
 impl Session {
-    /// The agent snoozes the open conversation.
-    pub(crate) fn snooze(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, until_ms: u64) {
+    /// Snoozes the open conversation for its agent.
+    pub(crate) fn snooze(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, until_ms: u64) {
         let Some((open, agent)) = self.open.and_then(|open| Some((open, open.agent?))) else { return };
         let (conversation, part) = (open.number, open.part + 1);
         let snoozed = Some(SnoozeRow { agent, until_ms });
         self.open = Some(OpenRow { agent: None, part, snoozed, ..open });
-        dues.put(wake_at(until_ms, id), work.tick, DueRow::Wake { conversation, part });
+        timers.put(wake_at(until_ms, id), work.tick, TimerRow::Wake { conversation, part });
         // The desk treats the conversation as done until it comes back.
         work.mail(Mail::Done { site: self.site, session: id, conversation, agent: Some(agent) });
         work.mail(Mail::Unassigned { agent, session: id, conversation });
     }
 
-    /// Ends the snoozing, and returns the agent who had snoozed the conversation. The caller decides where the conversation goes.
-    pub(crate) fn unsnooze(&mut self, id: SessionId, work: &Work, dues: &mut TimerQueue) -> Option<AgentId> {
+    /// Ends the snooze, and returns the agent who snoozed the conversation. The caller decides where the conversation
+    /// goes.
+    pub(crate) fn unsnooze(&mut self, id: SessionId, work: &Work, timers: &mut TimerQueue) -> Option<AgentId> {
         let snoozed = self.open.as_mut()?.snoozed.take()?;
-        dues.remove(wake_at(snoozed.until_ms, id), work.tick);
+        timers.remove(wake_at(snoozed.until_ms, id), work.tick);
         Some(snoozed.agent)
     }
 
-    /// Returns a snoozed conversation to the queue. It is offered to the agent who snoozed it first.
-    pub(crate) fn wake(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
-        let Some(agent) = self.unsnooze(id, work, dues) else { return };
+    /// Returns a snoozed conversation to the queue. The agent who snoozed it is preferred.
+    pub(crate) fn wake(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
+        let Some(agent) = self.unsnooze(id, work, timers) else { return };
         let Some(open) = self.open else { return };
         let (conversation, by) = (open.number, Party::System);
         let event = self.log.append(work.clock_ms, EventBody::Queued { by, conversation });
@@ -67,20 +69,20 @@ impl Session {
             agent,
         );
         if is_undo {
-            self.give_back(id, work, agent);
+            self.assign_back(id, work, agent);
         }
     }
 
-    /// Assigns a conversation that was just queued to the agent who undid its resolution or snooze. Another one may have taken its place
-    /// meanwhile, so this ignores their capacity.
-    pub(crate) fn give_back(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
+    /// Assigns a conversation that was just queued to the agent who undid its close or snooze. This ignores their
+    /// capacity, because another conversation may have taken its slot in the meantime.
+    pub(crate) fn assign_back(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
         let Some(open) = self.open else { return };
         let (conversation, part) = (open.number, open.part + 1);
-        self.give(work, id, open, agent, part);
+        self.assign_to(work, id, open, agent, part);
         work.mail(Mail::Reassigned { site: self.site, session: id, conversation, part, agent });
     }
 
-    /// What a conversation that comes back needs from the desk.
+    /// Builds the routing request for a conversation that returns to the desk.
     pub(crate) fn routing_request(&self, open: &OpenRow) -> Ask {
         Ask { team: open.team.or(self.about.team), ..self.ask(None) }
     }
@@ -94,7 +96,7 @@ impl Session {
 }
 
 impl Shard {
-    /// Wakes a conversation whose snooze time is over, unless it has changed since.
+    /// Wakes a conversation whose snooze has expired, unless it has changed since.
     pub(crate) fn wake_due(
         &mut self,
         rows: &dyn Rows,
@@ -104,9 +106,9 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
-        let is_it = |open: &OpenRow| (open.number, open.part) == (conversation, part) && open.snoozed.is_some();
-        if session.open.is_some_and(|open| is_it(&open)) {
-            session.change().wake(id, work, &mut self.dues);
+        let is_match = |open: &OpenRow| (open.number, open.part) == (conversation, part) && open.snoozed.is_some();
+        if session.open.is_some_and(|open| is_match(&open)) {
+            session.change().wake(id, work, &mut self.timers);
         }
         Ok(())
     }
@@ -119,16 +121,16 @@ impl Shard {
         conversation: u64,
         agent: AgentId,
     ) -> Result<(), ApplyError> {
-        let has_it = |session: &Session| {
+        let is_assigned = |session: &Session| {
             session.open.is_some_and(|open| (open.number, open.agent) == (conversation, Some(agent)))
         };
-        if self.with_session(rows, id, has_it)? == Some(true) {
+        if self.with_session(rows, id, is_assigned)? == Some(true) {
             self.release(rows, id, Party::System, None)?;
         }
         Ok(())
     }
 
-    /// Returns the conversation to the queue, because its agent lost access. A note tells the next agent why.
+    /// Returns the conversation to the queue, because its agent lost access. A note explains this to the next agent.
     pub(crate) fn release_barred(
         &mut self,
         rows: &dyn Rows,

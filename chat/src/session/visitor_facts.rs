@@ -1,5 +1,5 @@
-//! What a visitor's page reports about the visitor.
-//! Invariant: the values are texts of limited length, ascending by name.
+//! The facts that a page reports about its visitor.
+//! Invariant: the values have a limited length and are sorted by name.
 
 use crate::apply::Shard;
 use crate::limits::{CHANNEL_MAX, FACT_BYTES_MAX, FACT_NAME_BYTES_MAX, FACTS_MAX};
@@ -27,7 +27,8 @@ pub(crate) fn is_well_formed(about: &About) -> bool {
 }
 
 impl Shard {
-    /// Replaces what is known of the visitor. It counts from the next conversation on: one that already waits keeps its place.
+    /// Replaces the visitor's facts. They apply from the next conversation on, so one that is already queued keeps its
+    /// position.
     pub(crate) fn about(&mut self, rows: &dyn Rows, id: SessionId, about: About) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {

@@ -1,6 +1,6 @@
 //! Audit chains: one for each site, in the shard of its desk, and one for the operators.
-//! Invariant: seqs are gapless from 1, and time never goes back. Each hash covers the one before and its own entry. Entries are only deleted at the
-//! front.
+//! Invariant: seqs start at 1 and have no gaps, and time never moves backward. Each hash covers the previous hash and
+//! its own entry. Only the oldest entries are deleted.
 
 use crate::apply::Shard;
 use crate::limits::{AUDIT_KEPT, AUDIT_SEEN_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
@@ -13,7 +13,7 @@ use proto::ids::SiteId;
 use proto::model::audit::{AuditAct, AuditEntry, AuditHash, AuditLine, AuditPage, AuditPhase, ChainPoint, netstrings};
 use sha2::{Digest, Sha256};
 
-/// The newest entries, and those that were read recently; `None`: the entry was deleted.
+/// The newest and the recently read entries. `None` marks a deleted entry.
 pub(crate) type Entries = Table<(SiteId, u64), Option<AuditRow>>;
 
 impl Weight for AuditRow {
@@ -32,7 +32,7 @@ fn texts(act: &AuditAct) -> [&String; 7] {
     [&act.who, &act.role, &act.address, &act.node, &act.method, &act.route, &act.target]
 }
 
-/// SHA-256 of the hash before, in hexadecimal digits, and the texts of the entry. See docs/operate/audit.md.
+/// Computes the SHA-256 of the previous hash (in hexadecimal) and the entry's fields. See docs/operate/audit.md.
 pub fn audit_hash<'a>(before: &'a str, texts: impl IntoIterator<Item = &'a str>) -> AuditHash {
     Sha256::digest(netstrings(std::iter::once(before).chain(texts))).into()
 }
@@ -43,10 +43,10 @@ fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
 
 impl ChainRow {
     fn is_invalid(&self, act: &AuditAct) -> bool {
-        let is_told = |text: &&String| text.len() <= AUDIT_TEXT_BYTES_MAX;
+        let fits = |text: &&String| text.len() <= AUDIT_TEXT_BYTES_MAX;
         let begun = act.phase.begun();
         act.target.len() > AUDIT_TARGET_BYTES_MAX
-            || !texts(act)[..6].iter().all(is_told)
+            || !texts(act)[..6].iter().all(fits)
             || begun > self.head.seq
             || (matches!(act.phase, AuditPhase::Done { .. }) && begun == 0)
     }
@@ -57,7 +57,7 @@ impl ChainRow {
         self.seen.iter().find(|seen| seen.act == act.act && seen.is_end == is_end).map(|seen| seen.seq)
     }
 
-    /// Appends an entry. Its time is `clock_ms`, or that of the entry before if that is later.
+    /// Appends an entry. Its time is `clock_ms`, or the previous entry's time if that is later.
     fn append(&mut self, site: SiteId, clock_ms: u64, act: AuditAct) -> AuditRow {
         self.ts_ms = self.ts_ms.max(clock_ms);
         let seen =
@@ -75,7 +75,7 @@ impl ChainRow {
 
 fn load(rows: &dyn Rows, site: SiteId) -> Result<ChainRow, ApplyError> {
     let row: ChainRow = rows::read(rows, "audit chain", &keys::chain(site))?.unwrap_or_default();
-    rows::counted("audit chain", &[row.head.seq, row.cut.seq])?;
+    rows::check_counters("audit chain", &[row.head.seq, row.cut.seq])?;
     if row.cut.seq > row.head.seq || row.seen.len() > AUDIT_SEEN_MAX {
         return Err(corrupt("audit chain", "it is truncated beyond its head, or has too many deduplication entries"));
     }
@@ -92,7 +92,7 @@ fn line(known: &Entries, rows: &dyn Rows, site: SiteId, seq: u64) -> Result<Audi
 }
 
 impl Shard {
-    /// Appends an act to its chain. A repetition returns the seq of the first entry.
+    /// Appends an act to its chain. A retry returns the seq of the original entry.
     pub(crate) fn audit_act(&mut self, rows: &dyn Rows, site: SiteId, act: AuditAct) -> Result<Reply, ApplyError> {
         let (tick, clock_ms) = (self.work.tick, self.work.clock_ms);
         let held = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
@@ -104,11 +104,11 @@ impl Shard {
             self.work.journal.note(Note::Duplicate, &[u64::from(site.0), seq]);
             return Ok(Reply::Audited { seq });
         }
-        let goes = chain.cut.seq + 1;
+        let oldest = chain.cut.seq + 1;
         if chain.head.seq >= chain.cut.seq + AUDIT_KEPT {
-            let hash = line(&self.audits, rows, site, goes)?.hash;
-            chain.change().cut = ChainPoint { seq: goes, hash };
-            self.audits.put((site, goes), tick, None);
+            let hash = line(&self.audits, rows, site, oldest)?.hash;
+            chain.change().cut = ChainPoint { seq: oldest, hash };
+            self.audits.put((site, oldest), tick, None);
         }
         let row = chain.change().append(site, clock_ms, act);
         let seq = row.line.entry.seq;
@@ -146,7 +146,7 @@ impl Shard {
     }
 }
 
-/// The changes of rows that append an act to the chain of a shard that is not running.
+/// Returns the row changes that append an act to the chain of a stopped shard.
 /// # Errors
 /// `ApplyError` when a row cannot be read.
 pub fn audit_offline(rows: &dyn Rows, site: SiteId, now_ms: u64, act: AuditAct) -> Result<Changes, ApplyError> {

@@ -1,4 +1,4 @@
-//! What a site's desk keeps for its bots: the revision of the knowledge base, the review queue and the token counts.
+//! The bot data in a site's desk shard: the knowledge base revision, the review queue and the token counts.
 //! Invariant: the review queue holds only references, so erasing a visitor leaves none of their text here.
 
 use super::resources::counts_of;
@@ -54,7 +54,7 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let kind = ItemKind::Review;
         if self.resource_usage(rows, site, kind)?.items >= RESOURCE_ITEMS_MAX {
-            // A tenth at a time, so that most mails need not read the whole queue.
+            // Drop a tenth at a time, so that most mails do not have to read the whole queue.
             let oldest = self.items(rows, site, kind)?.into_iter().take(RESOURCE_ITEMS_MAX as usize / 10);
             self.put_resources(rows, site, kind, oldest.map(|item| (item.name, None)).collect())?;
         }
@@ -75,7 +75,8 @@ impl Shard {
         self.put_resource(rows, site, ItemKind::TokenCount, connector, Some(text))
     }
 
-    /// What bots need to know of a site's desk. `now_ms` selects the day, because the log's clock stands still in an idle shard.
+    /// Returns the desk state that bots need. `now_ms` selects the day, because the log's clock does not advance in an
+    /// idle shard.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn bot_desk(&self, rows: &dyn Rows, site: SiteId, now_ms: u64) -> Result<BotDesk, ApplyError> {

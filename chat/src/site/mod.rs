@@ -1,4 +1,4 @@
-//! What belongs to a site as a whole: its audit log, canned replies, macros, triggers and views.
+//! Site-wide data: the audit log, canned replies, macros, triggers and views.
 
 pub(crate) mod audit;
 pub(crate) mod bots;

@@ -40,13 +40,13 @@ fn key_of(site: SiteId, kind: ItemKind, name: &str) -> ItemKey {
     (site, kind, xxh3_128(name.as_bytes()))
 }
 
-/// Reads a resource that is a pair of numbers, such as how often a trigger has spoken and was answered.
+/// Parses a resource that holds a pair of numbers, such as how often a trigger fired and was answered.
 pub(super) fn counts_of(text: &str) -> (u64, u64) {
     let mut numbers = text.trim_matches(['[', ']']).split(',').map(|number| number.parse().unwrap_or(0));
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
 }
 
-/// The limits of a kind: the bytes of one resource, their number, and the bytes of all of them.
+/// Returns the limits of a kind: the bytes per resource, the number of resources, and their total bytes.
 fn limits_of(kind: ItemKind) -> (usize, u64, u64) {
     match kind {
         ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_PICTURES_BYTES_MAX),
@@ -66,7 +66,8 @@ pub fn resource_owner(kind: ItemKind, name: &str) -> Option<AgentId> {
     owner.parse().ok()
 }
 
-/// Checks that `item` fits beside the `stored` resources of its kind. An agent who is over the limit can still shorten a resource.
+/// Checks that `item` fits in addition to the `stored` resources of its kind. An agent who is over the limit can still
+/// shorten a resource.
 /// # Errors
 /// The reason for the refusal.
 pub fn check_personal_limits(kind: ItemKind, stored: &[Item], item: &Item) -> Result<(), &'static str> {
@@ -150,7 +151,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Counts that a trigger has spoken or was answered. Removed triggers are not counted.
+    /// Counts that a trigger fired or was answered. Removed triggers are not counted.
     pub(crate) fn count_prompt(
         &mut self,
         rows: &dyn Rows,
@@ -162,8 +163,8 @@ impl Shard {
             return Ok(());
         }
         let known = self.item(rows, key_of(site, ItemKind::TriggerCount, &trigger))?;
-        let (spoken, answers) = known.map_or((0, 0), |item| counts_of(&item.text));
-        let text = format!("[{},{}]", spoken + u64::from(!answered), answers + u64::from(answered));
+        let (fired, answers) = known.map_or((0, 0), |item| counts_of(&item.text));
+        let text = format!("[{},{}]", fired + u64::from(!answered), answers + u64::from(answered));
         self.put_resource(rows, site, ItemKind::TriggerCount, trigger, Some(text)).map(drop)
     }
 
@@ -185,7 +186,7 @@ impl Shard {
         }
         let row: ResourceUsageRow =
             rows::read(rows, "resource usage", &keys::resource_usage(site, kind))?.unwrap_or_default();
-        rows::counted("resource usage", &[row.items, row.bytes])?;
+        rows::check_counters("resource usage", &[row.items, row.bytes])?;
         Ok(row)
     }
 
@@ -246,7 +247,7 @@ impl Shard {
         Ok(ResourcePage { items: found.into_values().collect(), next })
     }
 
-    /// All resources of a site of one kind, ascending by name.
+    /// All resources of a site of one kind, sorted by name.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn items(&self, rows: &dyn Rows, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, ApplyError> {

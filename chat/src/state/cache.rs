@@ -1,11 +1,11 @@
-//! Write-back caches: which values are in memory, which have changed, and which a checkpoint is writing.
-//! Invariant: a value that is not yet in rows is never dropped.
+//! Write-back caches, which track the values that are in memory, that have changed, and that a checkpoint is writing.
+//! Invariant: an unwritten value is never dropped.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Deref;
 
-/// How a cached value relates to its row.
+/// The state of a cached value relative to its row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Mark {
     #[default]
@@ -20,14 +20,14 @@ pub(crate) enum Mark {
 impl Mark {
     /// Records a change. Returns true if the value must be added to the next checkpoint's list.
     pub(crate) fn touch(&mut self) -> bool {
-        let (next, news) = match self {
+        let (next, is_newly_dirty) = match self {
             Mark::Clean => (Mark::Dirty, true),
             Mark::Writing => (Mark::Rewritten, true),
             Mark::Dirty => (Mark::Dirty, false),
             Mark::Rewritten => (Mark::Rewritten, false),
         };
         *self = next;
-        news
+        is_newly_dirty
     }
 
     /// Begins a checkpoint. Returns true if it must contain the value.
@@ -82,10 +82,11 @@ struct Slot<V> {
     used: u64,
 }
 
-/// Cached values by key. Lists of changed keys make the cost of a checkpoint depend on the changes, not on the size of the cache.
+/// Cached values by key. Lists of changed keys make the cost of a checkpoint depend on the changes, not on the size of
+/// the cache.
 pub(crate) struct Table<K, V> {
     slots: BTreeMap<K, Slot<V>>,
-    book: ChangeTracker<K>,
+    tracker: ChangeTracker<K>,
 }
 
 struct ChangeTracker<K> {
@@ -100,21 +101,21 @@ struct ChangeTracker<K> {
 pub(crate) struct Hold<'a, K: Copy + Ord, V: Weight> {
     key: K,
     slot: &'a mut Slot<V>,
-    book: &'a mut ChangeTracker<K>,
+    tracker: &'a mut ChangeTracker<K>,
     before: usize,
 }
 
 impl<K: Copy + Ord, V: Weight> Hold<'_, K, V> {
-    /// The value, for a change that the next checkpoint must write.
+    /// Returns the value for modification, and marks it for the next checkpoint.
     pub(crate) fn change(&mut self) -> &mut V {
         if self.slot.mark.touch() {
-            self.book.dirty.push(self.key);
-            self.book.dirty_bytes += ROW_BYTES;
+            self.tracker.dirty.push(self.key);
+            self.tracker.dirty_bytes += ROW_BYTES;
         }
         &mut self.slot.value
     }
 
-    /// The value, for loading more of it from rows. No checkpoint needs to write that.
+    /// Returns the value for loading more of it from rows, without marking it as changed.
     pub(crate) fn fill(&mut self) -> &mut V {
         &mut self.slot.value
     }
@@ -130,40 +131,41 @@ impl<K: Copy + Ord, V: Weight> Deref for Hold<'_, K, V> {
 impl<K: Copy + Ord, V: Weight> Drop for Hold<'_, K, V> {
     fn drop(&mut self) {
         let after = self.slot.value.bytes();
-        self.book.bytes = (self.book.bytes + after).saturating_sub(self.before);
+        self.tracker.bytes = (self.tracker.bytes + after).saturating_sub(self.before);
         if !self.slot.mark.is_clean() {
-            self.book.dirty_bytes += after.saturating_sub(self.before);
+            self.tracker.dirty_bytes += after.saturating_sub(self.before);
         }
     }
 }
 
 impl<K: Copy + Ord, V: Weight> Table<K, V> {
     pub(crate) fn new() -> Self {
-        let book = ChangeTracker { dirty: Vec::new(), writing: Vec::new(), bytes: 0, dirty_bytes: 0, writing_bytes: 0 };
-        Table { slots: BTreeMap::new(), book }
+        let tracker =
+            ChangeTracker { dirty: Vec::new(), writing: Vec::new(), bytes: 0, dirty_bytes: 0, writing_bytes: 0 };
+        Table { slots: BTreeMap::new(), tracker }
     }
 
     pub(crate) fn peek(&self, key: &K) -> Option<&V> {
         self.slots.get(key).map(|slot| &slot.value)
     }
 
-    /// The value, for changes that affect neither its row nor its size.
+    /// Returns the value for changes that affect neither its row nor its size.
     pub(crate) fn peek_mut(&mut self, key: &K) -> Option<&mut V> {
         self.slots.get_mut(key).map(|slot| &mut slot.value)
     }
 
-    /// The cached values from `from` on, ascending.
+    /// The cached values from `from` on, in ascending order.
     pub(crate) fn range(&self, from: K) -> impl Iterator<Item = (&K, &V)> {
         self.slots.range(from..).map(|(key, slot)| (key, &slot.value))
     }
 
-    /// Values that are not in rows in their current form. Some may come twice.
+    /// Returns the values whose current state is not written yet. A value may appear twice.
     pub(crate) fn unwritten(&self) -> impl Iterator<Item = (&K, &V)> {
-        let keys = self.book.dirty.iter().chain(&self.book.writing);
+        let keys = self.tracker.dirty.iter().chain(&self.tracker.writing);
         keys.filter_map(|key| self.slots.get_key_value(key)).map(|(key, slot)| (key, &slot.value))
     }
 
-    /// The value of `key`, which is loaded if it is not cached; `None` if `load` finds none.
+    /// Returns the value for `key`, loading it if it is not cached. Returns `None` if `load` finds none.
     pub(crate) fn hold<E>(
         &mut self,
         key: K,
@@ -174,50 +176,50 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let Some(value) = load()? else { return Ok(None) };
-                self.book.bytes += SLOT_BYTES + value.bytes();
+                self.tracker.bytes += SLOT_BYTES + value.bytes();
                 entry.insert(Slot { value, mark: Mark::Clean, used: tick })
             }
         };
         slot.used = tick;
         let before = slot.value.bytes();
-        Ok(Some(Hold { key, slot, book: &mut self.book, before }))
+        Ok(Some(Hold { key, slot, tracker: &mut self.tracker, before }))
     }
 
     /// Sets the value, without reading its row.
     pub(crate) fn put(&mut self, key: K, tick: u64, value: V) {
-        self.book.bytes += value.bytes();
+        self.tracker.bytes += value.bytes();
         let slot = match self.slots.entry(key) {
             Entry::Occupied(entry) => {
                 let slot = entry.into_mut();
-                self.book.bytes = self.book.bytes.saturating_sub(slot.value.bytes());
+                self.tracker.bytes = self.tracker.bytes.saturating_sub(slot.value.bytes());
                 slot.value = value;
                 slot
             }
             Entry::Vacant(entry) => {
-                self.book.bytes += SLOT_BYTES;
+                self.tracker.bytes += SLOT_BYTES;
                 entry.insert(Slot { value, mark: Mark::Clean, used: tick })
             }
         };
         slot.used = tick;
         if slot.mark.touch() {
-            self.book.dirty.push(key);
-            self.book.dirty_bytes += ROW_BYTES;
+            self.tracker.dirty.push(key);
+            self.tracker.dirty_bytes += ROW_BYTES;
         }
     }
 
     /// Caches a value from its row, unless a newer one is cached.
     pub(crate) fn fill(&mut self, key: K, tick: u64, value: V) {
         self.slots.entry(key).or_insert_with(|| {
-            self.book.bytes += SLOT_BYTES + value.bytes();
+            self.tracker.bytes += SLOT_BYTES + value.bytes();
             Slot { value, mark: Mark::Clean, used: tick }
         });
     }
 
     /// Passes every changed value to `save`.
     pub(crate) fn begin_checkpoint(&mut self, mut save: impl FnMut(K, &mut V)) {
-        self.book.writing = std::mem::take(&mut self.book.dirty);
-        self.book.writing_bytes = std::mem::take(&mut self.book.dirty_bytes);
-        for key in &self.book.writing {
+        self.tracker.writing = std::mem::take(&mut self.tracker.dirty);
+        self.tracker.writing_bytes = std::mem::take(&mut self.tracker.dirty_bytes);
+        for key in &self.tracker.writing {
             let slot = self.slots.get_mut(key).expect("a changed value is never dropped");
             if slot.mark.begin() {
                 save(*key, &mut slot.value);
@@ -225,29 +227,29 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
         }
     }
 
-    /// Passes every value of the ended checkpoint to `saved`, which may free what rows hold now.
+    /// Passes every value of the finished checkpoint to `saved`, which may free the data that was written.
     pub(crate) fn end_checkpoint(&mut self, written: bool, mut saved: impl FnMut(&mut V)) {
-        for key in std::mem::take(&mut self.book.writing) {
+        for key in std::mem::take(&mut self.tracker.writing) {
             let slot = self.slots.get_mut(&key).expect("a value being written is never dropped");
             let before = slot.value.bytes();
             if !written && slot.mark == Mark::Writing {
-                self.book.dirty.push(key);
+                self.tracker.dirty.push(key);
             }
             slot.mark.end(written);
             saved(&mut slot.value);
-            self.book.bytes = (self.book.bytes + slot.value.bytes()).saturating_sub(before);
+            self.tracker.bytes = (self.tracker.bytes + slot.value.bytes()).saturating_sub(before);
             if slot.mark.is_clean() && slot.value.is_droppable() {
-                self.book.bytes = self.book.bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
+                self.tracker.bytes = self.tracker.bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 self.slots.remove(&key);
             }
         }
-        let writing_bytes = std::mem::take(&mut self.book.writing_bytes);
+        let writing_bytes = std::mem::take(&mut self.tracker.writing_bytes);
         if !written {
-            self.book.dirty_bytes += writing_bytes;
+            self.tracker.dirty_bytes += writing_bytes;
         }
     }
 
-    /// Adds the last use and the size of every value that may be dropped.
+    /// Appends the last use and the size of every evictable value to `uses`.
     pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
         let clean = self.slots.values().filter(|slot| slot.mark.is_clean());
         uses.extend(clean.map(|slot| (slot.used, SLOT_BYTES + slot.value.bytes())));
@@ -255,23 +257,23 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
 
     /// Drops clean values that were last used at `used` or before.
     pub(crate) fn drop_unused(&mut self, used: u64, mut dropped: impl FnMut(K)) {
-        let bytes = &mut self.book.bytes;
+        let bytes = &mut self.tracker.bytes;
         self.slots.retain(|key, slot| {
-            let stays = !slot.mark.is_clean() || slot.used > used;
-            if !stays {
+            let keep = !slot.mark.is_clean() || slot.used > used;
+            if !keep {
                 *bytes = bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 dropped(*key);
             }
-            stays
+            keep
         });
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.book.bytes
+        self.tracker.bytes
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {
-        self.book.dirty_bytes
+        self.tracker.dirty_bytes
     }
 
     #[cfg(test)]

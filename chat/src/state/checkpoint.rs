@@ -1,5 +1,6 @@
-//! Turns changed objects into rows, and drops unused objects from memory. The caller writes the rows and the applied index in one batch.
-//! Invariant: the time of a checkpoint or an eviction never affects an outcome.
+//! Turns changed objects into rows, and drops unused objects from memory. The caller writes the rows and the applied
+//! index in one batch.
+//! Invariant: the timing of a checkpoint or an eviction never affects an outcome.
 
 use crate::apply::Shard;
 use crate::inbox::index;
@@ -9,8 +10,8 @@ use crate::state::rows::{self, Changes, HeaderRow, VersionRow};
 use proto::version::VERSION_FIRST;
 
 impl Shard {
-    /// The rows that have changed since the last checkpoint, including the header; `None` deletes a row. The state can be used in the meantime, but
-    /// only one checkpoint may be under way.
+    /// Returns the rows that have changed since the last checkpoint, including the header. `None` deletes a row. The
+    /// state stays usable in the meantime, but only one checkpoint may be in progress.
     /// # Panics
     /// If the last checkpoint was not ended with `end_checkpoint`.
     pub fn begin_checkpoint(&mut self) -> Changes {
@@ -28,13 +29,13 @@ impl Shard {
         });
         self.agents.begin_checkpoint(|id, agent| agent.save(id, &mut out));
         self.desks.begin_checkpoint(|site, desk| desk.save(site, &mut out));
-        self.wants.begin_checkpoint(|(site, session), want| {
-            out.push((keys::want(site, session), want.as_ref().map(proto::codec::encode)));
+        self.requests.begin_checkpoint(|(site, session), request| {
+            out.push((keys::request(site, session), request.as_ref().map(proto::codec::encode)));
         });
         self.queue.begin_checkpoint(|(site, lane, ticket), queued| {
             out.push((keys::queued(site, lane, ticket), queued.as_ref().map(proto::codec::encode)));
         });
-        self.dues.save(&mut out);
+        self.timers.save(&mut out);
         self.webhooks.begin_checkpoint(|id, row| {
             out.push((keys::webhook(id), row.as_ref().map(proto::codec::encode)));
         });
@@ -70,9 +71,10 @@ impl Shard {
         out
     }
 
-    /// Ends a checkpoint. `written`: its rows can be read now. Otherwise it failed, and the next one contains its changes again.
+    /// Ends a checkpoint. `written` is true if its rows can be read. Otherwise it failed, and the next checkpoint
+    /// includes its changes again.
     /// # Panics
-    /// If no checkpoint is under way.
+    /// If no checkpoint is in progress.
     pub fn end_checkpoint(&mut self, written: bool) {
         assert!(self.writing, "begin_checkpoint comes first");
         self.writing = false;
@@ -81,9 +83,9 @@ impl Shard {
         self.contact_index.saved(written);
         self.agents.end_checkpoint(written, |_| ());
         self.desks.end_checkpoint(written, |desk| desk.saved(written));
-        self.wants.end_checkpoint(written, |_| ());
+        self.requests.end_checkpoint(written, |_| ());
         self.queue.end_checkpoint(written, |_| ());
-        self.dues.saved(written);
+        self.timers.saved(written);
         self.webhooks.end_checkpoint(written, |_| ());
         self.items.end_checkpoint(written, |_| ());
         self.resource_usage.end_checkpoint(written, |_| ());
@@ -99,8 +101,8 @@ impl Shard {
         self.work.feed.saved(written);
     }
 
-    /// Drops the least recently used objects until the cache is an eighth below `bytes_max`, so that the costly search is rarely needed. Changed
-    /// objects stay: make a checkpoint first.
+    /// Evicts the least recently used objects until the cache is an eighth below `bytes_max`, so that this expensive
+    /// scan is rarely needed. Changed objects are kept, so take a checkpoint first.
     pub fn evict(&mut self, bytes_max: usize) {
         if self.cached_bytes() <= bytes_max {
             return;
@@ -109,7 +111,7 @@ impl Shard {
         self.sessions.droppable(&mut uses);
         self.agents.droppable(&mut uses);
         self.desks.droppable(&mut uses);
-        self.wants.droppable(&mut uses);
+        self.requests.droppable(&mut uses);
         self.queue.droppable(&mut uses);
         self.webhooks.droppable(&mut uses);
         self.items.droppable(&mut uses);
@@ -137,17 +139,17 @@ impl Shard {
         }
     }
 
-    /// A counter that grows with every command, as a clock for the cache. See [`Shard::evict_unused`].
+    /// A counter that increases with every command and serves as the cache's clock. See [`Shard::evict_unused`].
     pub fn tick(&self) -> u64 {
         self.work.tick
     }
 
-    /// Drops all objects that no command has used since the tick `used`. Changed objects stay.
+    /// Evicts all objects that no command has used since the tick `used`. Changed objects are kept.
     pub fn evict_unused(&mut self, used: u64) {
         self.sessions.drop_unused(used, |_| ());
         self.agents.drop_unused(used, |_| ());
         self.desks.drop_unused(used, |_| ());
-        self.wants.drop_unused(used, |_| ());
+        self.requests.drop_unused(used, |_| ());
         self.webhooks.drop_unused(used, |_| ());
         self.items.drop_unused(used, |_| ());
         self.resource_usage.drop_unused(used, |_| ());
@@ -169,7 +171,7 @@ impl Shard {
     /// The approximate size of the next checkpoint, in bytes.
     pub fn dirty_bytes(&self) -> usize {
         let tables = self.sessions.dirty_bytes() + self.agents.dirty_bytes() + self.desks.dirty_bytes();
-        let desks = self.wants.dirty_bytes() + self.queue.dirty_bytes() + self.dues.dirty_bytes();
+        let desks = self.requests.dirty_bytes() + self.queue.dirty_bytes() + self.timers.dirty_bytes();
         tables
             + desks
             + self.webhooks.dirty_bytes()
@@ -191,9 +193,9 @@ impl Shard {
     pub fn cached_bytes(&self) -> usize {
         let tables = self.sessions.bytes() + self.agents.bytes() + self.desks.bytes();
         tables
-            + self.wants.bytes()
+            + self.requests.bytes()
             + self.queue.bytes()
-            + self.dues.bytes()
+            + self.timers.bytes()
             + self.webhooks.bytes()
             + self.items.bytes()
             + self.resource_usage.bytes()
@@ -212,9 +214,9 @@ impl Shard {
     pub(crate) fn recount_bytes(&self) -> usize {
         let tables = self.sessions.recount() + self.agents.recount() + self.desks.recount();
         tables
-            + self.wants.recount()
+            + self.requests.recount()
             + self.queue.recount()
-            + self.dues.recount()
+            + self.timers.recount()
             + self.webhooks.recount()
             + self.items.recount()
             + self.resource_usage.recount()

@@ -1,5 +1,6 @@
 //! The keys of the state rows.
-//! Invariant: ids are big-endian, so that scans get rows in the right order. No key is a prefix of another one in the same scan.
+//! Invariant: IDs are big-endian, so that scans return rows in the right order. No key is a prefix of another key in
+//! the same scan.
 
 use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
@@ -12,7 +13,7 @@ use proto::peer::report::ReportKind;
 
 pub(crate) const HEADER: &[u8] = b"H";
 
-/// The version in force: `VersionRow`; absent at version 1.
+/// The active version: `VersionRow`; absent at version 1.
 pub(crate) const VERSION: &[u8] = b"V";
 
 fn key(kind: u8, parts: &[&[u8]]) -> Vec<u8> {
@@ -92,12 +93,12 @@ pub(crate) fn attachment((session, id): AttachmentKey) -> Vec<u8> {
     key(b'M', &[&session.0.to_be_bytes(), &id.0.to_be_bytes()])
 }
 
-/// A piece of an attachment's file: `ChunkRow`.
+/// A chunk of an attachment's file: `ChunkRow`.
 pub(crate) fn attachment_chunk((session, id, variant, number): ChunkKey) -> Vec<u8> {
     key(b'N', &[&session.0.to_be_bytes(), &id.0.to_be_bytes(), &[variant as u8], &number.to_be_bytes()])
 }
 
-/// The session's uploads of a day: `DayRow`.
+/// A session's daily upload totals: `DayRow`.
 pub(crate) fn attachment_day(session: SessionId) -> Vec<u8> {
     key(b'Z', &[&session.0.to_be_bytes()])
 }
@@ -111,34 +112,34 @@ pub(crate) fn attachment_usage(site: SiteId) -> Vec<u8> {
 pub(crate) const ATTACHMENT_USAGES: &[u8] = b"Y";
 
 /// A sent file of a site that is not in the archive yet, by time: `StoredFileRow`.
-pub(crate) fn here((site, sent_ms, session, id): LocalFileKey) -> Vec<u8> {
+pub(crate) fn local_file((site, sent_ms, session, id): LocalFileKey) -> Vec<u8> {
     key(b'n', &[&site.0.to_be_bytes(), &sent_ms.to_be_bytes(), &session.0.to_be_bytes(), &id.0.to_be_bytes()])
 }
 
-/// The prefix of all such files of a site.
-pub(crate) fn all_here(site: SiteId) -> Vec<u8> {
+/// The prefix of a site's `local_file` keys.
+pub(crate) fn local_files(site: SiteId) -> Vec<u8> {
     key(b'n', &[&site.0.to_be_bytes()])
 }
 
-/// Time, session and attachment from such a key.
-pub(crate) fn read_here(key: &[u8]) -> Option<(u64, AttachmentKey)> {
+/// Parses the time, session and attachment from a `local_file` key.
+pub(crate) fn read_local_file(key: &[u8]) -> Option<(u64, AttachmentKey)> {
     let (sent_ms, rest) = key.get(5..)?.split_first_chunk::<8>()?;
     let (session, id) = rest.split_first_chunk::<16>()?;
     let id = AttachmentId(u128::from_be_bytes(id.try_into().ok()?));
     Some((u64::from_be_bytes(*sent_ms), (SessionId(u128::from_be_bytes(*session)), id)))
 }
 
-/// The figures of one hour: `RollupRow`.
+/// The statistics of one hour: `RollupRow`.
 pub(crate) fn rollup(RollupKey { site, kind, hour, id }: RollupKey) -> Vec<u8> {
     key(b'a', &[&site.0.to_be_bytes(), &[kind as u8], &hour.to_be_bytes(), &id.to_be_bytes()])
 }
 
-/// The prefix of a site's figures of one kind.
+/// The prefix of a site's statistics of one kind.
 pub(crate) fn rollups(site: SiteId, kind: ReportKind) -> Vec<u8> {
     key(b'a', &[&site.0.to_be_bytes(), &[kind as u8]])
 }
 
-/// Hour and id from the end of a roll-up's key.
+/// Parses the hour and ID from the end of a rollup key.
 pub(crate) fn last_hour(key: &[u8]) -> Option<(u32, u128)> {
     let (rest, id) = key.split_last_chunk::<16>()?;
     Some((u32::from_be_bytes(*rest.last_chunk::<4>()?), u128::from_be_bytes(*id)))
@@ -149,11 +150,11 @@ pub(crate) fn agent_time(agent: AgentId) -> Vec<u8> {
     key(b'b', &[&agent.0.to_be_bytes()])
 }
 
-/// The prefix of all agents' such rows.
+/// The prefix of all `agent_time` keys.
 pub(crate) const AGENT_TIMES: &[u8] = b"b";
 
-/// Counters of a session's last conversation, for reports: `TalkRow`.
-pub(crate) fn talk(session: SessionId) -> Vec<u8> {
+/// Counters of a session's last conversation, for reports: `StatsRow`.
+pub(crate) fn stats(session: SessionId) -> Vec<u8> {
     key(b'c', &[&session.0.to_be_bytes()])
 }
 
@@ -170,7 +171,7 @@ pub(crate) fn sla(site: SiteId) -> Vec<u8> {
 /// The prefix of all sites' SLAs.
 pub(crate) const SLAS: &[u8] = b"s";
 
-/// The prefix of the lists of all sites.
+/// The prefix of the inbox lists of all sites.
 pub(crate) const INBOXES: &[u8] = b"i";
 
 /// The bot of a session's open conversation: `BotRow`.
@@ -184,7 +185,7 @@ pub(crate) fn channel(session: SessionId) -> Vec<u8> {
 }
 
 /// Prompts and invitations to a session's visitor: `OutreachRow`.
-pub(crate) fn reach(session: SessionId) -> Vec<u8> {
+pub(crate) fn outreach(session: SessionId) -> Vec<u8> {
     key(b'e', &[&session.0.to_be_bytes()])
 }
 
@@ -193,42 +194,42 @@ pub(crate) fn archived(session: SessionId) -> Vec<u8> {
     key(b'g', &[&session.0.to_be_bytes()])
 }
 
-/// The prefix of all sessions' such rows.
+/// The prefix of all `archived` keys.
 pub(crate) const ARCHIVED: &[u8] = b"g";
 
-/// An archive object that may exist, but that nothing refers to: `ObjectRow`.
+/// An archive object that may exist but is not referenced: `ObjectRow`.
 pub(crate) fn object((session, name): (SessionId, u128)) -> Vec<u8> {
     key(b'h', &[&session.0.to_be_bytes(), &name.to_be_bytes()])
 }
 
-/// The prefix of all such objects.
+/// The prefix of all `object` keys.
 pub(crate) const OBJECTS: &[u8] = b"h";
 
-/// Session and hash of the name from an object's key.
+/// Parses the session and the name hash from an `object` key.
 pub(crate) fn read_object(key: &[u8]) -> Option<(SessionId, u128)> {
     let (session, name) = key.get(1..)?.split_first_chunk::<16>()?;
     Some((SessionId(u128::from_be_bytes(*session)), u128::from_be_bytes(name.try_into().ok()?)))
 }
-/// An e-mail that waits in the shard: `EmailRow`.
+/// A pending email: `EmailRow`.
 pub(crate) fn email((session, kind, number): EmailKey) -> Vec<u8> {
     key(b'k', &[&session.0.to_be_bytes(), &[kind as u8], &number.to_be_bytes()])
 }
 
-/// The prefix of all e-mails.
+/// The prefix of all emails.
 pub(crate) const EMAILS: &[u8] = b"k";
 
-/// The prefix of the e-mail settings of all visitors.
+/// The prefix of the email settings of all visitors.
 pub(crate) const EMAIL_PREFERENCES: &[u8] = b"l";
 
-/// When signatures without an expiry date end: `LegacyEmailRow`.
+/// When legacy signatures, which have no expiry date, stop being valid: `LegacyEmailRow`.
 pub(crate) const EMAIL_LEGACY: &[u8] = b"m\x01";
 
-/// A visitor's settings for e-mails: `EmailPreferencesRow` or `EmailKeyRow`.
+/// A visitor's email settings: `EmailPreferencesRow` or `EmailKeyRow`.
 pub(crate) fn email_preferences(session: SessionId) -> Vec<u8> {
     key(b'l', &[&session.0.to_be_bytes()])
 }
 
-/// How far the feed was searched for events to e-mail: `EmailProgressRow`.
+/// How far the feed was searched for events to email: `EmailProgressRow`.
 pub(crate) const EMAIL_PROGRESS: &[u8] = b"m";
 
 /// An open conversation in the lists of a site: `InboxRow`.
@@ -245,11 +246,11 @@ pub(crate) fn inbox_open_all(site: SiteId) -> Vec<u8> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dated {
     Closed = 1,
-    /// Customers who never had a conversation. Version 4.
+    /// Customers who never had a conversation. Added in version 4.
     Contact = 2,
 }
 
-/// A session in such a section, the newest first: `InboxRow`.
+/// A session in a dated section, newest first: `InboxRow`.
 pub(crate) fn inbox_dated(site: SiteId, section: Dated, last_ms: u64, session: SessionId) -> Vec<u8> {
     key(b'i', &[&site.0.to_be_bytes(), &[section as u8], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
 }
@@ -272,7 +273,7 @@ pub(crate) fn block(session: SessionId, first_seq: u64) -> Vec<u8> {
 /// The prefix of all sessions' blocks.
 pub(crate) const BLOCKS: &[u8] = b"E";
 
-/// The session from a block's key.
+/// Parses the session from a `block` key.
 pub(crate) fn block_session(key: &[u8]) -> Option<SessionId> {
     Some(SessionId(u128::from_be_bytes(*key.get(1..)?.first_chunk()?)))
 }
@@ -288,13 +289,13 @@ pub(crate) fn device(session: SessionId, party: Party, device: &str) -> Vec<u8> 
     key(b'D', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes()])
 }
 
-/// The answers to a device's sends `32 * page + 1 ..= 32 * page + 32`: `PageRow`. A device's name has no NUL.
+/// The replies to a device's sends `32 * page + 1 ..= 32 * page + 32`: `PageRow`. Device names contain no NUL.
 pub(crate) fn page(session: SessionId, party: Party, device: &str, page: u64) -> Vec<u8> {
     let (bytes, len) = party_bytes(party);
     key(b'P', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], &page.to_be_bytes()])
 }
 
-/// The answer to an unnumbered send: `SentRow`. A device's name has no NUL.
+/// The reply to an unnumbered send: `SentRow`. Device names contain no NUL.
 pub(crate) fn cid(session: SessionId, party: Party, device: &str, cid: &str) -> Vec<u8> {
     let (bytes, len) = party_bytes(party);
     key(b'C', &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], cid.as_bytes()])
@@ -334,7 +335,7 @@ pub(crate) fn teams(site: SiteId) -> Vec<u8> {
 }
 
 /// A lane of a site's queue: `LaneRow`.
-pub(crate) fn lane_facts(site: SiteId, lane: u32) -> Vec<u8> {
+pub(crate) fn lane_row(site: SiteId, lane: u32) -> Vec<u8> {
     key(b'L', &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
 }
 
@@ -361,33 +362,33 @@ pub(crate) fn lane(site: SiteId, lane: u32) -> Vec<u8> {
     key(b'Q', &[&site.0.to_be_bytes(), &lane.to_be_bytes()])
 }
 
-/// A timer of a desk or a session: `DueRow`.
-pub(crate) fn due(due_ms: u64, site: SiteId, session: SessionId) -> Vec<u8> {
+/// A timer of a desk or a session: `TimerRow`.
+pub(crate) fn timer(due_ms: u64, site: SiteId, session: SessionId) -> Vec<u8> {
     key(b'T', &[&due_ms.to_be_bytes(), &site.0.to_be_bytes(), &session.0.to_be_bytes()])
 }
 
-/// The prefix of all timers, in the order of time.
-pub(crate) const DUES: &[u8] = b"T";
+/// The prefix of all timers, which are sorted by time.
+pub(crate) const TIMERS: &[u8] = b"T";
 
-/// Time, site and session from a timer's key.
-pub(crate) fn read_due(key: &[u8]) -> Option<(u64, SiteId, SessionId)> {
+/// Parses the time, site and session from a `timer` key.
+pub(crate) fn read_timer(key: &[u8]) -> Option<(u64, SiteId, SessionId)> {
     let (due_ms, rest) = key.get(1..)?.split_first_chunk::<8>()?;
     let (site, rest) = rest.split_first_chunk::<4>()?;
     let session = SessionId(u128::from_be_bytes(rest.try_into().ok()?));
     Some((u64::from_be_bytes(*due_ms), SiteId(u32::from_be_bytes(*site)), session))
 }
 
-/// A conversation at the desk: `WantRow`.
-pub(crate) fn want(site: SiteId, session: SessionId) -> Vec<u8> {
+/// A conversation at the desk: `RequestRow`.
+pub(crate) fn request(site: SiteId, session: SessionId) -> Vec<u8> {
     key(b'W', &[&site.0.to_be_bytes(), &session.0.to_be_bytes()])
 }
 
-/// A mail that waits for shard `to`: `Mail`.
+/// A pending mail for shard `to`: `Mail`.
 pub(crate) fn mail(to: ShardId, seq: u64) -> Vec<u8> {
     key(b'O', &[&to.0.to_be_bytes(), &seq.to_be_bytes()])
 }
 
-/// All mails that wait for shard `to`.
+/// The prefix of all pending mails for shard `to`.
 pub(crate) fn mails(to: ShardId) -> Vec<u8> {
     key(b'O', &[&to.0.to_be_bytes()])
 }
@@ -398,28 +399,28 @@ pub(crate) const SESSIONS: &[u8] = b"S";
 pub(crate) const DESKS: &[u8] = b"K";
 /// The prefix of all queues' rows.
 pub(crate) const QUEUES: &[u8] = b"Q";
-/// The prefix of all `WantRow`s.
-pub(crate) const WANTS: &[u8] = b"W";
+/// The prefix of all `RequestRow`s.
+pub(crate) const REQUESTS: &[u8] = b"W";
 /// The prefix of all mails.
 pub(crate) const OUTBOX: &[u8] = b"O";
 
-/// The session from the end of a key.
+/// Parses the session from the end of a key.
 pub(crate) fn last_session(key: &[u8]) -> Option<SessionId> {
     key.last_chunk::<16>().map(|bytes| SessionId(u128::from_be_bytes(*bytes)))
 }
 
-/// The site from a key that begins with one. For a key that is too short it is site 0, which no site has.
+/// Parses the site from a key that starts with one. A key that is too short yields site 0, which does not exist.
 pub(crate) fn site_of(key: &[u8]) -> SiteId {
     let site = key.get(1..).and_then(|rest| rest.first_chunk::<4>());
     SiteId(site.map_or(0, |bytes| u32::from_be_bytes(*bytes)))
 }
 
-/// The number at the end of a team's or lane's key.
-pub(crate) fn last_small(key: &[u8]) -> Option<u32> {
+/// Parses the number at the end of a team or lane key.
+pub(crate) fn last_u32(key: &[u8]) -> Option<u32> {
     key.last_chunk::<4>().map(|bytes| u32::from_be_bytes(*bytes))
 }
 
-/// The number at the end of the key of a seat, block, queue entry or mail.
+/// Parses the number at the end of a seat, block, queue entry or mail key.
 pub(crate) fn last_number(key: &[u8]) -> Option<u64> {
     key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))
 }

@@ -1,4 +1,4 @@
-//! How the state of a shard is stored, cached, hashed and read.
+//! Storage, caching, hashing and reads of a shard's state.
 
 pub(crate) mod cache;
 pub(crate) mod checkpoint;

@@ -30,17 +30,17 @@ pub struct SessionView {
     pub standing: Standing,
     /// Set while a bot has the open conversation.
     pub bot: Option<BotView>,
-    /// The labels of the open conversation, or of the last one; ascending.
+    /// The labels of the open conversation, or of the last one, in ascending order.
     pub labels: Vec<String>,
-    /// What each attribute belongs to, its name and its value; ascending.
+    /// The owner, name and value of each attribute, in ascending order.
     pub attributes: Vec<(Whose, String, String)>,
-    /// The visitor's last rating: the conversation's number, and 1 to 5.
+    /// The visitor's last rating: the conversation number, and a score from 1 to 5.
     pub rating: Option<(u64, u8)>,
-    /// Everything that the visitor sends is refused until then, in milliseconds since 1970.
+    /// The visitor is blocked until this time, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
-    /// Events up to this seq are erased; their seqs stay.
+    /// Events up to this seq are erased, but keep their seqs.
     pub erased: u64,
-    /// True when the visitor proved who they are.
+    /// True if the visitor's identity is verified.
     pub is_identified: bool,
     /// Whether the open or last conversation is end-to-end encrypted.
     pub is_encrypted: bool,
@@ -54,21 +54,21 @@ pub struct SessionView {
     pub channel: Channel,
     /// Set if the visitor writes through a messaging platform.
     pub link: Option<ChannelLink>,
-    /// Triggers that have spoken, ascending by name. For each: when it last spoke, in milliseconds since 1970, and the number of that visit.
+    /// The triggers that have fired, sorted by name. Each comes with the time when it last fired, in milliseconds since
+    /// 1970, and the number of that visit.
     pub prompts: Vec<(String, u64, u64)>,
-    /// The last invitation, unless it was answered: the agent, its seq, and when it ends in milliseconds since 1970.
+    /// The agent, seq and expiry time (in milliseconds since 1970) of the last invitation, unless it was answered.
     pub invite: Option<(AgentId, u64, u64)>,
     /// The number of conversations so far, which is also the number of the last one.
     pub conversations: u64,
     /// The last agent who had a conversation here.
     pub last_agent: Option<AgentId>,
-    /// The team of the open conversation, or of the last one: the team through which the desk assigned it, to which it was transferred, or which the
-    /// visitor chose.
+    /// The team of the open or last conversation. It was chosen by the desk, by a transfer or by the visitor.
     pub team: Option<TeamId>,
     pub visitor_cursor: CursorView,
     /// The cursor of the agents who have or had the conversation.
     pub agent_cursor: CursorView,
-    /// SHA-256 of the visitor's tokens, oldest first; compare in constant time.
+    /// The SHA-256 hashes of the visitor's tokens, oldest first. Compare them in constant time.
     pub tokens: Vec<TokenHash>,
 }
 
@@ -79,7 +79,7 @@ pub struct OpenView {
     /// The first event that the agent's subscription includes.
     pub first_seq: u64,
     pub agent: Option<AgentId>,
-    /// How often it went to another agent, back to the desk, or was snoozed.
+    /// How many times it was transferred, requeued or snoozed.
     pub part: u64,
     /// The agent who snoozed it, and until when in milliseconds since 1970.
     pub snoozed: Option<(AgentId, u64)>,
@@ -115,19 +115,19 @@ pub struct AgentView {
     pub online: bool,
     /// The state that the agent chose; never `Offline`.
     pub state: SeatState,
-    /// Grows with every change of `open`, `offers` and `state`.
+    /// Increases with every change to `open`, `offers` or `state`.
     pub version: u64,
-    /// Session and conversation, ascending.
+    /// The session and number of each assigned conversation, in ascending order.
     pub open: Vec<(SessionId, u64)>,
-    /// Offers to the agent: session, number of the offer, and when it ends in milliseconds since 1970; ascending.
+    /// The session, number and expiry time (in milliseconds since 1970) of each offer, in ascending order.
     pub offers: Vec<(SessionId, u64, u64)>,
-    /// Notes that mention the agent and were not dismissed: session and seq, oldest first.
+    /// The session and seq of each undismissed note that mentions the agent, oldest first.
     pub mentions: Vec<(SessionId, u64)>,
-    /// SHA-256 of the agent's tokens, oldest first; compare in constant time.
+    /// The SHA-256 hashes of the agent's tokens, oldest first. Compare them in constant time.
     pub tokens: Vec<TokenHash>,
-    /// Details of the logins; those of version 1 are missing until they are used.
+    /// Details of the logins. Logins from version 1 are missing until they are used.
     pub logins: Vec<Login>,
-    /// True if the agent may have no conversations.
+    /// True if the agent may not have conversations.
     pub is_barred: bool,
     /// True if the agent is online, but the last socket closed a moment ago.
     pub is_unreachable: bool,
@@ -136,15 +136,16 @@ pub struct AgentView {
 /// The agents and the queue of a site.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeskView {
-    /// Ascending by agent.
+    /// Sorted by agent.
     pub seats: Vec<SeatView>,
-    /// Ascending.
+    /// In ascending order.
     pub teams: Vec<(TeamId, TeamRules)>,
-    /// The number of conversations that wait.
+    /// The number of queued conversations.
     pub queue_len: u64,
-    /// How many of them were declined by the only agents who could take them. They are offered again in a moment.
+    /// How many of them were declined by all eligible agents. They will be offered again shortly.
     pub aside: u64,
-    /// `None`: the site is open. Otherwise when it opens, in milliseconds since 1970; 0: unknown.
+    /// `None` while the site is open. Otherwise the time when it opens in milliseconds since 1970, or 0 if that is
+    /// unknown.
     pub closed: Option<u64>,
     pub rules: SiteRules,
 }
@@ -173,7 +174,7 @@ impl Shard {
         self.work.journal.hash
     }
 
-    /// The time of the log, in milliseconds since 1970. It never goes back.
+    /// The log's clock, in milliseconds since 1970. It never moves backward.
     pub fn clock_ms(&self) -> u64 {
         self.work.clock_ms
     }
@@ -190,6 +191,7 @@ impl Shard {
         }
     }
 
+    /// Returns the state of a session, or `None` if it does not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn session(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<SessionView>, ApplyError> {
@@ -216,8 +218,8 @@ impl Shard {
             facts: session.about.facts.clone(),
             channel: session.about.channel,
             link: session.link.get().cloned(),
-            prompts: session.reach.prompts().map(|(trigger, ms, visit)| (trigger.to_owned(), ms, visit)).collect(),
-            invite: session.reach.invite(),
+            prompts: session.outreach.prompts().map(|(trigger, ms, visit)| (trigger.to_owned(), ms, visit)).collect(),
+            invite: session.outreach.invite(),
             conversations: session.conversations,
             last_agent: session.last_agent,
             standing: session.standing(),
@@ -240,7 +242,7 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn is_internal_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
-        let find = |session: &Session| (seq > session.log.cold.last()).then(|| session.log.find(rows, id, seq));
+        let find = |session: &Session| (seq > session.log.archived.last()).then(|| session.log.find(rows, id, seq));
         let event = self.with_session(rows, id, find)?.flatten().transpose()?.flatten();
         Ok(event.is_some_and(|event| event.body.is_internal()))
     }
@@ -252,10 +254,11 @@ impl Shard {
         if let Some(session) = self.sessions.peek(&id) {
             return Ok(Some((session.site, session.open.is_some())));
         }
-        let row = rows.get(&keys::session(id))?.map(|bytes| Session::facts(&bytes)).transpose()?;
+        let row = rows.get(&keys::session(id))?.map(|bytes| Session::decode_row(&bytes)).transpose()?;
         Ok(row.map(|row| (row.site, row.open.is_some())))
     }
 
+    /// Returns the state of an agent, or `None` if they do not exist.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn agent(&self, rows: &dyn Rows, id: AgentId) -> Result<Option<AgentView>, ApplyError> {
@@ -279,20 +282,20 @@ impl Shard {
         }))
     }
 
-    /// The agents of this shard that are online, ascending.
+    /// The agents of this shard that are online, in ascending order.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn online_agents(&self, rows: &dyn Rows) -> Result<Vec<AgentId>, ApplyError> {
         let mut online = BTreeMap::new();
-        let mut broken = None;
+        let mut failure = None;
         rows.scan(keys::AGENTS, None, false, &mut |key, value| {
             match rows::decode::<AgentRow>("agent", value) {
                 Ok(row) => drop(online.insert(AgentId(keys::last_number(key).unwrap_or(0)), row.online)),
-                Err(error) => broken = Some(error),
+                Err(error) => failure = Some(error),
             }
-            broken.is_none()
+            failure.is_none()
         })?;
-        if let Some(error) = broken {
+        if let Some(error) = failure {
             return Err(error);
         }
         // An agent in memory is newer than the row.
@@ -322,7 +325,7 @@ impl Shard {
         self.read_desk(rows, site, |desk| Ok(view(desk)))
     }
 
-    /// The seq and time of a send that was applied before. With `n` 0, `cid` identifies it.
+    /// Returns the seq and time of a send that was already applied. If `n` is 0, `cid` identifies it.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn find_sent(
@@ -359,7 +362,7 @@ impl Shard {
         self.work.outbox.read(rows, to, after, limit)
     }
 
-    /// Every shard for which mail waits, with the lowest unacknowledged seq and the highest seq.
+    /// Returns every shard with pending mail, with its lowest unacknowledged seq and its highest seq.
     pub fn outbox_targets(&self) -> Vec<(ShardId, u64, u64)> {
         self.work.outbox.targets()
     }

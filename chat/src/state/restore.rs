@@ -1,12 +1,14 @@
-//! Repairs a restored cluster whose shards were backed up at different moments: updates desks and agents from the sessions.
-//! Invariant: a session alone knows its open conversation and who has it. Everything else is derived from that.
+//! Repairs a restored cluster whose shards were backed up at different times, by rebuilding desks and agents from the
+//! sessions.
+//! Invariant: a session is the source of truth for its open conversation and its agent. Everything else is derived from
+//! it.
 //!
-//! Backups of two shards from different moments break the mail between them. A newer sender may have forgotten mails that its older receiver never
-//! got. A newer receiver has seen seqs that its older sender will use again for other mails. So all outboxes are emptied, and the rows replace what
-//! each kind of mail would have reported.
+//! Backups taken at different times break the mail between two shards. A newer sender may have deleted mails that its
+//! older receiver never got. A newer receiver has seen seqs that its older sender will reuse for other mails. All
+//! outboxes are therefore emptied, and the effect of each kind of mail is recovered from the rows.
 
 use crate::agent;
-use crate::attachments::OF_ATTACHMENTS;
+use crate::attachments::ATTACHMENT_SITE;
 use crate::desk::Desk;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -15,7 +17,8 @@ use crate::session::channel::PARKED_MS;
 use crate::session::event_log::Log;
 use crate::state::keys;
 use crate::state::rows::{
-    self, AgentRow, Changes, DueRow, EmailKeyRow, HeaderRow, NeedRow, PlaceRow, QueuedRow, Rows, VersionRow, WantRow,
+    self, AgentRow, Changes, EmailKeyRow, HeaderRow, NeedRow, PlaceRow, QueuedRow, RequestRow, Rows, TimerRow,
+    VersionRow,
 };
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
@@ -23,23 +26,24 @@ use proto::model::desk::{About, Ask};
 use proto::version::VERSION_FIRST;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What was read from all shards. The memory grows with open conversations and agents, not with messages.
+/// The data collected from all shards. Its size grows with open conversations and agents, not with messages.
 pub struct Reconciliation {
     shards: u32,
     /// Open conversations by site.
-    talks: BTreeMap<SiteId, Vec<OpenConversation>>,
+    conversations: BTreeMap<SiteId, Vec<OpenConversation>>,
     desks: BTreeSet<SiteId>,
     /// The highest id of an agent at any desk.
     seat_max: u64,
-    /// What the desks knew of conversations: the ticket, the time of arrival in milliseconds since 1970, and the need.
-    wants: BTreeMap<(SiteId, SessionId, u64), (u64, u64, NeedRow)>,
+    /// The desks' record of each conversation: its ticket, its arrival time in milliseconds since 1970, and its
+    /// requirements.
+    requests: BTreeMap<(SiteId, SessionId, u64), (u64, u64, NeedRow)>,
     agents: BTreeSet<AgentId>,
     sessions: u64,
     /// Snoozed conversations.
     snoozed: Vec<Snoozed>,
-    /// Conversations that bots have. They are handed off, because a backup holds no keys of LLMs.
+    /// Conversations that bots have. They are handed off, because a backup contains no LLM keys.
     with_bots: Vec<SessionId>,
-    /// All agents must log in again.
+    /// True if all agents must log in again.
     ends_logins: bool,
 }
 
@@ -50,28 +54,28 @@ struct Snoozed {
     agent: AgentId,
     /// Milliseconds since 1970.
     until_ms: u64,
-    wake: DueRow,
+    wake: TimerRow,
 }
 
-/// An open conversation, as its session knows it.
+/// An open conversation, as recorded in its session.
 struct OpenConversation {
     session: SessionId,
     number: u64,
     agent: Option<AgentId>,
-    /// When it was opened, in milliseconds since 1970; only set if it waits.
+    /// When it was opened, in milliseconds since 1970. Set only if it is queued.
     since_ms: u64,
     part: u64,
     about: About,
 }
 
-/// The result, for the operator.
+/// The summary for the operator.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Reconciled {
     pub sessions: u64,
-    /// Open conversations that have an agent, and those that wait.
+    /// The numbers of assigned and of queued conversations.
     pub assigned: u64,
     pub waiting: u64,
-    /// Mails between shards that were discarded, because the rows say the same.
+    /// Mails between shards that were discarded, because the rows hold the same information.
     pub mails: u64,
     /// Agents whose logins were ended.
     pub logins: u64,
@@ -88,10 +92,10 @@ impl Reconciliation {
     pub fn new(shards: u32) -> Reconciliation {
         Reconciliation {
             shards,
-            talks: BTreeMap::new(),
+            conversations: BTreeMap::new(),
             desks: BTreeSet::new(),
             seat_max: 0,
-            wants: BTreeMap::new(),
+            requests: BTreeMap::new(),
             agents: BTreeSet::new(),
             sessions: 0,
             snoozed: Vec::new(),
@@ -100,7 +104,8 @@ impl Reconciliation {
         }
     }
 
-    /// Ends the logins of all agents, and the links and reply addresses in e-mails to visitors, because some may have been revoked after the backup.
+    /// Revokes all agent logins, and the links and reply addresses in emails to visitors, because some may have been
+    /// revoked after the backup.
     pub fn end_logins(&mut self) {
         self.ends_logins = true;
     }
@@ -111,17 +116,17 @@ impl Reconciliation {
     pub fn read(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
         let mut waiting = Vec::new();
         each(rows, keys::SESSIONS, &mut |key, value| {
-            let row = Session::facts(value)?;
+            let row = Session::decode_row(value)?;
             self.sessions += 1;
             let Some(open) = row.open else { return Ok(()) };
             let session = keys::last_session(key).ok_or_else(|| rows::corrupt("session", "its key is too short"))?;
             if let Some(snoozed) = open.snoozed {
-                let wake = DueRow::Wake { conversation: open.number, part: open.part };
+                let wake = TimerRow::Wake { conversation: open.number, part: open.part };
                 let (site, agent, until_ms) = (row.site, snoozed.agent, snoozed.until_ms);
                 self.snoozed.push(Snoozed { site, session, agent, until_ms, wake });
                 return Ok(());
             }
-            let talk = OpenConversation {
+            let active = OpenConversation {
                 session,
                 number: open.number,
                 agent: open.agent,
@@ -129,19 +134,19 @@ impl Reconciliation {
                 part: open.part,
                 about: row.about,
             };
-            match talk.agent {
-                None => waiting.push((row.site, open.first_seq, talk)),
-                Some(_) => self.talks.entry(row.site).or_default().push(talk),
+            match active.agent {
+                None => waiting.push((row.site, open.first_seq, active)),
+                Some(_) => self.conversations.entry(row.site).or_default().push(active),
             }
             Ok(())
         })?;
-        for (site, first_seq, talk) in waiting {
-            if BotState::load(rows, talk.session)?.active().is_some() {
-                self.with_bots.push(talk.session);
+        for (site, first_seq, active) in waiting {
+            if BotState::load(rows, active.session)?.active().is_some() {
+                self.with_bots.push(active.session);
                 continue;
             }
-            let since_ms = Log::time_of(rows, talk.session, first_seq)?;
-            self.talks.entry(site).or_default().push(OpenConversation { since_ms, ..talk });
+            let since_ms = Log::time_of(rows, active.session, first_seq)?;
+            self.conversations.entry(site).or_default().push(OpenConversation { since_ms, ..active });
         }
         each(rows, keys::AGENTS, &mut |key, _| {
             self.agents.insert(AgentId(keys::last_number(key).unwrap_or(0)));
@@ -157,33 +162,33 @@ impl Reconciliation {
             self.desks.insert(keys::site_of(key));
             Ok(())
         })?;
-        each(rows, keys::WANTS, &mut |key, value| {
-            let WantRow { conversation, need, ticket, since_ms, .. } = rows::decode("want", value)?;
+        each(rows, keys::REQUESTS, &mut |key, value| {
+            let RequestRow { conversation, need, ticket, since_ms, .. } = rows::decode("want", value)?;
             let session = keys::last_session(key).ok_or_else(|| rows::corrupt("want", "its key is too short"))?;
-            self.wants.insert((keys::site_of(key), session, conversation), (ticket, since_ms, need));
+            self.requests.insert((keys::site_of(key), session, conversation), (ticket, since_ms, need));
             Ok(())
         })
     }
 
     /// The highest ids in any row.
     pub fn ids(&self) -> IdsSeen {
-        let of_talks = self.talks.values().flatten().filter_map(|talk| talk.agent);
+        let assignees = self.conversations.values().flatten().filter_map(|active| active.agent);
         let of_snoozed = self.snoozed.iter().map(|one| one.agent);
-        let agents = self.agents.iter().copied().chain(of_talks).chain(of_snoozed);
+        let agents = self.agents.iter().copied().chain(assignees).chain(of_snoozed);
         let agent = agents.map(|id| id.0).chain([self.seat_max]).max();
         let of_snoozed = self.snoozed.iter().map(|one| &one.site);
-        let site = self.talks.keys().chain(&self.desks).chain(of_snoozed).map(|id| id.0).max();
+        let site = self.conversations.keys().chain(&self.desks).chain(of_snoozed).map(|id| id.0).max();
         IdsSeen { agent: agent.unwrap_or(0), site: site.unwrap_or(0) }
     }
 
     /// The agents who have a row or a conversation.
     pub fn agents(&self) -> impl Iterator<Item = AgentId> {
-        let of_talks = self.talks.values().flatten().filter_map(|talk| talk.agent);
-        self.agents.iter().copied().chain(of_talks).collect::<BTreeSet<AgentId>>().into_iter()
+        let assignees = self.conversations.values().flatten().filter_map(|active| active.agent);
+        self.agents.iter().copied().chain(assignees).collect::<BTreeSet<AgentId>>().into_iter()
     }
 
-    /// The changes to the rows of `shard`. Write all of them, in order, before the shard is opened. `name` returns the name of an agent's account: an
-    /// agent may have a conversation, but no row in an older backup.
+    /// Returns the row changes for `shard`. Write all of them, in order, before opening the shard. `name` returns an
+    /// agent's account name, because an agent may have a conversation but no row in an older backup.
     /// # Errors
     /// `ApplyError` when a row cannot be read.
     pub fn changes(
@@ -193,98 +198,99 @@ impl Reconciliation {
         name: &dyn Fn(AgentId) -> Option<String>,
     ) -> Result<(Changes, Reconciled), ApplyError> {
         let mut out = BTreeMap::new();
-        let mut told = Reconciled::default();
-        // The time of agents that was running at the backup is not counted.
-        for kind in [keys::QUEUES, keys::WANTS, keys::DUES, keys::OUTBOX, keys::AGENT_TIMES] {
+        let mut summary = Reconciled::default();
+        // Agent time that was still accruing at the backup is not counted.
+        for kind in [keys::QUEUES, keys::REQUESTS, keys::TIMERS, keys::OUTBOX, keys::AGENT_TIMES] {
             each(rows, kind, &mut |key, value| {
-                // Timers of uploads and channels stay, because nothing else knows them.
-                let stays = |(due_ms, site, _)| site == OF_ATTACHMENTS || due_ms == PARKED_MS;
-                if kind == keys::DUES && keys::read_due(key).is_some_and(stays) {
+                // Keep the timers of uploads and channels, because they cannot be rebuilt from other rows.
+                let keep = |(due_ms, site, _)| site == ATTACHMENT_SITE || due_ms == PARKED_MS;
+                if kind == keys::TIMERS && keys::read_timer(key).is_some_and(keep) {
                     return Ok(());
                 }
                 if kind == keys::OUTBOX {
-                    told.mails += 1;
+                    summary.mails += 1;
                     is_recoverable_from_rows(&rows::decode("mail", value)?);
                 }
                 out.insert(key.to_vec(), None);
                 Ok(())
             })?;
         }
-        let sites: BTreeSet<SiteId> = self.talks.keys().chain(&self.desks).copied().collect();
+        let sites: BTreeSet<SiteId> = self.conversations.keys().chain(&self.desks).copied().collect();
         for site in sites.into_iter().filter(|site| Target::Desk(*site).shard(self.shards) == shard) {
-            self.settle_desk(site, rows, &mut out, &mut told)?;
+            self.rebuild_desk(site, rows, &mut out, &mut summary)?;
         }
-        told.logins = self.settle_agents(shard, rows, name, &mut out)?;
+        summary.logins = self.rebuild_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
             each(rows, keys::EMAIL_PREFERENCES, &mut |key, value| {
                 out.insert(key.to_vec(), Some(EmailKeyRow::decode(value)?.revoked().encode()));
                 Ok(())
             })?;
         }
-        let here = |session| Target::Session(session).shard(self.shards) == shard;
-        for one in self.snoozed.iter().filter(|one| here(one.session)) {
-            let key = keys::due(one.until_ms, crate::session::snooze::NO_SITE, one.session);
+        let is_local = |session| Target::Session(session).shard(self.shards) == shard;
+        for one in self.snoozed.iter().filter(|one| is_local(one.session)) {
+            let key = keys::timer(one.until_ms, crate::session::snooze::NO_SITE, one.session);
             out.insert(key, Some(proto::codec::encode(&one.wake)));
         }
-        for session in self.with_bots.iter().filter(|session| here(**session)) {
-            let key = keys::due(0, crate::session::snooze::NO_SITE, *session);
-            out.insert(key, Some(proto::codec::encode(&DueRow::BotRestored)));
-            told.waiting += 1;
+        for session in self.with_bots.iter().filter(|session| is_local(**session)) {
+            let key = keys::timer(0, crate::session::snooze::NO_SITE, *session);
+            out.insert(key, Some(proto::codec::encode(&TimerRow::BotRestored)));
+            summary.waiting += 1;
         }
         if let Some(header) = rows::read::<HeaderRow>(rows, "header", keys::HEADER)? {
-            // The seqs of mails begin again at 1 on both sides.
+            // Mail seqs restart at 1 on both sides.
             let header = HeaderRow { outbox: Vec::new(), inbox: Vec::new(), ..header };
             out.insert(keys::HEADER.to_vec(), Some(proto::codec::encode(&header)));
         }
-        told.sessions = self.sessions;
-        Ok((out.into_iter().collect(), told))
+        summary.sessions = self.sessions;
+        Ok((out.into_iter().collect(), summary))
     }
 
-    /// Rebuilds a site's desk. Conversations that the desk knew keep their order in the queue. Others come after them, by age.
-    fn settle_desk(
+    /// Rebuilds a site's desk. Conversations that the desk already had keep their order in the queue. The others follow
+    /// by age.
+    fn rebuild_desk(
         &self,
         site: SiteId,
         rows: &dyn Rows,
         out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>,
-        told: &mut Reconciled,
+        summary: &mut Reconciled,
     ) -> Result<(), ApplyError> {
         let mut desk = Desk::load(rows, site)?;
         desk.clear();
         let version =
             rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version);
-        let mut line = Vec::new();
-        for talk in self.talks.get(&site).into_iter().flatten() {
-            let known = self.wants.get(&(site, talk.session, talk.number)).cloned();
-            // The desk's backup may be older than the mail by which the session asked for an agent.
-            let ask = || Ask::of(&talk.about, None);
+        let mut queue = Vec::new();
+        for active in self.conversations.get(&site).into_iter().flatten() {
+            let known = self.requests.get(&(site, active.session, active.number)).cloned();
+            // The desk's backup may be older than the session's request for an agent.
+            let ask = || Ask::of(&active.about, None);
             let (ticket, since_ms, need) =
-                known.unwrap_or_else(|| (u64::MAX, talk.since_ms, desk.need(&ask(), talk.session, version)));
-            let Some(agent) = talk.agent else {
-                line.push((ticket, since_ms, talk.session, (talk.number, talk.part), need));
+                known.unwrap_or_else(|| (u64::MAX, active.since_ms, desk.need(&ask(), active.session, version)));
+            let Some(agent) = active.agent else {
+                queue.push((ticket, since_ms, active.session, (active.number, active.part), need));
                 continue;
             };
             desk.restore_assignment(agent, &need);
             let place = PlaceRow::Assigned { agent, offer: 0, turn: 0 };
-            let (conversation, part, ticket) = (talk.number, talk.part, desk.allocate_ticket());
-            put_want(out, site, talk.session, WantRow { conversation, need, ticket, since_ms, part, place });
-            told.assigned += 1;
+            let (conversation, part, ticket) = (active.number, active.part, desk.allocate_ticket());
+            put_request(out, site, active.session, RequestRow { conversation, need, ticket, since_ms, part, place });
+            summary.assigned += 1;
         }
-        line.sort_unstable();
-        told.waiting += line.len() as u64;
-        for (_, since_ms, session, (conversation, part), need) in line {
+        queue.sort_unstable();
+        summary.waiting += queue.len() as u64;
+        for (_, since_ms, session, (conversation, part), need) in queue {
             let (lane, need, ticket) = desk.append_to_queue(need);
             let queued = QueuedRow { session, conversation, since_ms, part };
             out.insert(keys::queued(site, lane, ticket), Some(proto::codec::encode(&queued)));
-            put_want(
+            put_request(
                 out,
                 site,
                 session,
-                WantRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } },
+                RequestRow { conversation, need, ticket, since_ms, part, place: PlaceRow::Queued { lane } },
             );
         }
         let now_ms = rows::read::<HeaderRow>(rows, "header", keys::HEADER)?.map_or(0, |header| header.clock_ms);
         for (due_ms, agent, due) in desk.mark_all_offline(now_ms) {
-            out.insert(keys::due(due_ms, site, SessionId(agent.0.into())), Some(proto::codec::encode(&due)));
+            out.insert(keys::timer(due_ms, site, SessionId(agent.0.into())), Some(proto::codec::encode(&due)));
         }
         let mut changes = Changes::new();
         desk.save(site, &mut changes);
@@ -293,7 +299,7 @@ impl Reconciliation {
     }
 
     /// Updates the agents of a shard from the sessions, and sets them offline. Returns how many logins were ended.
-    fn settle_agents(
+    fn rebuild_agents(
         &self,
         shard: ShardId,
         rows: &dyn Rows,
@@ -302,33 +308,38 @@ impl Reconciliation {
     ) -> Result<u64, ApplyError> {
         let mut ended = 0;
         let mut open: BTreeMap<AgentId, (SiteId, Vec<(SessionId, u64)>)> = BTreeMap::new();
-        for (site, talk) in self.talks.iter().flat_map(|(site, talks)| talks.iter().map(move |talk| (*site, talk))) {
-            if let Some(agent) = talk.agent.filter(|agent| Target::Agent(*agent).shard(self.shards) == shard) {
-                open.entry(agent).or_insert((site, Vec::new())).1.push((talk.session, talk.number));
+        for (site, active) in self
+            .conversations
+            .iter()
+            .flat_map(|(site, conversations)| conversations.iter().map(move |active| (*site, active)))
+        {
+            if let Some(agent) = active.agent.filter(|agent| Target::Agent(*agent).shard(self.shards) == shard) {
+                open.entry(agent).or_insert((site, Vec::new())).1.push((active.session, active.number));
             }
         }
-        let here = self.agents.iter().filter(|agent| Target::Agent(**agent).shard(self.shards) == shard);
-        let all: BTreeSet<AgentId> = here.chain(open.keys()).copied().collect();
+        let local = self.agents.iter().filter(|agent| Target::Agent(**agent).shard(self.shards) == shard);
+        let all: BTreeSet<AgentId> = local.chain(open.keys()).copied().collect();
         for id in all {
-            let (site, mut theirs) = open.remove(&id).unwrap_or_default();
-            theirs.sort_unstable();
+            let (site, mut assigned) = open.remove(&id).unwrap_or_default();
+            assigned.sort_unstable();
             let known = agent::load(rows, id)?.map(|agent| agent.row);
             let mut row = known.clone().unwrap_or_else(|| agent::new(site, name(id).unwrap_or_else(|| id.to_string())));
             if self.ends_logins && !row.tokens.is_empty() {
                 ended += 1;
                 row.tokens = Vec::new();
             }
-            let version = row.version + u64::from(row.open != theirs || !row.offers.is_empty());
-            let settled = AgentRow { online: false, version, open: theirs, offers: Vec::new(), ..row };
-            if known.as_ref() != Some(&settled) {
-                out.insert(keys::agent(id), Some(proto::codec::encode(&settled)));
+            let version = row.version + u64::from(row.open != assigned || !row.offers.is_empty());
+            let rebuilt = AgentRow { online: false, version, open: assigned, offers: Vec::new(), ..row };
+            if known.as_ref() != Some(&rebuilt) {
+                out.insert(keys::agent(id), Some(proto::codec::encode(&rebuilt)));
             }
         }
         Ok(ended)
     }
 }
 
-/// Every kind of mail must be recoverable from the rows, or it would be lost here. The build fails for a new kind until it is added.
+/// Every kind of mail must be recoverable from the rows, or it would be lost here. The build fails for a new kind until
+/// it is added.
 fn is_recoverable_from_rows(mail: &Mail) {
     match mail {
         // Open conversations without an agent are queued, and closed ones are removed from the desk.
@@ -341,7 +352,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Assigned { .. } | Mail::Unassigned { .. } => {}
         // The agent of a conversation is read from its session.
         Mail::Reassigned { .. } => {}
-        // Conversations that were offered wait again.
+        // Offered conversations are queued again.
         Mail::Offered { .. } | Mail::Withdrawn { .. } | Mail::Onward { .. } => {}
         // The session knows whether the conversation has an agent or waits.
         Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Release { .. } => {}
@@ -351,10 +362,10 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Absent { .. } => {}
         // The note stays in its session. Only the notification is lost, as it would be for the oldest mentions.
         Mail::Mentioned { .. } => {}
-        // The merged session names the other one, which does not learn of the merge. An open conversation only continues with the visitor's next
-        // message.
+        // The old session links to the new one, but the new one does not learn of the merge. An open conversation
+        // continues only with the visitor's next message.
         Mail::Merged { .. } | Mail::Encrypted { .. } => {}
-        // Only a counter loses a few of the last events before the backup.
+        // Only a counter misses the last few events before the backup.
         Mail::Prompted { .. } => {}
         // Only a suggestion for the knowledge base is lost.
         Mail::Review { .. } => {}
@@ -363,11 +374,11 @@ fn is_recoverable_from_rows(mail: &Mail) {
     }
 }
 
-fn put_want(out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>, site: SiteId, session: SessionId, want: WantRow) {
-    out.insert(keys::want(site, session), Some(proto::codec::encode(&want)));
+fn put_request(out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>, site: SiteId, session: SessionId, request: RequestRow) {
+    out.insert(keys::request(site, session), Some(proto::codec::encode(&request)));
 }
 
-/// Gets the key and the value of a row.
+/// A callback that receives the key and the value of a row.
 type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), ApplyError>;
 
 /// Visits all rows with a prefix until the first error.
@@ -380,7 +391,7 @@ fn each(rows: &dyn Rows, prefix: &[u8], visit: Visit<'_>) -> Result<(), ApplyErr
     failed.map_or(Ok(()), Err)
 }
 
-/// The clock and the state hash of a shard, from its header row; `None`: the row is no header.
+/// Parses the clock and the state hash from a shard's header row. Returns `None` for any other row.
 /// # Errors
 /// `ApplyError` if the header cannot be read.
 pub fn read_header(key: &[u8], value: &[u8]) -> Result<Option<(u64, u64)>, ApplyError> {

@@ -1,5 +1,5 @@
-//! The types of the state rows, and the trait through which rows are read. Checkpoints return the rows as bytes.
-//! Invariant: from the first release on a type never changes. A new layout is a new struct with a new tag, and the golden bytes stay readable.
+//! The state row types, and the trait for reading rows. Checkpoints return the rows as bytes.
+//! Invariant: a released type never changes. A new layout gets a new struct and tag, and old bytes stay readable.
 
 use crate::archive::Archived;
 use crate::outcome::ApplyError;
@@ -21,7 +21,7 @@ pub trait Rows {
     /// `RowsError` if the store cannot be read; the replica must stop.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, RowsError>;
 
-    /// Visits rows whose key starts with `prefix` until `visit` returns false. It begins with `from`, and goes up, or down if `reverse`.
+    /// Visits the rows with `prefix`, starting at `from`, until `visit` returns false. `reverse` scans downward.
     /// # Errors
     /// `RowsError` if the store cannot be read; the replica must stop.
     fn scan(
@@ -32,7 +32,7 @@ pub trait Rows {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> bool,
     ) -> Result<(), RowsError>;
 
-    /// The content of an archive object, if the caller has loaded it. Commands never need one when they are applied.
+    /// Returns an archive object, if the caller has loaded it. Applying a command never needs one.
     fn archived(&self, _object: &str) -> Option<Archived> {
         None
     }
@@ -51,7 +51,7 @@ pub(crate) struct HeaderRow {
     pub outbox: Vec<MailsRow>,
     /// The seq of the last applied mail from each shard.
     pub inbox: Vec<(ShardId, u64)>,
-    /// The last number of the feed.
+    /// The number of the feed's last entry.
     pub feed: u64,
 }
 
@@ -84,32 +84,32 @@ pub(crate) struct SessionRow {
     /// Oldest first.
     pub tokens: Vec<TokenHash>,
     pub head: u64,
-    /// The first seq of the block that takes the next event.
+    /// The first seq of the block that receives the next event.
     pub block_first: u64,
     /// The number of conversations so far, which is also the number of the last one.
     pub conversations: u64,
     pub open: Option<OpenRow>,
     /// The last agent who had a conversation here.
     pub last_agent: Option<AgentId>,
-    /// When an agent's conversation was last closed, in milliseconds since 1970; 0: never.
+    /// When an agent's conversation was last closed, in milliseconds since 1970. 0 means never.
     pub closed_ms: u64,
     pub visitor_cursor: CursorRow,
     pub agent_cursor: CursorRow,
     /// The number of device rows of this session.
     pub devices: u32,
-    /// What the visitor's page reported.
+    /// The facts that the visitor's page reported.
     pub about: About,
-    /// The labels of the open conversation, or of the last one; ascending.
+    /// The labels of the open conversation, or of the last one, in ascending order.
     pub labels: Vec<String>,
     /// `OpenRow::part` of the last conversation, when it was closed.
     pub last_part: u64,
-    /// Ascending by what they belong to, then by name.
+    /// Sorted by owner, then by name.
     pub attributes: Vec<AttributeRow>,
     /// The visitor's last rating.
     pub rating: Option<RatingRow>,
-    /// Everything that the visitor sends is refused until then, in milliseconds since 1970.
+    /// The visitor is blocked until this time, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
-    /// Events up to this seq are erased; their seqs stay.
+    /// Events up to this seq are erased, but keep their seqs.
     pub erased: u64,
     /// Proofs of the visitor's identity that were used, oldest first.
     pub proofs: Vec<ProofRow>,
@@ -147,15 +147,15 @@ pub(crate) struct RatingRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct OpenRow {
     pub number: u64,
-    /// Where the agent's subscription begins: the first event of the conversation or, after a transfer, the event that assigned it.
-    /// While the conversation waits again, this is the event that queued it.
+    /// Where the agent's subscription begins: the first event of the conversation or, after a transfer, the event that
+    /// assigned it. While the conversation waits again, this is the event that queued it.
     pub first_seq: u64,
     pub agent: Option<AgentId>,
     /// True if it had an agent before, and returned to the queue.
     pub waits_again: bool,
-    /// How often it went to another agent, back to the desk, or was snoozed.
+    /// How many times it was transferred, requeued or snoozed.
     pub part: u64,
-    /// Set while it is snoozed: then it has no agent, and does not wait.
+    /// Set while it is snoozed. It then has no agent and is not queued.
     pub snoozed: Option<SnoozeRow>,
     /// The team to which it was last transferred, if any.
     pub team: Option<TeamId>,
@@ -187,7 +187,7 @@ pub(crate) struct BlockRow {
 pub(crate) struct DeviceRow {
     /// The device's last numbered send.
     pub last_n: u64,
-    /// The number of unnumbered sends; each has a row of its own.
+    /// The number of unnumbered sends; each has a separate row.
     pub cids: u64,
     /// The numbered sends of the last page, which is not full yet.
     pub page: Vec<SentRow>,
@@ -199,7 +199,7 @@ pub(crate) struct PageRow {
     pub sent: Vec<SentRow>,
 }
 
-/// The answer to a send, and to every repetition of it.
+/// The reply to a send and to every retry of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SentRow {
     pub seq: u64,
@@ -216,13 +216,13 @@ pub(crate) struct AgentRow {
     pub online: bool,
     /// The state that the agent chose; never `Offline`.
     pub state: SeatState,
-    /// Grows with every change of `open`, `offers` and `state`.
+    /// Increases with every change to `open`, `offers` or `state`.
     pub version: u64,
-    /// Session and conversation, ascending.
+    /// The session and number of each assigned conversation, in ascending order.
     pub open: Vec<(SessionId, u64)>,
-    /// Offers to the agent: session, number of the offer, and when it ends in milliseconds since 1970; ascending.
+    /// The session, number and expiry time (in milliseconds since 1970) of each offer, in ascending order.
     pub offers: Vec<(SessionId, u64, u64)>,
-    /// Notes that mention the agent and were not dismissed: session and seq, oldest first.
+    /// The session and seq of each undismissed note that mentions the agent, oldest first.
     pub mentions: Vec<(SessionId, u64)>,
 }
 
@@ -234,23 +234,23 @@ pub(crate) struct DeskRow {
     /// The number of offers and assignments so far.
     pub turn: u64,
     pub next_ticket: u64,
-    /// A mail `Onward` of the desk to itself is under way.
-    pub nudged: bool,
-    /// Something changed while that mail was under way.
-    pub again: bool,
-    /// Ascending by team.
+    /// True while the desk's `Onward` mail to itself is in flight.
+    pub scan_pending: bool,
+    /// True if something changed while that mail was in flight.
+    pub needs_rescan: bool,
+    /// Sorted by team.
     pub paces: Vec<PaceRow>,
-    /// `None`: the site is open. Otherwise when it opens, in milliseconds since 1970; 0: unknown.
+    /// `None` while the site is open. Otherwise when it opens, in milliseconds since 1970, or 0 if unknown.
     pub closed: Option<u64>,
 }
 
-/// How fast a team takes conversations from its queue.
+/// How fast a team drains its queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PaceRow {
     pub team: TeamId,
-    /// When the team last took one, or when its queue began, in milliseconds since 1970.
+    /// When the team last took a conversation, or when its queue started, in milliseconds since 1970.
     pub last_ms: u64,
-    /// The average time between two conversations, in milliseconds; 0: unknown.
+    /// The average time between two conversations, in milliseconds, or 0 if unknown.
     pub every_ms: u64,
 }
 
@@ -266,35 +266,35 @@ pub(crate) struct SeatRow {
     pub state: SeatState,
     /// Conversations that are offered or assigned to the agent.
     pub open: u32,
-    /// The same number by channel; ascending, none with 0.
+    /// The same count per channel, in ascending order and without zero counts.
     pub channels: Vec<(Channel, u32)>,
-    /// The turn in which the desk last gave this agent a conversation; 0: never.
+    /// The turn in which the desk last gave this agent a conversation. 0 means never.
     pub last_turn: u64,
     pub rules: SeatRules,
-    /// The sessions that are offered to the agent; ascending.
+    /// The sessions that are offered to the agent, in ascending order.
     pub offers: Vec<SessionId>,
-    /// When the agent went offline, in milliseconds since 1970; 0: they are not offline.
-    pub gone_ms: u64,
+    /// When the agent went offline, in milliseconds since 1970, or 0 if they are not offline.
+    pub offline_since_ms: u64,
 }
 
-/// Waiting conversations with the same need.
+/// Queued conversations with the same requirements.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct LaneRow {
     pub need: NeedRow,
-    /// No ticket below this one waits.
+    /// No queued ticket is lower than this.
     pub front: u64,
     pub queued: u64,
-    /// How many conversations wait in each bucket of 256 tickets, by ticket / 256; ascending, none with 0.
-    pub spread: Vec<(u64, u32)>,
+    /// The number of queued conversations per bucket (ticket / 256), in ascending order and without zero counts.
+    pub buckets: Vec<(u64, u32)>,
 }
 
-/// What a conversation needs from an agent, and its priority.
+/// A conversation's requirements for an agent, and its priority.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub(crate) struct NeedRow {
     pub team: TeamId,
     pub priority: u8,
     pub channel: Channel,
-    /// Ascending.
+    /// In ascending order.
     pub skills: Vec<String>,
 }
 
@@ -303,17 +303,17 @@ pub(crate) struct NeedRow {
 pub(crate) struct QueuedRow {
     pub session: SessionId,
     pub conversation: u64,
-    /// As in its `WantRow`.
+    /// The same value as in its `RequestRow`.
     pub since_ms: u64,
     pub part: u64,
 }
 
-/// A conversation at the desk.
+/// A conversation's routing request at the desk.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct WantRow {
+pub(crate) struct RequestRow {
     pub conversation: u64,
     pub need: NeedRow,
-    /// Its place by age. It keeps the ticket when it returns to the queue.
+    /// Orders conversations by age. A conversation keeps its ticket when it returns to the queue.
     pub ticket: u64,
     /// When it last began to wait, in milliseconds since 1970.
     pub since_ms: u64,
@@ -327,36 +327,36 @@ pub(crate) struct WantRow {
 pub(crate) enum PlaceRow {
     /// It waits in this lane.
     Queued { lane: u32 },
-    /// The only agents who could take it have declined. It is offered again at this time, in milliseconds since 1970.
+    /// All eligible agents have declined it. It is offered again at this time, in milliseconds since 1970.
     Aside { until_ms: u64 },
-    /// It is offered to the agent until then, in milliseconds since 1970. The number of an offer is that of its turn.
+    /// It is offered to the agent until this time, in milliseconds since 1970. `offer` is the desk's turn.
     Offered { agent: AgentId, offer: u64, until_ms: u64 },
-    /// `offer`: the number of the accepted offer, or 0. `turn`: the desk's turn; 0: an operator assigned it.
+    /// `offer` is the accepted offer's number, or 0. `turn` is the desk's turn, or 0 if an operator assigned it.
     Assigned { agent: AgentId, offer: u64, turn: u64 },
 }
 
-/// A timer: what is due at its time.
+/// The action of a timer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum DueRow {
+pub(crate) enum TimerRow {
     /// The agent did not answer this offer in time.
     Missed { offer: u64 },
     /// A declined conversation can be offered again.
     Again,
-    /// The agent has been offline since then, in milliseconds since 1970. The key has the agent's id in place of a session's.
+    /// The agent has been offline since this time, in milliseconds since 1970. The key holds the agent ID.
     Absent { since_ms: u64 },
-    /// A snoozed conversation comes back, if it is still in that part. The session handles this, not the desk.
+    /// Wakes a snoozed conversation, if it is still in that part. The session handles this, not the desk.
     Wake { conversation: u64, part: u64 },
-    /// No message has named this upload. The key has the attachment's id in place of a session's.
+    /// Deletes an upload that was never sent. The key holds the attachment ID instead of a session ID.
     Unsent { session: SessionId },
-    /// The site's old roll-ups are deleted.
+    /// Deletes the site's old rollups.
     Sweep,
-    /// An agent has been in the same state for long: their time is counted. The key has the agent's id, and one that no session has.
+    /// Counts the time of an agent whose state has not changed for long. The key is derived from the agent ID.
     AgentTime,
-    /// A bot hands off its pending question or, without one, closes the idle conversation. Since version 4.
+    /// Hands off a bot's pending question, or else closes the idle conversation. Added in version 4.
     Bot { bot: BotId, has_question: bool },
-    /// A bot had the conversation when a backup was made, and hands it off. Since version 4.
+    /// Hands off a conversation that a bot had when the backup was taken. Added in version 4.
     BotRestored,
-    /// Never due: lists a session with work for a messaging platform. Since version 4.
+    /// Never fires. It lists a session with pending work for a messaging platform. Added in version 4.
     Channel { has_sends: bool, has_downloads: bool },
 }
 
@@ -379,19 +379,19 @@ pub(crate) struct WebhookRow {
     pub state: WebhookState,
 }
 
-/// An e-mail that waits in the shard.
+/// A pending email.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EmailRow {
     pub email: Email,
 }
 
-/// A visitor's settings for e-mails.
+/// A visitor's email settings.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EmailPreferencesRow {
     pub unsubscribed: bool,
-    /// Proves that a click on a link came from an e-mail to this visitor; empty: there is no secret yet.
+    /// Proves that a link came from an email to this visitor. It is empty until a secret is created.
     pub secret: SecretBytes,
-    /// Transcripts that were requested in the last hour: when, in milliseconds since 1970, and the request's id.
+    /// The time (in milliseconds since 1970) and ID of each transcript request in the last hour.
     pub asked: Vec<(u64, u128)>,
 }
 
@@ -401,19 +401,19 @@ impl Default for EmailPreferencesRow {
     }
 }
 
-/// How far the feed was searched for events to e-mail.
+/// How far the feed was searched for events to email.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EmailProgressRow {
     /// The number of steps so far.
     pub version: u64,
     pub after: u64,
-    /// The number of the last e-mail.
+    /// The number of the last email.
     pub numbers: u64,
-    /// Entries that were deleted before they were read, and e-mails for which there was no room.
+    /// Entries that were deleted before they were read, and emails for which there was no room.
     pub missed: u64,
 }
 
-/// The version in force for the shard.
+/// The active version for the shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct VersionRow {
     pub version: u16,
@@ -430,9 +430,9 @@ proto::frozen!(
     AgentRow = 95,
     DeskRow = 96,
     QueuedRow = 80,
-    WantRow = 36,
+    RequestRow = 36,
     VersionRow = 30,
-    DueRow = 31,
+    TimerRow = 31,
     TeamRow = 37,
     SeatRow = 38,
     LaneRow = 39,
@@ -478,8 +478,8 @@ pub(crate) fn each<T: Frozen>(
 /// No real counter gets this high: counting every nanosecond would take 146 years.
 const COUNT_MAX: u64 = 1 << 62;
 
-/// Refuses counters that cannot be real, because counting on from them could overflow.
-pub(crate) fn counted(row: &'static str, counters: &[u64]) -> Result<(), ApplyError> {
+/// Rejects implausibly large counters, because incrementing them could overflow.
+pub(crate) fn check_counters(row: &'static str, counters: &[u64]) -> Result<(), ApplyError> {
     match counters.iter().find(|counter| **counter > COUNT_MAX) {
         Some(counter) => Err(corrupt(row, format!("a counter is out of range: {counter}"))),
         None => Ok(()),

@@ -44,7 +44,7 @@ pub(crate) fn standing(open: Option<OpenRow>) -> Standing {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SessionsPage {
     pub sessions: Vec<SessionBrief>,
-    /// Continue after this session; `None`: this is the last page.
+    /// The session to continue after, or `None` on the last page.
     pub next: Option<SessionId>,
 }
 
@@ -63,21 +63,21 @@ impl Shard {
             return Ok(SessionsPage { sessions: Vec::new(), next: None });
         };
         let mut found: BTreeMap<SessionId, SessionBrief> = BTreeMap::new();
-        let mut broken = None;
-        let mut is_cut = false;
+        let mut failure = None;
+        let mut has_more = false;
         rows.scan(keys::SESSIONS, Some(&keys::session(from)), false, &mut |key, value| {
             if found.len() >= scan_max {
-                is_cut = true;
+                has_more = true;
                 return false;
             }
-            match (keys::last_session(key), Session::facts(value)) {
+            match (keys::last_session(key), Session::decode_row(value)) {
                 (Some(id), Ok(row)) => drop(found.insert(id, of_row(id, &row))),
-                (_, Err(error)) => broken = Some(error),
-                (None, Ok(_)) => broken = Some(rows::corrupt("session", "its key is too short")),
+                (_, Err(error)) => failure = Some(error),
+                (None, Ok(_)) => failure = Some(rows::corrupt("session", "its key is too short")),
             }
-            broken.is_none()
+            failure.is_none()
         })?;
-        if let Some(error) = broken {
+        if let Some(error) = failure {
             return Err(error);
         }
         for brief in found.values_mut().filter(|brief| brief.standing == Standing::Waiting) {
@@ -85,10 +85,10 @@ impl Shard {
                 brief.standing = Standing::Bot;
             }
         }
-        let last = found.keys().next_back().copied().filter(|_| is_cut);
+        let last = found.keys().next_back().copied().filter(|_| has_more);
         // A session in memory is newer than its row, or has none yet.
         let in_memory = self.sessions.range(from).take_while(|(id, _)| last.is_none_or(|last| **id <= last));
-        // One session more than fits on a page shows that there are more.
+        // Read one more session than fits on the page, to detect whether more follow.
         for (id, session) in in_memory.take(scan_max.saturating_add(1)) {
             let brief = SessionBrief {
                 session: *id,
@@ -100,9 +100,9 @@ impl Shard {
             };
             found.insert(*id, brief);
         }
-        let is_cut = is_cut || found.len() > scan_max;
+        let has_more = has_more || found.len() > scan_max;
         let sessions: Vec<SessionBrief> = found.into_values().take(scan_max).collect();
-        let next = sessions.last().map(|brief| brief.session).filter(|_| is_cut);
+        let next = sessions.last().map(|brief| brief.session).filter(|_| has_more);
         Ok(SessionsPage { sessions: sessions.into_iter().filter(|brief| wanted(brief)).collect(), next })
     }
 }

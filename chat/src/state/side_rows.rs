@@ -1,4 +1,5 @@
-//! The types of the other state rows: attachments, audit chains, report figures, prompts and invitations, and the archive. See `rows`.
+//! The remaining state row types: attachments, audit chains, report statistics, prompts, invitations and the archive.
+//! See `rows`.
 
 use crate::state::rows::EmailPreferencesRow;
 use bincode::{Decode, Encode};
@@ -20,16 +21,17 @@ pub(crate) struct AgentAccessRow {
     pub is_barred: bool,
     /// True if the agent is online, but the last socket closed a moment ago.
     pub is_unreachable: bool,
-    /// Oldest first. Logins of version 1 are added when they are used.
+    /// Oldest first. Logins from version 1 are added when they are used.
     pub logins: Vec<Login>,
 }
 
-/// An entry of the inbox's index: what its filters and orders need of a conversation. Since version 2.
+/// An inbox index entry, with the fields needed to filter and sort a conversation. Added in version 2.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct InboxRow {
     /// When the conversation last changed, in milliseconds since 1970.
     pub last_ms: u64,
-    /// Since when the visitor has waited for an agent or an answer, in milliseconds since 1970; 0: they do not wait.
+    /// When the visitor started waiting for an agent or a reply in milliseconds since 1970, or 0 if they are not
+    /// waiting.
     pub waits_ms: u64,
     pub standing: Standing,
     /// The agent who has the conversation, or had it last.
@@ -37,10 +39,10 @@ pub(crate) struct InboxRow {
     pub team: Option<TeamId>,
     pub labels: Vec<String>,
     pub channel: Channel,
-    /// The visitor's last rating; 0: none.
+    /// The visitor's last rating, or 0 if there is none.
     pub score: u8,
-    /// Name, e-mail address and attributes of the visitor, in lower case, for searching.
-    pub who: String,
+    /// Name, email address and attributes of the visitor, in lower case, for searching.
+    pub search_text: String,
 }
 
 /// An attachment, or an upload that is not finished.
@@ -48,27 +50,28 @@ pub(crate) struct InboxRow {
 pub(crate) struct AttachmentRow {
     pub site: SiteId,
     pub by: Party,
-    /// When its first piece arrived, in milliseconds since 1970.
+    /// When its first chunk arrived, in milliseconds since 1970.
     pub made_ms: u64,
     /// In the order of their arrival.
     pub pieces: Vec<PieceRow>,
-    /// Set when all pieces have arrived.
+    /// Set when all chunks have arrived.
     pub done: Option<DoneRow>,
-    /// The message that names it.
+    /// The seq of the message that it was sent in.
     pub seq: Option<u64>,
-    /// When that message was sent, in milliseconds since 1970; 0: there is none yet.
+    /// When that message was sent, in milliseconds since 1970, or 0 if there is none yet.
     pub sent_ms: u64,
-    /// The archive objects with its bytes, by `Variant`. Then the pieces are deleted here; empty: the bytes are in the shard.
+    /// The archive objects that hold its bytes, in `Variant` order. If there are any, the local chunks are deleted.
+    /// Otherwise the bytes are in the shard.
     pub objects: Vec<FileObject>,
 }
 
-/// A piece that has arrived.
+/// A chunk that has arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PieceRow {
     pub variant: Variant,
     pub number: u32,
     pub bytes: u32,
-    /// XXH3 of its bytes, which tells a repetition from a different piece.
+    /// The XXH3 hash of its bytes, which distinguishes a retry from a different chunk.
     pub hash: u64,
 }
 
@@ -82,7 +85,7 @@ pub(crate) struct DoneRow {
     pub sha256: TokenHash,
 }
 
-/// The bytes of one piece of a file.
+/// The bytes of one chunk of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ChunkRow {
     pub bytes: Vec<u8>,
@@ -106,7 +109,7 @@ pub(crate) struct UsageRow {
     pub moved: u64,
 }
 
-/// A file that a message names, and whose bytes are in the shard.
+/// A sent file whose bytes are in the shard.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct StoredFileRow {
     pub bytes: u64,
@@ -122,11 +125,11 @@ pub(crate) struct AuditRow {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ChainRow {
     pub head: ChainPoint,
-    /// The last entry that was deleted; seq 0: none was.
+    /// The last deleted entry. Its seq is 0 if none was deleted.
     pub cut: ChainPoint,
-    /// The time of the head, milliseconds since 1970.
+    /// The time of the head entry, in milliseconds since 1970.
     pub ts_ms: u64,
-    /// The newest acts, oldest first, to recognise repetitions.
+    /// The newest acts, oldest first, to recognize retries.
     pub seen: Vec<SeenRow>,
 }
 
@@ -139,54 +142,54 @@ pub(crate) struct SeenRow {
     pub seq: u64,
 }
 
-/// The figures of one hour for a site, a team, an agent or a label.
+/// The statistics of one hour for a site, a team, an agent or a label.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RollupRow {
     pub figures: Figures,
     /// The label, in a label's row.
     pub label: String,
-    /// In a site's row: how many labels have rows of their own in this hour.
+    /// In a site's row: how many labels have separate rows in this hour.
     pub labels: u64,
 }
 
-/// The figures of one hour of which some were counted after its first quarter. Since version 3.
+/// An hour's statistics when some of them were counted after its first quarter. Added in version 3.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct QuartersRow {
-    /// What was counted in the first quarter, and in the whole hour before version 3.
+    /// The statistics of the first quarter. Before version 3, this covers the whole hour.
     pub row: RollupRow,
-    /// What was counted in the other quarters, from 1 to 3. Ascending, none twice.
+    /// The statistics of quarters 1 to 3, in ascending order and without duplicates.
     pub later: Vec<(u8, Figures)>,
 }
 
-/// The state that an agent is in, for the report of their time.
+/// An agent's current state, for the agent time report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AgentTimeRow {
     pub site: SiteId,
     /// When it began, in milliseconds since 1970.
     pub since_ms: u64,
-    /// When it is counted at the latest, in milliseconds since 1970.
+    /// The latest time at which it is counted, in milliseconds since 1970.
     pub due_ms: u64,
     pub state: SeatState,
     /// The number of conversations that the agent has.
     pub held: u64,
 }
 
-/// Counters of a session's last conversation, from which reports are made. All times are in milliseconds since 1970.
+/// The report counters of a session's last conversation. All timestamps are in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct TalkRow {
-    /// When it was opened or reopened; 0: it was not counted.
+pub(crate) struct StatsRow {
+    /// When it was opened or reopened, or 0 if it was not counted.
     pub opened_ms: u64,
-    /// When it was opened, as long as no agent has written.
+    /// When it was opened. This is reset to 0 by the first agent message.
     pub first_ms: u64,
-    /// When the visitor wrote the first unanswered message; 0: there is none.
+    /// When the visitor wrote the first unanswered message, or 0 if there is none.
     pub asked_ms: u64,
-    /// Since when it waits for an agent; 0: it does not wait.
+    /// When it started waiting for an agent, or 0 if it is not waiting.
     pub waits_ms: u64,
     /// The team that it waited for when it was assigned.
     pub team: Option<TeamId>,
     /// The agent who has it, or had it last.
     pub agent: Option<AgentId>,
-    /// Counted for its labels when it is closed.
+    /// These values are added to the conversation's labels when it is closed.
     pub first_response_ms: Option<u64>,
     pub waits: DurationsRow,
     pub responses: DurationsRow,
@@ -211,25 +214,25 @@ pub(crate) struct RatedRow {
     pub agent: Option<AgentId>,
 }
 
-/// Prompts and invitations that a visitor got.
+/// The prompts and invitations that a visitor has received.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct OutreachRow {
-    /// Ascending by trigger.
+    /// Sorted by trigger.
     pub prompts: Vec<PromptRow>,
     /// The last prompt, until the visitor writes.
-    pub said: Option<LastPromptRow>,
+    pub last_prompt: Option<LastPromptRow>,
     pub invite: Option<InviteRow>,
     /// When agents last invited the visitor, in milliseconds since 1970; oldest first.
     pub invited_ms: Vec<u64>,
-    /// When the visitor last declined an invitation, in milliseconds since 1970; 0: never.
+    /// When the visitor last declined an invitation, in milliseconds since 1970. 0 means never.
     pub declined_ms: u64,
 }
 
-/// A trigger that has written to the visitor.
+/// A trigger that has fired for the visitor.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PromptRow {
     pub trigger: String,
-    /// When it last did, in milliseconds since 1970.
+    /// When it last fired, in milliseconds since 1970.
     pub ms: u64,
     /// The number of that visit.
     pub visit: u64,
@@ -252,42 +255,43 @@ pub(crate) struct InviteRow {
     pub agent: AgentId,
     /// The seq of its event.
     pub seq: u64,
-    /// When it ends, in milliseconds since 1970.
+    /// When it expires, in milliseconds since 1970.
     pub until_ms: u64,
 }
 
 /// The events of a session that are in the archive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ArchivedRow {
-    /// Without gaps, from the first event on.
+    /// The ranges start at the first event and have no gaps.
     pub ranges: Vec<ArchivedRange>,
 }
 
-/// An archive object that may exist, but that no range names.
+/// An archive object that may exist but is not referenced by any range.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ObjectRow {
     pub name: String,
-    /// When it was begun or dropped, in milliseconds since 1970.
+    /// When it was announced or dropped, in milliseconds since 1970.
     pub since_ms: u64,
     /// True if it must be deleted; false while it is being written.
     pub is_dropped: bool,
 }
 
-/// A visitor's e-mail settings with a signing key. Since version 4, it replaces `EmailPreferencesRow` once the session has such a key.
+/// A visitor's email settings with a signing key. Since version 4, it replaces `EmailPreferencesRow` once the session
+/// has such a key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EmailKeyRow {
     pub preferences: EmailPreferencesRow,
     pub key: Option<SecretBytes>,
 }
 
-/// The end of the links and reply addresses that a shard sent before version 4.
+/// When the links and reply addresses that a shard sent before version 4 expire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct LegacyEmailRow {
     /// Milliseconds since 1970.
     pub until_ms: u64,
 }
 
-/// The bot that took the open conversation. The row is deleted when the conversation closes. Since version 4.
+/// The bot that took the open conversation. The row is deleted when the conversation closes. Added in version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct BotRow {
     pub terms: BotTerms,
@@ -302,9 +306,9 @@ pub(crate) struct BotRow {
     pub due_ms: u64,
     /// Whether the bot has given an answer other than a greeting or suggestions.
     pub has_answered: bool,
-    /// The questions since the last answer for which the bot found none.
+    /// The seqs of the questions that the bot failed to answer since its last answer.
     pub missed: Vec<u64>,
-    /// The entries of the last answer.
+    /// The knowledge base entries that the last answer used.
     pub entries: Vec<String>,
 }
 
@@ -320,7 +324,7 @@ proto::frozen!(
     UsageRow = 127,
     RollupRow = 130,
     AgentTimeRow = 131,
-    TalkRow = 132,
+    StatsRow = 132,
     OutreachRow = 135,
     ArchivedRow = 140,
     ObjectRow = 141,

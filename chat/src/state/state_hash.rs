@@ -166,26 +166,26 @@ impl Journal {
                 self.bytes.push(*state as u8);
             }
             Mail::Assign { session, conversation, part, agent, turn, team } => {
-                self.about_agent(3, *session, *conversation, *agent);
+                self.agent_mail(3, *session, *conversation, *agent);
                 self.number(*part);
                 self.number(*turn);
                 if team.0 > 0 {
                     self.number(u64::from(team.0));
                 }
             }
-            Mail::Assigned { agent, session, conversation } => self.about_agent(4, *session, *conversation, *agent),
-            Mail::Unassigned { agent, session, conversation } => self.about_agent(5, *session, *conversation, *agent),
+            Mail::Assigned { agent, session, conversation } => self.agent_mail(4, *session, *conversation, *agent),
+            Mail::Unassigned { agent, session, conversation } => self.agent_mail(5, *session, *conversation, *agent),
             Mail::Reassigned { site, session, conversation, part, agent } => {
-                self.about_agent(6, *session, *conversation, *agent);
+                self.agent_mail(6, *session, *conversation, *agent);
                 self.number(*part);
                 self.number(u64::from(site.0));
             }
             Mail::Offered { agent, session, offer, until_ms } => {
-                self.about_agent(7, *session, *offer, *agent);
+                self.agent_mail(7, *session, *offer, *agent);
                 self.number(*until_ms);
             }
             Mail::Withdrawn { agent, session, offer, missed } => {
-                self.about_agent(8, *session, *offer, *agent);
+                self.agent_mail(8, *session, *offer, *agent);
                 self.bytes.push(u8::from(*missed));
             }
             Mail::Onward { site, urgency, lane } => {
@@ -194,10 +194,10 @@ impl Journal {
                 self.bytes.push(*urgency);
                 self.number(u64::from(*lane));
             }
-            Mail::Release { session, conversation, agent } => self.about_agent(14, *session, *conversation, *agent),
-            Mail::Barred { session, conversation, agent } => self.about_agent(18, *session, *conversation, *agent),
+            Mail::Release { session, conversation, agent } => self.agent_mail(14, *session, *conversation, *agent),
+            Mail::Barred { session, conversation, agent } => self.agent_mail(18, *session, *conversation, *agent),
             Mail::Mentioned { agent, site, session, seq } => {
-                self.about_agent(15, *session, *seq, *agent);
+                self.agent_mail(15, *session, *seq, *agent);
                 self.number(u64::from(site.0));
             }
             Mail::Merged { .. }
@@ -205,16 +205,16 @@ impl Journal {
             | Mail::Review { .. }
             | Mail::Routed { .. }
             | Mail::Encrypted { .. } => {
-                self.mail_of_visitors(mail);
+                self.visitor_mail(mail);
             }
             Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Absent { .. } => {
-                self.mail_of_parts(mail);
+                self.transfer_mail(mail);
             }
         }
     }
 
     /// Adds mails about merged sessions, triggers and bots.
-    fn mail_of_visitors(&mut self, mail: &Mail) {
+    fn visitor_mail(&mut self, mail: &Mail) {
         match mail {
             Mail::Merged { session, from, site, upto, carried } => {
                 self.bytes.push(16);
@@ -240,7 +240,7 @@ impl Journal {
     }
 
     /// Adds mails about a conversation that leaves its agent before it is closed.
-    fn mail_of_parts(&mut self, mail: &Mail) {
+    fn transfer_mail(&mut self, mail: &Mail) {
         match mail {
             Mail::Returned { site, session, turn } => {
                 self.bytes.push(10);
@@ -257,7 +257,7 @@ impl Journal {
                 self.text(&proto::codec::encode_bare(ask.as_ref()));
             }
             Mail::Handed { session, conversation, part, from, agent, turn } => {
-                self.about_agent(12, *session, *conversation, *agent);
+                self.agent_mail(12, *session, *conversation, *agent);
                 self.number(*part);
                 self.number(from.0);
                 self.number(*turn);
@@ -271,7 +271,7 @@ impl Journal {
         }
     }
 
-    fn about_agent(&mut self, kind: u8, session: SessionId, conversation: u64, agent: AgentId) {
+    fn agent_mail(&mut self, kind: u8, session: SessionId, conversation: u64, agent: AgentId) {
         self.bytes.push(kind);
         self.session(session);
         self.number(conversation);

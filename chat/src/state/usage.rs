@@ -14,8 +14,9 @@ const SLICE_BYTES_MAX: usize = 1 << 20;
 const SLICE_SESSIONS_MAX: usize = 128;
 
 impl Shard {
-    /// Adds the size of the stored events from the key `from` on to the sum of their site. Returns the key at which to continue.
-    /// Events count before compression, from the checkpoint that stores them until they are erased or archived.
+    /// Adds the size of the stored events to their site's sum, starting at the key `from`. Returns the key to continue
+    /// from. Events count with their uncompressed size, from the checkpoint that stores them until they are erased or
+    /// archived.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn measure_events(
@@ -38,7 +39,7 @@ impl Shard {
         })?;
         for (session, bytes) in sessions {
             if let Some(row) = rows.get(&keys::session(session))? {
-                *sums.entry(Session::facts(&row)?.site).or_default() += bytes;
+                *sums.entry(Session::decode_row(&row)?.site).or_default() += bytes;
             }
         }
         Ok(next)
