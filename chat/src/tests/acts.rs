@@ -16,7 +16,7 @@ const ADA: Party = Party::Agent(AgentId(4));
 const BOB: Party = Party::Agent(AgentId(5));
 
 /// Agent Ada has the conversation of session 1. The visitor's message has seq 1.
-fn with_talk() -> World {
+fn with_conversation() -> World {
     let mut world = World::alone();
     for command in [open(1), login(4), login(5), presence(4, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
@@ -82,8 +82,8 @@ fn note(text: &str, mentions: &[u64]) -> Act {
 }
 
 #[test]
-fn acts_and_messages_of_a_device_share_one_count() {
-    let mut world = with_talk();
+fn acts_and_messages_share_the_device_counter() {
+    let mut world = with_conversation();
     let numbered = |n: u64, act: Act| match command(Party::Visitor, "c", act) {
         Command::Act { session, site, from, device, cid, act, .. } => {
             Command::Act { session, site, from, device, n, cid, act }
@@ -97,14 +97,14 @@ fn acts_and_messages_of_a_device_share_one_count() {
     assert!(matches!(world.reply(say(1, Party::Visitor, 3, "next")), Reply::Sent { seq: 4, dup: false, .. }));
     // A refused act uses up its number too.
     assert_eq!(world.reply(numbered(4, react(99))), Reply::Rejected(Rejection::TargetInvalid));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(numbered(4, react(99))), Reply::Rejected(Rejection::TargetInvalid));
     assert!(matches!(world.reply(numbered(5, react(4))), Reply::Sent { seq: 5, dup: false, .. }));
 }
 
 #[test]
-fn notes_are_for_agents_of_the_site_and_tell_whom_they_mention() {
-    let mut world = with_talk();
+fn notes_are_limited_to_the_site_and_notify_mentioned_agents() {
+    let mut world = with_conversation();
     world.act(BOB, note("she called yesterday", &[4, 5, 77]));
     world.settle();
     let mentions = |world: &World, id| world.shard.agent(&world.rows, AgentId(id)).unwrap().unwrap().mentions;
@@ -127,7 +127,8 @@ fn notes_are_for_agents_of_the_site_and_tell_whom_they_mention() {
     }
     world.settle();
     assert_eq!(mentions(&world, 5).len(), MENTIONS_PER_AGENT_MAX);
-    // Notes also work when no conversation is open. Systems of the site can write them too, but have no conversation to reopen.
+    // Notes also work when no conversation is open. Systems of the site can write them too, but have no conversation to
+    // reopen.
     world.apply(close(1, ADA));
     assert!(matches!(world.act(BOB, note("done", &[])).reply, Reply::Sent { .. }));
     let by_system = |device: &str, site, act| {
@@ -141,8 +142,8 @@ fn notes_are_for_agents_of_the_site_and_tell_whom_they_mention() {
 }
 
 #[test]
-fn only_the_author_edits_and_only_for_a_while() {
-    let mut world = with_talk();
+fn only_the_author_can_edit_within_the_time_limit() {
+    let mut world = with_conversation();
     assert!(matches!(world.act(Party::Visitor, edit(1, "hello there")).reply, Reply::Sent { seq: 3, .. }));
     assert_eq!(world.refusal(ADA, edit(1, "mine")), Rejection::TargetInvalid);
     assert_eq!(world.refusal(Party::Visitor, edit(2, "no message")), Rejection::TargetInvalid);
@@ -154,31 +155,31 @@ fn only_the_author_edits_and_only_for_a_while() {
 
 #[test]
 fn a_recalled_message_leaves_no_text_in_memory_or_rows() {
-    for chill_at in 0..4 {
-        let mut world = with_talk();
-        let chill = |world: &mut World, at| {
-            if chill_at == at {
-                world.chill();
+    for evict_at in 0..4 {
+        let mut world = with_conversation();
+        let evict = |world: &mut World, at| {
+            if evict_at == at {
+                world.checkpoint_and_evict();
             }
         };
-        chill(&mut world, 0);
+        evict(&mut world, 0);
         world.apply(say(1, Party::Visitor, 2, "my card is 4111"));
-        chill(&mut world, 1);
+        evict(&mut world, 1);
         world.act(Party::Visitor, edit(3, "my card is 4222"));
         world.apply(say(1, Party::Visitor, 3, "kept"));
-        chill(&mut world, 2);
+        evict(&mut world, 2);
         assert!(matches!(world.act(Party::Visitor, Act::Recall { seq: 3 }).reply, Reply::Sent { seq: 6, .. }));
         assert_eq!(world.texts(), ["hello", "", "", "kept"]);
-        chill(&mut world, 3);
+        evict(&mut world, 3);
         assert_eq!(world.texts(), ["hello", "", "", "kept"]);
         assert_eq!(world.refusal(Party::Visitor, Act::Recall { seq: 3 }), Rejection::TargetInvalid);
         assert_eq!(world.refusal(Party::Visitor, react(3, "👍")), Rejection::TargetInvalid);
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!(world.texts(), ["hello", "", "", "kept"]);
         let stored =
             |text: &str| world.rows.map.values().any(|row| row.windows(text.len()).any(|at| at == text.as_bytes()));
         assert!(stored("kept") && !stored("4111") && !stored("4222"));
-        // A repetition of the recalled send still gets its answer.
+        // A retry of the recalled send still gets its original reply.
         assert!(matches!(world.reply(say(1, Party::Visitor, 2, "x")), Reply::Sent { seq: 3, dup: true, .. }));
     }
 }
@@ -186,7 +187,7 @@ fn a_recalled_message_leaves_no_text_in_memory_or_rows() {
 #[test]
 fn a_recall_during_a_checkpoint_is_written_by_the_next() {
     for is_written in [true, false] {
-        let mut world = with_talk();
+        let mut world = with_conversation();
         (2..40).for_each(|n| drop(world.apply(say(1, Party::Visitor, n, &format!("text {n}")))));
         let changes = world.shard.begin_checkpoint();
         world.act(Party::Visitor, Act::Recall { seq: 1 });
@@ -196,15 +197,15 @@ fn a_recall_during_a_checkpoint_is_written_by_the_next() {
         world.shard.end_checkpoint(is_written);
         assert_eq!(world.texts()[0], "");
         (40..200).for_each(|n| drop(world.apply(say(1, Party::Visitor, n, "more"))));
-        world.chill();
+        world.checkpoint_and_evict();
         let texts = world.texts();
         assert_eq!((texts[0].as_str(), texts[1].as_str(), texts.len()), ("", "text 2", 199));
     }
 }
 
 #[test]
-fn messages_of_long_ago_cannot_be_recalled_and_answers_and_reactions_need_a_message() {
-    let mut world = with_talk();
+fn recalls_expire_and_replies_and_reactions_need_a_message() {
+    let mut world = with_conversation();
     world.now_ms += RECALL_WITHIN_MS;
     assert_eq!(world.refusal(Party::Visitor, Act::Recall { seq: 1 }), Rejection::TooLate);
     for wrong in ["", "abc", "a b", "\u{7}", &"👍".repeat(9)] {
@@ -228,14 +229,14 @@ fn messages_of_long_ago_cannot_be_recalled_and_answers_and_reactions_need_a_mess
 
 #[test]
 fn labels_belong_to_the_conversation() {
-    let mut world = with_talk();
+    let mut world = with_conversation();
     let label = |label: &str, on| Act::Label { label: label.to_owned(), on };
     let labels = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().labels;
     world.act(BOB, label("refund", true));
     world.act(ADA, label("angry", true));
     world.act(ADA, label("angry", true));
     assert_eq!(labels(&world), ["angry", "refund"]);
-    world.chill();
+    world.checkpoint_and_evict();
     world.act(ADA, label("angry", false));
     assert_eq!(labels(&world), ["refund"]);
     assert_eq!(world.refusal(Party::Visitor, label("vip", true)), Rejection::NotYours);
@@ -257,13 +258,13 @@ fn snooze(world: &mut World, ms: u64) -> Reply {
 }
 
 #[test]
-fn a_snoozed_conversation_frees_the_seat_and_comes_back_at_its_time() {
-    let mut world = with_talk();
+fn snooze_frees_the_seat_and_wakes_on_time() {
+    let mut world = with_conversation();
     assert!(matches!(snooze(&mut world, 60_000), Reply::Sent { seq: 3, .. }));
     let seat = |world: &World| world.shard.desk(&world.rows, SITE).unwrap().seats[0].open;
     let open = |world: &World| world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap().open;
     assert_eq!((world.holder(), seat(&world), open(&world)), (None, 0, Vec::new()));
-    world.chill();
+    world.checkpoint_and_evict();
     world.apply(Command::Tick);
     assert_eq!(world.holder(), None);
     world.now_ms += 60_000;
@@ -272,20 +273,21 @@ fn a_snoozed_conversation_frees_the_seat_and_comes_back_at_its_time() {
     assert_eq!((world.holder(), seat(&world), open(&world)), (Some(AgentId(4)), 1, vec![(session(1), 1)]));
     let kinds: Vec<bool> = world.events().iter().map(|event| event.body.is_internal()).collect();
     assert_eq!(kinds, [false, false, true, false, false]);
-    // The snooze has no timer left: the next one deletes old roll-ups.
+    // The snooze timer is gone. The next timer is the one that deletes old rollups.
     assert_eq!(world.shard.next_due_ms(), Some(HOUR_MS + ROLLUP_SWEEP_AFTER_MS));
 }
 
 #[test]
-fn a_snoozed_conversation_comes_back_to_its_agent_when_the_visitor_writes() {
-    let mut world = with_talk();
+fn visitor_message_returns_a_snoozed_conversation_to_its_agent() {
+    let mut world = with_conversation();
     world.apply(presence(5, true));
     world.settle();
     snooze(&mut world, 60_000);
-    // The event that queues the conversation again comes first, so the agent who gets it also sees the visitor's message.
+    // The event that queues the conversation again comes first, so the agent who gets it also sees the visitor's
+    // message.
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "one more thing")), Reply::Sent { seq: 5, .. }));
     world.settle();
-    assert_eq!(world.holder(), Some(AgentId(4)), "and not the idler Bob's");
+    assert_eq!(world.holder(), Some(AgentId(4)), "it must not go to Bob, although he has been idle longer");
     let open = world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.unwrap();
     assert_eq!((open.number, open.first_seq, open.snoozed), (1, 5, None));
     world.now_ms += 60_000;
@@ -294,8 +296,8 @@ fn a_snoozed_conversation_comes_back_to_its_agent_when_the_visitor_writes() {
 }
 
 #[test]
-fn only_its_agent_snoozes_or_closes_a_snoozed_conversation_and_an_operator_moves_it() {
-    let mut world = with_talk();
+fn only_the_assignee_can_snooze_but_an_operator_can_reassign() {
+    let mut world = with_conversation();
     let until = |world: &World, ms| Act::Snooze { conversation: 1, until_ms: world.now_ms + ms };
     for (from, act, refusal) in [
         (BOB, until(&world, 9_000), Rejection::NotYours),
@@ -329,12 +331,12 @@ fn only_its_agent_snoozes_or_closes_a_snoozed_conversation_and_an_operator_moves
     world.now_ms += 60_000;
     world.apply(Command::Tick);
     world.settle();
-    assert_eq!((world.holder(), world.events().len()), (None, events), "nothing is left to wake");
+    assert_eq!((world.holder(), world.events().len()), (None, events), "a closed conversation must not wake");
 }
 
 #[test]
-fn a_closed_conversation_is_opened_again_by_an_agent_who_gets_it() {
-    let mut world = with_talk();
+fn reopened_conversation_goes_to_the_agent_who_reopened_it() {
+    let mut world = with_conversation();
     world.apply(presence(5, true));
     world.apply(close(1, Party::Visitor));
     world.settle();
@@ -345,7 +347,7 @@ fn a_closed_conversation_is_opened_again_by_an_agent_who_gets_it() {
     world.settle();
     assert_eq!(world.holder(), Some(AgentId(5)));
     assert!(matches!(world.reply(say(1, BOB, 1, "I forgot something")), Reply::Sent { .. }));
-    // A late repetition of the first close does not close the reopened conversation.
+    // A late retry of the first close does not close the reopened conversation.
     let late = Command::CloseSeen { session: session(1), by: Party::Visitor, seen: 2, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
     assert_eq!(world.holder(), Some(AgentId(5)));
@@ -364,11 +366,11 @@ fn an_agent_opens_the_first_conversation_since_version_3() {
     world.apply(Command::SetShardVersion { version: 3 });
     assert_eq!(world.refusal(Party::Visitor, begin()), Rejection::NotYours);
     assert!(matches!(world.act(BOB, begin()).reply, Reply::Sent { seq: 1, .. }));
-    assert_eq!(world.refusal(ADA, begin()), Rejection::Changed, "it is open");
+    assert_eq!(world.refusal(ADA, begin()), Rejection::Changed, "a conversation is already open");
     world.settle();
     assert_eq!(world.holder(), Some(AgentId(5)));
     assert!(matches!(world.reply(say(1, BOB, 1, "your parcel is here")), Reply::Sent { .. }));
-    world.chill();
+    world.checkpoint_and_evict();
     world.apply(say(1, Party::Visitor, 1, "thank you"));
     world.settle();
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
@@ -376,13 +378,13 @@ fn an_agent_opens_the_first_conversation_since_version_3() {
     assert_eq!((view.conversations, open), (1, Some((1, 1, Some(AgentId(5))))));
     world.apply(close(1, BOB));
     world.settle();
-    assert_eq!(world.refusal(BOB, begin()), Rejection::Changed, "the last one has a number");
+    assert_eq!(world.refusal(BOB, begin()), Rejection::Changed, "0 is valid only before the first conversation");
     assert!(matches!(world.act(BOB, Act::Reopen { conversation: 1 }).reply, Reply::Sent { .. }));
 }
 
 #[test]
-fn a_close_says_why_and_what_agents_do_after_it_does_not_open_anything() {
-    let mut world = with_talk();
+fn close_records_its_reason_and_later_notes_open_nothing() {
+    let mut world = with_conversation();
     let close = |seen, reason: &str| {
         let reason = reason.to_owned();
         Command::CloseSeen { session: session(1), by: ADA, seen, reason }
@@ -402,7 +404,7 @@ fn a_close_says_why_and_what_agents_do_after_it_does_not_open_anything() {
 }
 
 #[test]
-fn a_late_close_is_for_what_was_open_however_many_acts_lie_between() {
+fn late_close_spares_the_next_conversation_despite_many_acts() {
     // A note comes before the first message.
     let mut world = World::alone();
     world.apply(open(1));
@@ -420,8 +422,8 @@ fn a_late_close_is_for_what_was_open_however_many_acts_lie_between() {
 }
 
 #[test]
-fn a_snoozed_conversation_comes_back_to_the_team_that_it_was_given_to() {
-    let mut world = with_talk();
+fn snoozed_conversation_returns_to_its_transferred_team() {
+    let mut world = with_conversation();
     let rules = TeamRules { name: "two".into(), ..TeamRules::default() };
     world.apply(Command::PutTeam { site: SITE, team: TeamId(2), rules: Some(rules) });
     let seat = SeatRules { teams: vec![TeamId(2)], capacity: 3, channels: Vec::new(), skills: Vec::new() };
@@ -440,15 +442,15 @@ fn a_snoozed_conversation_comes_back_to_the_team_that_it_was_given_to() {
     world.now_ms += 60_000;
     world.apply(Command::Tick);
     world.settle();
-    assert_eq!(world.holder(), None, "Ada is there, and not of that team");
+    assert_eq!(world.holder(), None, "Ada is online, but not in that team");
     world.apply(presence(5, true));
     world.settle();
     assert_eq!(world.holder(), Some(AgentId(5)));
 }
 
 #[test]
-fn who_is_not_there_loses_what_an_operator_gave_them() {
-    let mut world = with_talk();
+fn offline_agent_loses_a_conversation_assigned_by_an_operator() {
+    let mut world = with_conversation();
     world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
     world.settle();
     assert_eq!(world.holder(), Some(AgentId(5)));
@@ -456,12 +458,12 @@ fn who_is_not_there_loses_what_an_operator_gave_them() {
     world.now_ms += crate::limits::REQUEUE_MS + 1;
     world.apply(Command::Tick);
     world.settle();
-    assert_eq!(world.holder(), Some(AgentId(4)), "Bob never came");
+    assert_eq!(world.holder(), Some(AgentId(4)), "Bob never came online");
 }
 
 #[test]
-fn systems_ask_with_choices_and_visitors_answer_the_question() {
-    let mut world = with_talk();
+fn system_can_ask_with_choices_and_the_visitor_can_reply() {
+    let mut world = with_conversation();
     let ask = |choices: &[&str]| Act::Ask {
         text: "which?".into(),
         choices: choices.iter().map(|choice| (*choice).to_owned()).collect(),

@@ -28,7 +28,7 @@ fn holder(world: &World, id: u128) -> Option<AgentId> {
 }
 
 /// Ann is online and has the conversation of session 1.
-fn with_talk() -> World {
+fn with_conversation() -> World {
     let mut world = World::alone();
     world.apply(Command::SetShardVersion { version: 2 });
     for command in [open(1), log_in(ANN, 1), presence(ANN.0, true), say(1, Party::Visitor, 1, "hello")] {
@@ -40,19 +40,20 @@ fn with_talk() -> World {
 }
 
 #[test]
-fn who_is_barred_loses_conversations_to_colleagues_who_read_why() {
-    let mut world = with_talk();
+fn barred_agent_loses_conversations_with_an_explanatory_note() {
+    let mut world = with_conversation();
     for command in [log_in(BOB, 2), presence(BOB.0, true), change(ANN, AgentChange::Barred { barred: true })] {
         world.apply(command);
     }
-    world.chill();
+    world.checkpoint_and_evict();
     world.settle();
     assert_eq!(holder(&world, 1), Some(BOB));
     assert!(agent(&world, ANN).open.is_empty() && agent(&world, ANN).is_barred);
     let page = world.shard.history(&world.rows, session(1), HistoryRange::After(0), usize::MAX, usize::MAX);
     let bodies: Vec<EventBody> = page.unwrap().unwrap().events.iter().map(|event| event.body.clone()).collect();
-    let is_why = |body: &EventBody| matches!(body, EventBody::Act { from: Party::System, act: Act::Note { .. }, .. });
-    assert!(bodies.iter().any(is_why), "{bodies:?}");
+    let is_explanation =
+        |body: &EventBody| matches!(body, EventBody::Act { from: Party::System, act: Act::Note { .. }, .. });
+    assert!(bodies.iter().any(is_explanation), "{bodies:?}");
     // A barred agent gets nothing new, even while a socket is still open.
     world.apply(presence(BOB.0, false));
     world.apply(open(2));
@@ -61,18 +62,18 @@ fn who_is_barred_loses_conversations_to_colleagues_who_read_why() {
     assert_eq!(holder(&world, 2), None);
     world.apply(change(ANN, AgentChange::Barred { barred: false }));
     world.settle();
-    assert_eq!(holder(&world, 2), Some(ANN), "let back in");
+    assert_eq!(holder(&world, 2), Some(ANN), "Ann is no longer barred");
 }
 
 #[test]
-fn who_has_no_socket_gets_nothing_new_and_keeps_what_is_open() {
-    let mut world = with_talk();
+fn unreachable_agent_keeps_conversations_but_gets_no_new_ones() {
+    let mut world = with_conversation();
     world.apply(change(ANN, AgentChange::Unreachable));
     world.apply(open(2));
     world.apply(say(2, Party::Visitor, 1, "anybody?"));
     world.settle();
     assert_eq!((holder(&world, 1), holder(&world, 2)), (Some(ANN), None));
-    assert!(agent(&world, ANN).online, "colleagues and visitors see no flicker");
+    assert!(agent(&world, ANN).online, "presence must not flicker for colleagues and visitors");
     for command in [log_in(BOB, 2), presence(BOB.0, true)] {
         world.apply(command);
     }
@@ -82,28 +83,28 @@ fn who_has_no_socket_gets_nothing_new_and_keeps_what_is_open() {
     world.apply(open(3));
     world.apply(say(3, Party::Visitor, 1, "me too"));
     world.settle();
-    assert_eq!(holder(&world, 3), Some(ANN), "back, and less busy or idle for longer");
+    assert_eq!(holder(&world, 3), Some(ANN), "Ann is back, and is less busy or has been idle longer");
 }
 
 #[test]
-fn a_login_that_ends_is_told_and_others_stay() {
-    let mut world = with_talk();
+fn logout_emits_an_effect_and_keeps_other_logins() {
+    let mut world = with_conversation();
     world.apply(log_in(ANN, 2));
     let logins = |world: &World| agent(world, ANN).logins.iter().map(|login| login.token[0]).collect::<Vec<u8>>();
     assert_eq!(logins(&world), [1, 2]);
     let outcome = world.apply(change(ANN, AgentChange::LogOut { login: login_name(&[1; 32]) }));
     assert!(outcome.effects.contains(&Effect::AgentLoggedOut { agent: ANN, gone: vec![[1; 32]] }));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!((logins(&world), agent(&world, ANN).tokens), (vec![2], vec![[2; 32]]));
     let again = world.apply(change(ANN, AgentChange::LogOut { login: login_name(&[1; 32]) }));
     assert_eq!((again.reply, again.effects), (Reply::Done, Vec::new()));
-    let nobody = change(AgentId(99), AgentChange::LogOut { login: 1 });
-    assert_eq!(world.reply(nobody), Reply::Rejected(Rejection::UnknownAgent));
+    let unknown = change(AgentId(99), AgentChange::LogOut { login: 1 });
+    assert_eq!(world.reply(unknown), Reply::Rejected(Rejection::UnknownAgent));
 }
 
 #[test]
-fn the_seventeenth_login_ends_the_first_and_says_so() {
-    let mut world = with_talk();
+fn seventeenth_login_revokes_the_first_and_emits_an_effect() {
+    let mut world = with_conversation();
     for token in 2..=16 {
         assert!(world.apply(log_in(ANN, token)).effects.is_empty());
     }
@@ -113,7 +114,7 @@ fn the_seventeenth_login_ends_the_first_and_says_so() {
 }
 
 #[test]
-fn a_login_of_before_is_known_from_its_first_use_and_written_once_an_hour() {
+fn legacy_login_is_recorded_on_first_use_and_updated_hourly() {
     let mut world = World::alone();
     world.apply(login(4));
     world.apply(Command::SetShardVersion { version: 2 });
@@ -129,8 +130,8 @@ fn a_login_of_before_is_known_from_its_first_use_and_written_once_an_hour() {
 }
 
 #[test]
-fn who_laid_a_conversation_aside_goes_on_with_it_when_they_want() {
-    let mut world = with_talk();
+fn only_the_snoozing_agent_can_wake_a_conversation_early() {
+    let mut world = with_conversation();
     let act = |from, n, act| Command::Act {
         session: session(1),
         site: Some(SITE),

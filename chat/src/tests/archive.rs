@@ -11,12 +11,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const ADA: Party = Party::Agent(AgentId(4));
-const LONG: u64 = u64::MAX / 2;
+const FAR_FUTURE_MS: u64 = u64::MAX / 2;
 
 type Objects = BTreeMap<String, Archived>;
 
 /// A closed conversation with this many messages.
-fn with_talk(messages: u64) -> World {
+fn with_conversation(messages: u64) -> World {
     let mut world = World::alone();
     for command in [open(1), login(4), presence(4, true)] {
         world.apply(command);
@@ -48,7 +48,8 @@ fn of_object(name: &str, events: &[Arc<Event>]) -> ArchivedRange {
 
 /// Archives everything that can be moved, in objects of `size` events.
 fn archive(world: &mut World, objects: &mut Objects, size: usize) -> Reply {
-    let of = world.shard.movable(&world.rows, session(1), LONG, 10_000).unwrap().expect("something can be moved");
+    let of =
+        world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().expect("something can be moved");
     let mut events = Vec::new();
     // Each page has only a few events.
     for step in 0.. {
@@ -57,7 +58,7 @@ fn archive(world: &mut World, objects: &mut Objects, size: usize) -> Reply {
             break;
         }
         let page = world.shard.movable_page(&world.rows, session(1), of, seq, if step % 2 == 0 { 1 } else { 5_000 });
-        events.extend(page.unwrap().expect("nothing has happened since").0);
+        events.extend(page.unwrap().expect("the session is unchanged").0);
     }
     assert!(is_worth_archiving(&events));
     let ranges: Vec<ArchivedRange> =
@@ -77,13 +78,13 @@ fn all(world: &World, objects: &Objects) -> Vec<Arc<Event>> {
     page(world, objects, HistoryRange::After(0), usize::MAX).unwrap()
 }
 
-/// The names of objects that may exist but that no range uses, and whether they must be deleted.
-fn loose(world: &World) -> Vec<(String, bool)> {
+/// Returns the names of the orphan objects, and whether each must be deleted.
+fn orphans(world: &World) -> Vec<(String, bool)> {
     let found = world.shard.orphan_objects(&world.rows, 100).unwrap();
     found.into_iter().map(|object| (object.name, object.is_dropped)).collect()
 }
 
-fn gone(names: &[&str]) -> Vec<(String, bool)> {
+fn dropped(names: &[&str]) -> Vec<(String, bool)> {
     names.iter().map(|name| ((*name).to_owned(), true)).collect()
 }
 
@@ -93,8 +94,8 @@ fn sorted(mut names: Vec<(String, bool)>) -> Vec<(String, bool)> {
 }
 
 #[test]
-fn what_was_moved_reads_as_before_from_every_side_and_is_in_no_row() {
-    let mut world = with_talk(200);
+fn archived_events_read_the_same_and_leave_no_block_rows() {
+    let mut world = with_conversation(200);
     let mut objects = Objects::new();
     let before = all(&world, &objects);
     assert!(before.len() > 3 * WINDOW_EVENTS);
@@ -114,19 +115,19 @@ fn what_was_moved_reads_as_before_from_every_side_and_is_in_no_row() {
         assert!(matches!(missing, Err(ApplyError::Archived(object)) if object.name == "o193"));
     };
     check(&world);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'E'), 0);
-    assert_eq!(loose(&world), []);
+    assert_eq!(orphans(&world), []);
     check(&world);
 }
 
 #[test]
-fn a_conversation_goes_on_behind_what_was_moved_without_its_objects() {
-    let mut world = with_talk(100);
+fn session_continues_after_archiving_without_loading_objects() {
+    let mut world = with_conversation(100);
     let mut objects = Objects::new();
     let before = all(&world, &objects);
     archive(&mut world, &mut objects, 64);
-    world.chill();
+    world.checkpoint_and_evict();
     let answer = Command::Send {
         session: session(1),
         from: Party::Visitor,
@@ -156,8 +157,12 @@ fn a_conversation_goes_on_behind_what_was_moved_without_its_objects() {
     }
     assert!(matches!(world.reply(act(Act::React { seq: 3, emoji: "👍".into(), on: true })), Reply::Sent { .. }));
     let none = Act::React { seq: before.len() as u64, emoji: "👍".into(), on: true };
-    assert_eq!(world.reply(act(none)), Reply::Rejected(Rejection::TargetInvalid), "that is the end, and no message");
-    // A late repetition of an old close does not end the new conversation.
+    assert_eq!(
+        world.reply(act(none)),
+        Reply::Rejected(Rejection::TargetInvalid),
+        "the last event is the close, not a message"
+    );
+    // A late retry of an old close does not end the new conversation.
     let seen = before.len() as u64 - 1;
     let late = Command::CloseSeen { session: session(1), by: ADA, seen, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
@@ -166,29 +171,29 @@ fn a_conversation_goes_on_behind_what_was_moved_without_its_objects() {
     assert_eq!(now[..before.len()], before);
     assert!(now.len() > before.len());
     let ahead = HistoryRange::After(before.len() as u64);
-    assert_eq!(page(&world, &Objects::new(), ahead, 100).unwrap(), now[before.len()..], "what is new needs no object");
+    assert_eq!(page(&world, &Objects::new(), ahead, 100).unwrap(), now[before.len()..], "new events need no object");
     // After the new conversation is closed, it can be archived too.
     world.apply(close(1, ADA));
     world.settle();
     let now = all(&world, &objects);
     assert_eq!(archive(&mut world, &mut objects, 64), Reply::Done);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(all(&world, &objects), now);
 }
 
 #[test]
-fn a_move_is_refused_when_something_has_happened_since_or_its_object_is_to_go() {
-    let mut world = with_talk(10);
+fn move_is_rejected_if_the_session_changed_or_the_object_is_dropped() {
+    let mut world = with_conversation(10);
     let events = all(&world, &Objects::new());
     let moved = |ranges: &[ArchivedRange]| change(ArchiveChange::Moved { ranges: ranges.to_vec() });
     let range = of_object("a", &events);
     assert_eq!(
         world.reply(moved(std::slice::from_ref(&range))),
         Reply::Rejected(Rejection::Changed),
-        "nobody began it"
+        "the object was not announced"
     );
     assert_eq!(world.reply(begin(&["a"])), Reply::Done);
-    assert_eq!(loose(&world), [("a".to_owned(), false)]);
+    assert_eq!(orphans(&world), [("a".to_owned(), false)]);
     for wrong in [
         vec![of_object("a", &events[1..])],
         vec![of_object("a", &events[..5])],
@@ -198,38 +203,48 @@ fn a_move_is_refused_when_something_has_happened_since_or_its_object_is_to_go() 
     ] {
         assert_eq!(world.reply(moved(&wrong)), Reply::Rejected(Rejection::Changed));
     }
-    let of = world.shard.movable(&world.rows, session(1), LONG, 10_000).unwrap().unwrap();
+    let of = world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().unwrap();
     assert!(world.shard.movable_page(&world.rows, session(1), of, 3, 1).unwrap().is_some());
-    assert!(world.shard.movable(&world.rows, session(1), LONG, 5).unwrap().is_none(), "there are more");
+    assert!(
+        world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 5).unwrap().is_none(),
+        "the session has more events than the limit"
+    );
     world.apply(say(1, Party::Visitor, 11, "wait"));
     world.settle();
     assert!(world.shard.movable_page(&world.rows, session(1), of, 3, 1).unwrap().is_none());
     assert_eq!(world.reply(moved(std::slice::from_ref(&range))), Reply::Rejected(Rejection::Changed));
-    assert!(world.shard.movable(&world.rows, session(1), LONG, 10_000).unwrap().is_none(), "it is open");
+    assert!(
+        world.shard.movable(&world.rows, session(1), FAR_FUTURE_MS, 10_000).unwrap().is_none(),
+        "a conversation is open"
+    );
     world.apply(close(1, ADA));
     world.settle();
     assert_eq!(world.reply(change(ArchiveChange::Dropped { object: "a".into() })), Reply::Done);
-    world.chill();
-    assert_eq!(loose(&world), gone(&["a"]));
-    let all_of_it = all(&world, &Objects::new());
-    assert_eq!(world.reply(moved(&[of_object("a", &all_of_it)])), Reply::Rejected(Rejection::Changed));
-    assert_eq!(world.reply(begin(&["a"])), Reply::Rejected(Rejection::Changed), "it may be gone at any moment");
+    world.checkpoint_and_evict();
+    assert_eq!(orphans(&world), dropped(&["a"]));
+    let all_events = all(&world, &Objects::new());
+    assert_eq!(world.reply(moved(&[of_object("a", &all_events)])), Reply::Rejected(Rejection::Changed));
+    assert_eq!(
+        world.reply(begin(&["a"])),
+        Reply::Rejected(Rejection::Changed),
+        "a dropped object may be deleted at any moment"
+    );
     assert_eq!(world.reply(change(ArchiveChange::Deleted { object: "a".into() })), Reply::Done);
-    assert_eq!(loose(&world), []);
+    assert_eq!(orphans(&world), []);
     assert_eq!(world.reply(begin(&["a"])), Reply::Done);
-    assert_eq!(world.reply(moved(&[of_object("a", &all_of_it)])), Reply::Done);
+    assert_eq!(world.reply(moved(&[of_object("a", &all_events)])), Reply::Done);
     assert_eq!(world.reply(change(ArchiveChange::Dropped { object: "a".into() })), Reply::Done);
-    assert_eq!(loose(&world), [], "an object that a range names does not go");
+    assert_eq!(orphans(&world), [], "a referenced object must not be dropped");
     assert_eq!(world.reply(begin(&["a"])), Reply::Rejected(Rejection::Changed));
 }
 
 #[test]
-fn what_the_archive_has_lost_reads_as_places_for_whoever_cannot_wait() {
-    let mut world = with_talk(100);
+fn lost_objects_read_as_placeholders() {
+    let mut world = with_conversation(100);
     let mut objects = Objects::new();
     let before = all(&world, &objects);
     archive(&mut world, &mut objects, 40);
-    world.chill();
+    world.checkpoint_and_evict();
     objects.insert("o41".to_owned(), Archived::Lost);
     for limit in [1, 30, 1_000] {
         let mut now: Vec<Arc<Event>> = Vec::new();
@@ -237,99 +252,99 @@ fn what_the_archive_has_lost_reads_as_places_for_whoever_cannot_wait() {
             let after = HistoryRange::After(now.len() as u64);
             let rows = WithObjects::new(&world.rows.map, &objects);
             let page = world.shard.history(&rows, session(1), after, limit, usize::MAX).unwrap().unwrap().events;
-            let names_it = page.iter().any(|event| (41..=80).contains(&event.seq));
+            let touches_lost = page.iter().any(|event| (41..=80).contains(&event.seq));
             let lost = rows.into_lost().into_iter().collect::<Vec<_>>();
-            assert_eq!(lost, ["o41"][..usize::from(names_it)], "a read tells of the losses that it met");
+            assert_eq!(lost, ["o41"][..usize::from(touches_lost)], "a read reports the lost objects that it touched");
             now.extend(page);
         }
-        for (was, is) in before.iter().zip(&now) {
-            assert_eq!((was.seq, was.ts_ms), (is.seq, is.ts_ms));
-            assert_eq!(is.body == was.body, !(41..=80).contains(&is.seq), "{is:?}");
+        for (old, new) in before.iter().zip(&now) {
+            assert_eq!((old.seq, old.ts_ms), (new.seq, new.ts_ms));
+            assert_eq!(new.body == old.body, !(41..=80).contains(&new.seq), "{new:?}");
         }
     }
 }
 
 #[test]
-fn who_is_erased_is_gone_from_the_archive_without_a_look_at_it() {
-    let mut world = with_talk(100);
+fn erasure_drops_archive_objects_without_reading_them() {
+    let mut world = with_conversation(100);
     let mut objects = Objects::new();
     let before = all(&world, &objects);
     archive(&mut world, &mut objects, 64);
-    world.chill();
+    world.checkpoint_and_evict();
     let erase = Command::Erase { session: session(1), upto: before.len() as u64, forget: true };
     let last = before.len() as u64;
     // Each command erases one object.
-    for gone in [64, last] {
-        assert!(matches!(world.reply(erase.clone()), Reply::Sent { seq, .. } if seq == gone));
+    for expected in [64, last] {
+        assert!(matches!(world.reply(erase.clone()), Reply::Sent { seq, .. } if seq == expected));
     }
-    assert!(matches!(world.reply(erase), Reply::Sent { seq, .. } if seq >= last), "done again it is the same");
-    assert_eq!(sorted(loose(&world)), gone(&["o1", "o65"]));
+    assert!(matches!(world.reply(erase), Reply::Sent { seq, .. } if seq >= last), "a retry has the same result");
+    assert_eq!(sorted(orphans(&world)), dropped(&["o1", "o65"]));
     let check = |world: &World| {
         let now = all(world, &Objects::new());
         assert_eq!(now.len(), before.len() + 2);
-        for (was, is) in before.iter().zip(&now) {
-            assert_eq!((was.seq, was.ts_ms), (is.seq, is.ts_ms));
-            assert_eq!(is.body, EventBody::Gone);
+        for (old, new) in before.iter().zip(&now) {
+            assert_eq!((old.seq, old.ts_ms), (new.seq, new.ts_ms));
+            assert_eq!(new.body, EventBody::Gone);
         }
-        let told: Vec<&EventBody> = now[before.len()..].iter().map(|event| &event.body).collect();
-        assert_eq!(told, [&EventBody::Erased { upto: 64 }, &EventBody::Erased { upto: last }]);
+        let markers: Vec<&EventBody> = now[before.len()..].iter().map(|event| &event.body).collect();
+        assert_eq!(markers, [&EventBody::Erased { upto: 64 }, &EventBody::Erased { upto: last }]);
     };
     check(&world);
-    world.chill();
+    world.checkpoint_and_evict();
     check(&world);
     for object in ["o1", "o65"] {
         world.apply(change(ArchiveChange::Deleted { object: object.to_owned() }));
     }
-    world.chill();
-    assert_eq!(loose(&world), []);
+    world.checkpoint_and_evict();
+    assert_eq!(orphans(&world), []);
     assert_eq!(world.rows.count(b'h'), 0);
 }
 
 #[test]
-fn retention_takes_whole_objects_and_has_the_others_cut() {
-    let mut world = with_talk(100);
+fn retention_erases_whole_objects_and_splits_partly_old_ones() {
+    let mut world = with_conversation(100);
     let mut objects = Objects::new();
     let before = all(&world, &objects);
     archive(&mut world, &mut objects, 64);
     let at = |seq: usize| before[seq - 1].ts_ms;
-    let ask = |world: &World, before_ms| {
+    let query = |world: &World, before_ms| {
         let whole = world.shard.erasable(&world.rows, session(1), before_ms).unwrap();
         let part = world.shard.cuttable(&world.rows, session(1), before_ms).unwrap();
         (whole, part.map(|(range, upto)| (range.first, upto)))
     };
-    assert_eq!(ask(&world, at(1)), (None, None));
-    assert_eq!(ask(&world, at(21)), (None, Some((1, 20))));
-    assert_eq!(ask(&world, at(65)), (Some(64), None));
+    assert_eq!(query(&world, at(1)), (None, None));
+    assert_eq!(query(&world, at(21)), (None, Some((1, 20))));
+    assert_eq!(query(&world, at(65)), (Some(64), None));
     for (upto, name) in [(20, "rest 1"), (30, "rest 2")] {
-        assert_eq!(ask(&world, at(upto + 1)), (None, Some((if upto == 20 { 1 } else { 21 }, upto as u64))));
+        assert_eq!(query(&world, at(upto + 1)), (None, Some((if upto == 20 { 1 } else { 21 }, upto as u64))));
         let rest = &before[upto..64];
         let cut = change(ArchiveChange::Cut { range: of_object(name, rest) });
-        assert_eq!(world.reply(cut.clone()), Reply::Rejected(Rejection::Changed), "nobody began it");
+        assert_eq!(world.reply(cut.clone()), Reply::Rejected(Rejection::Changed), "the object was not announced");
         world.apply(begin(&[name]));
         assert_eq!(world.reply(cut), Reply::Done);
         objects.insert(name.to_owned(), Archived::Events(Arc::new(rest.to_vec())));
-        world.chill();
+        world.checkpoint_and_evict();
         let now = all(&world, &objects);
         assert!(now[..upto].iter().all(|event| event.body == EventBody::Gone));
-        assert!(now[..upto].iter().zip(&before).all(|(is, was)| is.ts_ms == was.ts_ms));
+        assert!(now[..upto].iter().zip(&before).all(|(new, old)| new.ts_ms == old.ts_ms));
         assert_eq!(now[upto..before.len()], before[upto..]);
     }
-    assert_eq!(sorted(loose(&world)), gone(&["o1", "rest 1"]));
-    assert_eq!(world.shard.archived(&world.rows, session(1)).unwrap().len(), 3, "what was erased is one range");
-    assert_eq!(ask(&world, at(65)), (Some(64), None));
+    assert_eq!(sorted(orphans(&world)), dropped(&["o1", "rest 1"]));
+    assert_eq!(world.shard.archived(&world.rows, session(1)).unwrap().len(), 3, "erased ranges are merged into one");
+    assert_eq!(query(&world, at(65)), (Some(64), None));
     let erase = Command::Erase { session: session(1), upto: 64, forget: false };
     assert!(matches!(world.reply(erase), Reply::Sent { seq: 64, .. }));
-    assert_eq!(sorted(loose(&world)), gone(&["o1", "rest 1", "rest 2"]));
+    assert_eq!(sorted(orphans(&world)), dropped(&["o1", "rest 1", "rest 2"]));
     assert_eq!(all(&world, &objects)[64..before.len()], before[64..]);
 }
 
 #[test]
-fn a_move_survives_a_checkpoint_that_was_under_way_and_one_that_failed() {
-    for (is_under_way, fails) in [(true, false), (true, true), (false, true)] {
-        let mut world = with_talk(70);
+fn move_survives_a_concurrent_or_failed_checkpoint() {
+    for (is_concurrent, fails) in [(true, false), (true, true), (false, true)] {
+        let mut world = with_conversation(70);
         let mut objects = Objects::new();
         let before = all(&world, &objects);
-        let first = is_under_way.then(|| world.shard.begin_checkpoint());
+        let first = is_concurrent.then(|| world.shard.begin_checkpoint());
         archive(&mut world, &mut objects, 50);
         assert_eq!(all(&world, &objects), before);
         if let Some(first) = first {
@@ -343,7 +358,7 @@ fn a_move_survives_a_checkpoint_that_was_under_way_and_one_that_failed() {
             world.shard.end_checkpoint(false);
         }
         assert_eq!(all(&world, &objects), before);
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!(world.rows.count(b'E'), 0);
         assert_eq!(all(&world, &objects), before);
         assert_eq!(world.shard.cached_bytes(), world.shard.recount_bytes());
@@ -351,12 +366,12 @@ fn a_move_survives_a_checkpoint_that_was_under_way_and_one_that_failed() {
 }
 
 #[test]
-fn the_feed_reads_through_the_archive_and_names_the_object_it_misses() {
-    let mut world = with_talk(20);
+fn feed_reads_archived_events_and_reports_a_missing_object() {
+    let mut world = with_conversation(20);
     let mut objects = Objects::new();
     let before = world.shard.feed(&world.rows, SITE, 0, 1_000, usize::MAX).unwrap();
     archive(&mut world, &mut objects, ARCHIVE_EVENTS_MAX);
-    world.chill();
+    world.checkpoint_and_evict();
     let missing = world.shard.feed(&world.rows, SITE, 0, 1_000, usize::MAX);
     assert!(matches!(missing, Err(ApplyError::Archived(object)) if object.name == "o1"));
     let rows = WithObjects::new(&world.rows.map, &objects);

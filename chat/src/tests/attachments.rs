@@ -14,7 +14,7 @@ use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 const INVALID: Reply = Reply::Rejected(Rejection::AttachmentInvalid);
 const MIB: usize = 1 << 20;
 
-/// A piece of attachment `id` in session `of`.
+/// A chunk of attachment `id` in session `of`.
 pub(crate) fn chunk(of: u128, id: u128, by: Party, number: u32, bytes: Vec<u8>) -> Command {
     let (attachment, variant, bytes) = (AttachmentId(id), Variant::Whole, SecretBytes(bytes));
     Command::AttachmentChunk { session: session(of), attachment, by, variant, number, bytes }
@@ -44,7 +44,7 @@ pub(crate) fn send(of: u128, from: Party, cid: &str, text: &str, ids: &[u128]) -
     Command::Send { session: session(of), from, device, n: 0, cid, text, reply_to: None, attachments }
 }
 
-/// The three pieces of a file.
+/// The three chunks of a file.
 fn pieces() -> Vec<Vec<u8>> {
     vec![vec![1; CHUNK_BYTES_MAX], vec![2; CHUNK_BYTES_MAX], vec![3; 77]]
 }
@@ -60,7 +60,7 @@ pub(crate) fn upload(world: &mut World, of: u128, id: u128, by: Party) {
     assert_eq!(world.reply(done(of, id, by, all_bytes())), Reply::Done);
 }
 
-pub(crate) fn small(world: &mut World, of: u128, id: u128, by: Party) {
+pub(crate) fn upload_small(world: &mut World, of: u128, id: u128, by: Party) {
     assert_eq!(world.reply(chunk(of, id, by, 0, vec![9; 9])), Reply::Done);
     assert_eq!(world.reply(done(of, id, by, 9)), Reply::Done);
 }
@@ -87,7 +87,7 @@ pub(crate) fn read(world: &World, of: u128, id: u128) -> Option<Vec<u8>> {
 }
 
 /// The attachments of each message in a session.
-fn named(world: &World, of: u128) -> Vec<Vec<Attachment>> {
+fn attachments_by_message(world: &World, of: u128) -> Vec<Vec<Attachment>> {
     let page = world.shard.history(&world.rows, session(of), HistoryRange::After(0), 99, MIB).unwrap().unwrap();
     let of_message = |event: &std::sync::Arc<proto::log::command::Event>| match &event.body {
         EventBody::Message { attachments, .. } => Some(attachments.clone()),
@@ -101,29 +101,29 @@ fn attachment_rows(world: &World) -> usize {
 }
 
 #[test]
-fn pieces_come_in_any_order_and_again_and_are_read_back_wherever_they_are() {
+fn chunks_can_arrive_in_any_order_and_be_retried() {
     for order in [[0, 1, 2], [2, 0, 1], [1, 2, 0]] {
-        for chill_at in 0..6 {
+        for evict_at in 0..6 {
             let mut world = with_session();
             for (at, number) in order.into_iter().enumerate() {
                 let piece = chunk(1, 7, Party::Visitor, number as u32, pieces()[number].clone());
                 assert_eq!(world.reply(piece.clone()), Reply::Done);
-                if chill_at == at {
-                    world.chill();
+                if evict_at == at {
+                    world.checkpoint_and_evict();
                 }
-                assert_eq!(world.reply(piece), Reply::Done, "a repetition changes nothing");
+                assert_eq!(world.reply(piece), Reply::Done, "a retry changes nothing");
                 assert_eq!(read(&world, 1, 7), None, "it is not finished");
             }
             assert_eq!(world.reply(done(1, 7, Party::Visitor, all_bytes())), Reply::Done);
-            if chill_at == 3 {
-                world.chill();
+            if evict_at == 3 {
+                world.checkpoint_and_evict();
             }
             assert_eq!(world.reply(done(1, 7, Party::Visitor, all_bytes())), Reply::Done);
             assert_eq!(read(&world, 1, 7), Some(pieces().concat()));
             let again = chunk(1, 7, Party::Visitor, 1, pieces()[1].clone());
-            assert_eq!(world.reply(again), Reply::Done, "the repetition may be late");
-            if chill_at == 4 {
-                world.chill();
+            assert_eq!(world.reply(again), Reply::Done, "a late retry succeeds");
+            if evict_at == 4 {
+                world.checkpoint_and_evict();
                 world.shard = crate::Shard::open(ONE, 1, &world.rows).unwrap();
             }
             assert_eq!(read(&world, 1, 7), Some(pieces().concat()));
@@ -132,17 +132,17 @@ fn pieces_come_in_any_order_and_again_and_are_read_back_wherever_they_are() {
 }
 
 #[test]
-fn a_piece_that_is_another_one_or_does_not_fit_is_refused() {
+fn conflicting_or_wrongly_sized_chunks_are_rejected() {
     let mut world = with_session();
     world.apply(chunk(1, 7, Party::Visitor, 0, pieces()[0].clone()));
     let refused = [
         ("other bytes", chunk(1, 7, Party::Visitor, 0, vec![9; CHUNK_BYTES_MAX])),
-        ("somebody else's", chunk(1, 7, Party::System, 1, pieces()[1].clone())),
-        ("nothing", chunk(1, 7, Party::Visitor, 1, Vec::new())),
+        ("another sender's chunk", chunk(1, 7, Party::System, 1, pieces()[1].clone())),
+        ("empty chunk", chunk(1, 7, Party::Visitor, 1, Vec::new())),
         ("too large", chunk(1, 8, Party::Visitor, 0, vec![0; CHUNK_BYTES_MAX + 1])),
         ("a piece is missing", done(1, 7, Party::Visitor, all_bytes())),
-        ("nothing has come", done(1, 9, Party::Visitor, 5)),
-        ("somebody else's end", done(1, 7, Party::System, CHUNK_BYTES_MAX as u64)),
+        ("no chunk was uploaded", done(1, 9, Party::Visitor, 5)),
+        ("another sender finishes it", done(1, 7, Party::System, CHUNK_BYTES_MAX as u64)),
     ];
     for (why, command) in refused {
         assert_eq!(world.reply(command), INVALID, "{why}");
@@ -151,12 +151,12 @@ fn a_piece_that_is_another_one_or_does_not_fit_is_refused() {
     assert_eq!(world.reply(nowhere), Reply::Rejected(Rejection::UnknownSession));
     world.apply(done(1, 7, Party::Visitor, CHUNK_BYTES_MAX as u64));
     assert_eq!(world.reply(chunk(1, 7, Party::Visitor, 1, vec![1])), INVALID, "it is finished");
-    assert_eq!(world.reply(done(1, 7, Party::Visitor, 9)), INVALID, "it was finished as another one");
-    // A piece in the middle is too short, although the total size is right.
+    assert_eq!(world.reply(done(1, 7, Party::Visitor, 9)), INVALID, "it was already finished with another size");
+    // A chunk in the middle is too short, although the total size is right.
     world.apply(chunk(1, 10, Party::Visitor, 0, vec![1; 5]));
     world.apply(chunk(1, 10, Party::Visitor, 1, vec![1; 5]));
     assert_eq!(world.reply(done(1, 10, Party::Visitor, 10)), INVALID);
-    // The last piece would make the file too large.
+    // The last chunk would make the file too large.
     let full = ATTACHMENT_BYTES_MAX as usize / CHUNK_BYTES_MAX;
     for number in 0..full as u32 {
         assert_eq!(world.reply(chunk(1, 11, Party::Visitor, number, vec![1; CHUNK_BYTES_MAX])), Reply::Done);
@@ -166,10 +166,10 @@ fn a_piece_that_is_another_one_or_does_not_fit_is_refused() {
 }
 
 #[test]
-fn names_and_sizes_that_no_node_would_give_are_refused() {
+fn invalid_attachment_metadata_is_rejected() {
     let mut world = with_session();
     world.apply(chunk(1, 7, Party::Visitor, 0, vec![1; 9]));
-    let is = |attachment: Attachment| Command::AttachmentDone {
+    let finish = |attachment: Attachment| Command::AttachmentDone {
         session: session(1),
         by: Party::Visitor,
         attachment,
@@ -184,31 +184,31 @@ fn names_and_sizes_that_no_node_would_give_are_refused() {
         Attachment { width: 5, ..file(7, 9) },
         Attachment { thumbnail: 3, ..file(7, 9) },
     ] {
-        assert_eq!(world.reply(is(wrong.clone())), INVALID, "{wrong:?}");
+        assert_eq!(world.reply(finish(wrong.clone())), INVALID, "{wrong:?}");
     }
-    assert_eq!(world.reply(is(file(7, 9))), Reply::Done);
+    assert_eq!(world.reply(finish(file(7, 9))), Reply::Done);
     // A repeated upload has a new secret, but the first one stays.
-    assert_eq!(world.reply(is(Attachment { secret: UrlSecret([6; 16]), ..file(7, 9) })), Reply::Done);
+    assert_eq!(world.reply(finish(Attachment { secret: UrlSecret([6; 16]), ..file(7, 9) })), Reply::Done);
     let known = world.shard.attachment(&world.rows, session(1), AttachmentId(7)).unwrap().unwrap();
     assert_eq!(known.attachment, file(7, 9));
 }
 
 #[test]
-fn a_message_names_finished_uploads_of_its_sender_and_session_once() {
+fn message_can_attach_only_the_senders_finished_unsent_uploads() {
     let mut world = with_session();
     let ada = Party::Agent(AgentId(4));
     world.apply(login(4));
     world.apply(presence(4, true));
     world.apply(say(1, Party::Visitor, 1, "hello"));
     world.settle();
-    small(&mut world, 1, 7, Party::Visitor);
-    small(&mut world, 1, 8, Party::Visitor);
-    small(&mut world, 1, 9, ada);
-    small(&mut world, 2, 10, Party::Visitor);
+    upload_small(&mut world, 1, 7, Party::Visitor);
+    upload_small(&mut world, 1, 8, Party::Visitor);
+    upload_small(&mut world, 1, 9, ada);
+    upload_small(&mut world, 2, 10, Party::Visitor);
     world.apply(chunk(1, 11, Party::Visitor, 0, vec![1]));
     let mine = |cid: &str, ids: &[u128]| send(1, Party::Visitor, cid, "look", ids);
     let many: Vec<u128> = (100..101 + ATTACHMENTS_PER_MESSAGE_MAX as u128).collect();
-    many.iter().for_each(|id| small(&mut world, 1, *id, Party::Visitor));
+    many.iter().for_each(|id| upload_small(&mut world, 1, *id, Party::Visitor));
     for (cid, ids) in [
         ("unknown", &[99][..]),
         ("of another session", &[10]),
@@ -218,7 +218,7 @@ fn a_message_names_finished_uploads_of_its_sender_and_session_once() {
         ("too many", &many),
     ] {
         assert_eq!(world.reply(mine(cid, ids)), INVALID, "{cid}");
-        world.chill();
+        world.checkpoint_and_evict();
         // A refused send stays refused, even if it would be allowed now.
         assert_eq!(world.reply(mine(cid, &[8])), INVALID, "{cid}");
     }
@@ -229,36 +229,36 @@ fn a_message_names_finished_uploads_of_its_sender_and_session_once() {
     assert_eq!(world.reply(send(1, Party::Visitor, "files only", "", &[7, 8])), sent(4, first_ms, true));
     assert_eq!(world.reply(mine("again", &[8])), INVALID);
     assert_eq!(world.reply(send(1, ada, "agent", "mine", &[9])), sent(5, world.now_ms, false));
-    world.chill();
-    assert_eq!(named(&world, 1)[2..], [vec![file(7, 9), file(8, 9)], vec![file(9, 9)]]);
+    world.checkpoint_and_evict();
+    assert_eq!(attachments_by_message(&world, 1)[2..], [vec![file(7, 9), file(8, 9)], vec![file(9, 9)]]);
     let state = world.shard.attachment(&world.rows, session(1), AttachmentId(9)).unwrap().unwrap();
     assert_eq!((state.seq, state.by), (Some(5), ada));
 }
 
 #[test]
 fn a_recalled_message_takes_its_attachments_along() {
-    for chill_at in 0..3 {
+    for evict_at in 0..3 {
         let mut world = with_session();
         upload(&mut world, 1, 7, Party::Visitor);
-        small(&mut world, 1, 8, Party::Visitor);
-        let chill = |world: &mut World, at| {
-            if chill_at == at {
-                world.chill();
+        upload_small(&mut world, 1, 8, Party::Visitor);
+        let evict = |world: &mut World, at| {
+            if evict_at == at {
+                world.checkpoint_and_evict();
             }
         };
-        chill(&mut world, 0);
+        evict(&mut world, 0);
         world.apply(send(1, Party::Visitor, "a", "", &[7]));
         world.apply(send(1, Party::Visitor, "b", "kept", &[8]));
-        chill(&mut world, 1);
+        evict(&mut world, 1);
         let act = Act::Recall { seq: 1 };
         let (device, cid) = ("d".into(), "recall".into());
         let recall = Command::Act { session: session(1), site: None, from: Party::Visitor, device, n: 0, cid, act };
         assert!(matches!(world.reply(recall.clone()), Reply::Sent { seq: 3, .. }));
-        chill(&mut world, 2);
+        evict(&mut world, 2);
         assert_eq!((read(&world, 1, 7), read(&world, 1, 8)), (None, Some(vec![9; 9])));
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!((read(&world, 1, 7), read(&world, 1, 8)), (None, Some(vec![9; 9])));
-        assert_eq!(named(&world, 1), [vec![], vec![file(8, 9)]]);
+        assert_eq!(attachments_by_message(&world, 1), [vec![], vec![file(8, 9)]]);
         assert_eq!(attachment_rows(&world), 2);
         assert_eq!(world.reply(send(1, Party::Visitor, "c", "", &[7])), INVALID);
         // A message that had only files can be recalled only once.
@@ -269,47 +269,47 @@ fn a_recalled_message_takes_its_attachments_along() {
 }
 
 #[test]
-fn what_is_erased_takes_its_attachments_along() {
-    for is_chilled in [false, true] {
+fn erasing_a_message_deletes_its_attachments() {
+    for is_evicted in [false, true] {
         let mut world = with_session();
         upload(&mut world, 1, 7, Party::Visitor);
-        small(&mut world, 1, 8, Party::Visitor);
+        upload_small(&mut world, 1, 8, Party::Visitor);
         world.apply(send(1, Party::Visitor, "a", "old", &[7]));
         world.apply(close(1, Party::Visitor));
         world.apply(send(1, Party::Visitor, "b", "new", &[8]));
         world.apply(close(1, Party::Visitor));
-        if is_chilled {
-            world.chill();
+        if is_evicted {
+            world.checkpoint_and_evict();
         }
         world.apply(Command::Erase { session: session(1), upto: 2, forget: false });
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!((read(&world, 1, 7), read(&world, 1, 8)), (None, Some(vec![9; 9])));
         world.apply(Command::Erase { session: session(1), upto: u64::MAX, forget: true });
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!((read(&world, 1, 8), attachment_rows(&world)), (None, 0));
     }
 }
 
 #[test]
-fn what_no_message_names_goes_in_time_and_in_steps_and_the_rest_stays() {
+fn unsent_uploads_expire_in_batches() {
     let mut world = with_session();
     upload(&mut world, 1, 7, Party::Visitor);
     world.apply(send(1, Party::Visitor, "a", "", &[7]));
     upload(&mut world, 1, 8, Party::Visitor);
     world.apply(chunk(1, 9, Party::Visitor, 0, vec![1; 30]));
-    world.chill();
+    world.checkpoint_and_evict();
     let many = UNSENT_PER_COMMAND_MAX as u128 + 5;
-    (100..100 + many).for_each(|id| small(&mut world, 2, id, Party::Visitor));
+    (100..100 + many).for_each(|id| upload_small(&mut world, 2, id, Party::Visitor));
     world.apply(Command::Tick);
     assert!(read(&world, 1, 8).is_some());
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(attachment_rows(&world), 4 + 4 + 2 + 2 * many as usize);
     world.now_ms += ATTACHMENT_UNSENT_MS;
     world.apply(Command::Tick);
     assert_eq!((read(&world, 1, 7), read(&world, 1, 8)), (Some(pieces().concat()), None));
-    assert!(read(&world, 2, 99 + many).is_some(), "the last one waits for the next step");
+    assert!(read(&world, 2, 99 + many).is_some(), "the last upload expires in the next batch");
     world.apply(Command::Tick);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!((attachment_rows(&world), world.rows.count(b'T')), (4, 0));
     assert_eq!(world.shard.next_due_ms(), None);
     // The same file can be uploaded again.
@@ -319,20 +319,20 @@ fn what_no_message_names_goes_in_time_and_in_steps_and_the_rest_stays() {
 }
 
 #[test]
-fn a_session_uploads_so_much_in_a_day_and_a_site_keeps_so_much() {
+fn daily_session_limit_and_site_limit_are_enforced() {
     let mut world = with_session();
     for id in 0..u128::from(ATTACHMENT_DAY_FILES_MAX) {
-        small(&mut world, 1, id, Party::Visitor);
+        upload_small(&mut world, 1, id, Party::Visitor);
     }
     let full = Reply::Rejected(Rejection::DayFull);
     assert_eq!(world.reply(chunk(1, 1_000, Party::Visitor, 0, vec![1])), full);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(chunk(1, 1_000, Party::System, 0, vec![1])), full);
-    small(&mut world, 2, 1_000, Party::Visitor);
+    upload_small(&mut world, 2, 1_000, Party::Visitor);
     // Deleting files does not free any of the day's limit.
     world.now_ms += ATTACHMENT_UNSENT_MS;
     world.apply(Command::Tick);
-    small(&mut world, 1, 1_000, Party::Visitor);
+    upload_small(&mut world, 1, 1_000, Party::Visitor);
     assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap().0, ATTACHMENT_DAY_FILES_MAX - 31 + 1);
     (0..4).for_each(|_| drop(world.apply(Command::Tick)));
     assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap(), (1, 9));
@@ -347,7 +347,7 @@ fn a_session_uploads_so_much_in_a_day_and_a_site_keeps_so_much() {
 }
 
 #[test]
-fn the_bytes_leave_memory_with_the_checkpoint_and_count_towards_it() {
+fn chunk_bytes_count_as_dirty_and_leave_memory_at_a_checkpoint() {
     let mut world = with_session();
     world.checkpoint();
     let before = (world.shard.cached_bytes(), world.shard.dirty_bytes());
@@ -357,7 +357,7 @@ fn the_bytes_leave_memory_with_the_checkpoint_and_count_towards_it() {
     let changes = world.shard.begin_checkpoint();
     assert_eq!(read(&world, 1, 3), Some(pieces().concat()), "the checkpoint is not written yet");
     world.shard.end_checkpoint(false);
-    assert!(world.shard.dirty_bytes() > bytes, "its changes are owed again");
+    assert!(world.shard.dirty_bytes() > bytes, "the failed checkpoint's changes are dirty again");
     drop(changes);
     let changes = world.shard.begin_checkpoint();
     // One attachment is deleted during the checkpoint. The next checkpoint must delete its rows.
@@ -375,10 +375,10 @@ fn the_bytes_leave_memory_with_the_checkpoint_and_count_towards_it() {
 }
 
 #[test]
-fn an_upload_goes_in_time_when_its_cluster_was_restored_meanwhile() {
+fn unsent_upload_still_expires_after_a_restore() {
     let mut world = with_session();
     upload(&mut world, 1, 7, Party::Visitor);
-    small(&mut world, 1, 8, Party::Visitor);
+    upload_small(&mut world, 1, 8, Party::Visitor);
     world.apply(send(1, Party::Visitor, "a", "", &[8]));
     world.checkpoint();
     let mut all = crate::Reconciliation::new(1);

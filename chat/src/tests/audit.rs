@@ -26,20 +26,20 @@ fn act(act: u128, phase: AuditPhase) -> AuditAct {
     }
 }
 
-fn told(site: SiteId, act: AuditAct) -> Command {
+fn audit(site: SiteId, act: AuditAct) -> Command {
     Command::Audit { site, act: Box::new(act) }
 }
 
 fn begun(site: SiteId, id: u128) -> Command {
-    told(site, act(id, AuditPhase::Begun))
+    audit(site, act(id, AuditPhase::Begun))
 }
 
 fn page(world: &World, site: SiteId, after: u64) -> AuditPage {
     world.shard.audit(&world.rows, site, after, 1_000, usize::MAX).unwrap()
 }
 
-/// Follows docs/operate/audit.md literally, without any code of the product.
-fn by_the_guide(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct) -> String {
+/// Computes the hash exactly as docs/operate/audit.md describes, without using product code.
+fn documented_hash(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct) -> String {
     let (phase, begun, status) = match act.phase {
         AuditPhase::Begun => ("begun", 0, 0),
         AuditPhase::Done { begun, status } => ("done", begun, status),
@@ -75,7 +75,7 @@ fn check(page: &AuditPage, chain: &str, mut before: ChainPoint, mut ts_ms: u64) 
         assert_eq!(line.entry.seq, before.seq + 1);
         assert!(line.entry.ts_ms >= ts_ms);
         ts_ms = line.entry.ts_ms;
-        let hash = by_the_guide(&hex::encode(before.hash), chain, line.entry.seq, ts_ms, &line.entry.act);
+        let hash = documented_hash(&hex::encode(before.hash), chain, line.entry.seq, ts_ms, &line.entry.act);
         assert_eq!(hex::encode(line.hash), hash);
         before = ChainPoint { seq: line.entry.seq, hash: line.hash };
     }
@@ -83,7 +83,7 @@ fn check(page: &AuditPage, chain: &str, mut before: ChainPoint, mut ts_ms: u64) 
 }
 
 #[test]
-fn an_act_gets_the_next_place_in_its_chain_whatever_is_in_memory() {
+fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
     let mut world = World::alone();
     for n in 1..=60_u64 {
         let id = u128::from(n);
@@ -93,11 +93,11 @@ fn an_act_gets_the_next_place_in_its_chain_whatever_is_in_memory() {
             world.now_ms -= 25;
         }
         let done = act(id, AuditPhase::Done { begun: 2 * n - 1, status: 204 });
-        assert_eq!(world.reply(told(SITE, done)), Reply::Audited { seq: 2 * n });
-        assert_eq!(world.reply(told(OPERATORS, act(id, AuditPhase::Told { status: 200 }))), Reply::Audited { seq: n });
+        assert_eq!(world.reply(audit(SITE, done)), Reply::Audited { seq: 2 * n });
+        assert_eq!(world.reply(audit(OPERATORS, act(id, AuditPhase::Told { status: 200 }))), Reply::Audited { seq: n });
         match n % 7 {
             0 => world.checkpoint(),
-            3 => world.chill(),
+            3 => world.checkpoint_and_evict(),
             5 => {
                 world.checkpoint();
                 world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
@@ -105,17 +105,17 @@ fn an_act_gets_the_next_place_in_its_chain_whatever_is_in_memory() {
             _ => {}
         }
     }
-    for chilled in [false, true] {
-        if chilled {
-            world.chill();
+    for evicted in [false, true] {
+        if evicted {
+            world.checkpoint_and_evict();
         }
         let (ours, theirs) = (page(&world, SITE, 0), page(&world, OPERATORS, 0));
         assert_eq!((ours.lines.len(), theirs.lines.len()), (120, 60));
         check(&ours, "site1", ChainPoint::default(), 0);
         check(&theirs, "operators", ChainPoint::default(), 0);
     }
-    let nobody = page(&world, SiteId(9), 0);
-    assert_eq!((nobody.lines.len(), nobody.head), (0, ChainPoint::default()));
+    let empty = page(&world, SiteId(9), 0);
+    assert_eq!((empty.lines.len(), empty.head), (0, ChainPoint::default()));
     let few = world.shard.audit(&world.rows, SITE, 117, 2, usize::MAX).unwrap();
     assert_eq!(few.lines.iter().map(|line| line.entry.seq).collect::<Vec<_>>(), [118, 119]);
     assert_eq!(world.shard.audit(&world.rows, SITE, 0, 99, 1).unwrap().lines.len(), 1);
@@ -123,33 +123,33 @@ fn an_act_gets_the_next_place_in_its_chain_whatever_is_in_memory() {
 }
 
 #[test]
-fn an_act_that_is_proposed_again_keeps_its_place() {
+fn retried_act_keeps_its_seq() {
     let mut world = World::alone();
     assert_eq!(world.reply(begun(SITE, 1)), Reply::Audited { seq: 1 });
-    let done = || told(SITE, act(1, AuditPhase::Done { begun: 1, status: 200 }));
+    let done = || audit(SITE, act(1, AuditPhase::Done { begun: 1, status: 200 }));
     assert_eq!(world.reply(done()), Reply::Audited { seq: 2 });
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(begun(SITE, 1)), Reply::Audited { seq: 1 });
     assert_eq!(world.reply(done()), Reply::Audited { seq: 2 });
-    assert_eq!(world.reply(begun(OPERATORS, 1)), Reply::Audited { seq: 1 }, "each chain knows its own");
+    assert_eq!(world.reply(begun(OPERATORS, 1)), Reply::Audited { seq: 1 }, "each chain deduplicates separately");
     for id in 2..=AUDIT_SEEN_MAX as u128 {
         world.apply(begun(SITE, id));
     }
     let head = page(&world, SITE, 0).head;
     assert_eq!(world.reply(done()), Reply::Audited { seq: 2 });
     assert_eq!(page(&world, SITE, 0).head, head);
-    // An act that is repeated after too many others is not recognised.
+    // An act that is repeated after too many others is not recognized.
     assert_eq!(world.reply(begun(SITE, 1)), Reply::Audited { seq: head.seq + 1 });
 }
 
 #[test]
-fn what_is_too_long_or_ends_what_never_began_has_no_place() {
+fn oversized_acts_and_results_without_a_start_are_rejected() {
     let mut world = World::alone();
     let invalid = Reply::Rejected(Rejection::RulesInvalid("an audit entry"));
     let long = AuditAct { target: "x".repeat(AUDIT_TARGET_BYTES_MAX + 1), ..act(1, AuditPhase::Begun) };
-    assert_eq!(world.reply(told(SITE, long)), invalid);
-    let most = AuditAct { target: "x".repeat(AUDIT_TARGET_BYTES_MAX), ..act(1, AuditPhase::Begun) };
-    assert_eq!(world.reply(told(SITE, most)), Reply::Audited { seq: 1 });
+    assert_eq!(world.reply(audit(SITE, long)), invalid);
+    let longest = AuditAct { target: "x".repeat(AUDIT_TARGET_BYTES_MAX), ..act(1, AuditPhase::Begun) };
+    assert_eq!(world.reply(audit(SITE, longest)), Reply::Audited { seq: 1 });
     let with = |change: fn(&mut AuditAct, String)| {
         let mut wrong = act(2, AuditPhase::Begun);
         change(&mut wrong, "x".repeat(AUDIT_TEXT_BYTES_MAX + 1));
@@ -166,18 +166,18 @@ fn what_is_too_long_or_ends_what_never_began_has_no_place() {
         act(2, AuditPhase::Done { begun: 2, status: 200 }),
     ];
     for wrong in wrong {
-        assert_eq!(world.reply(told(SITE, wrong)), invalid);
+        assert_eq!(world.reply(audit(SITE, wrong)), invalid);
     }
     assert_eq!(page(&world, SITE, 0).head.seq, 1);
 }
 
 #[test]
-fn the_oldest_entries_are_cut_and_the_rest_still_follows_from_the_cut() {
+fn truncated_chain_still_verifies_from_the_cut_point() {
     let mut world = World::alone();
     for id in 1..=3 {
         world.apply(begun(SITE, id));
     }
-    world.chill();
+    world.checkpoint_and_evict();
     let first = page(&world, SITE, 0).lines;
     // Pretends that a million entries exist. Those in between do not matter.
     let chain: ChainRow = crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();
@@ -188,8 +188,8 @@ fn the_oldest_entries_are_cut_and_the_rest_still_follows_from_the_cut() {
         world.apply(begun(SITE, id));
     }
     world.checkpoint();
-    assert_eq!(world.rows.count(b'X'), rows, "two more, and two less");
-    world.chill();
+    assert_eq!(world.rows.count(b'X'), rows, "two entries were added and two deleted");
+    world.checkpoint_and_evict();
     let oldest = world.shard.audit(&world.rows, SITE, 0, 1, usize::MAX).unwrap();
     assert_eq!(oldest.cut, ChainPoint { seq: 2, hash: first[1].hash });
     assert_eq!(oldest.lines, first[2..]);
@@ -199,7 +199,7 @@ fn the_oldest_entries_are_cut_and_the_rest_still_follows_from_the_cut() {
 }
 
 #[test]
-fn work_on_a_stopped_cluster_is_told_in_the_same_chain() {
+fn offline_acts_are_appended_to_the_same_chain() {
     let mut world = World::alone();
     world.apply(begun(OPERATORS, 1));
     world.checkpoint();
@@ -214,18 +214,18 @@ fn work_on_a_stopped_cluster_is_told_in_the_same_chain() {
 }
 
 #[test]
-fn a_chain_that_does_not_fit_its_entries_is_corrupt() {
+fn chain_that_does_not_match_its_entries_is_corrupt() {
     let mut world = World::alone();
     for id in 1..=2 {
         world.apply(begun(SITE, id));
     }
-    world.chill();
+    world.checkpoint_and_evict();
     let entry = world.rows.map.remove(&keys::audit(SITE, 1)).unwrap();
     let is_corrupt =
         |world: &World| matches!(world.shard.audit(&world.rows, SITE, 0, 9, 99_999), Err(ApplyError::Corrupt { .. }));
     assert!(is_corrupt(&world));
     world.rows.map.insert(keys::audit(SITE, 1), world.rows.map[&keys::audit(SITE, 2)].clone());
-    assert!(is_corrupt(&world), "another entry stands there");
+    assert!(is_corrupt(&world), "the row holds a different entry");
     world.rows.map.insert(keys::audit(SITE, 1), entry);
     assert!(!is_corrupt(&world));
     let chain: ChainRow = crate::state::rows::read(&world.rows, "audit chain", &keys::chain(SITE)).unwrap().unwrap();

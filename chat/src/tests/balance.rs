@@ -1,6 +1,6 @@
-//! Simulates how evenly work is spread: 200 agents with uneven shifts and capacities get 100,000 conversations, from the desk and from three simpler
-//! rules.
-//! Invariant: everything follows from one seed.
+//! Simulates how evenly work is distributed. 200 agents with uneven shifts and capacities receive 100,000
+//! conversations, once from the desk and once from each of three simpler strategies.
+//! Invariant: the whole simulation is determined by one seed.
 
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;
@@ -26,10 +26,10 @@ struct Worker {
 
 struct Chat {
     at: u64,
-    lasts: u64,
+    duration: u64,
 }
 
-/// The agents and conversations of a day, which are the same for every rule.
+/// The agents and conversations of a day, which are the same forevery strategy.
 struct Day {
     workers: Vec<Worker>,
     chats: Vec<Chat>,
@@ -37,38 +37,38 @@ struct Day {
 
 impl Day {
     fn new() -> Day {
-        let mut dice = Rng::with_seed(0x5eed_0dd5);
-        let worker = |dice: &mut Rng| {
-            let (from, len) = (dice.u64(..DAY - 4 * HOUR), 4 * HOUR + dice.u64(..6 * HOUR));
-            Worker { capacity: 2 + dice.u64(..7) as u32, shift: (from, (from + len).min(DAY)) }
+        let mut rng = Rng::with_seed(0x5eed_0dd5);
+        let worker = |rng: &mut Rng| {
+            let (from, len) = (rng.u64(..DAY - 4 * HOUR), 4 * HOUR + rng.u64(..6 * HOUR));
+            Worker { capacity: 2 + rng.u64(..7) as u32, shift: (from, (from + len).min(DAY)) }
         };
         // Some agents are always online.
-        let mut workers: Vec<Worker> = (0..AGENTS).map(|_| worker(&mut dice)).collect();
+        let mut workers: Vec<Worker> = (0..AGENTS).map(|_| worker(&mut rng)).collect();
         workers.iter_mut().take(20).for_each(|worker| worker.shift = (0, DAY));
         // Most visitors write around noon and in the evening. A few conversations take long.
-        let chat = |dice: &mut Rng| {
-            let at = match dice.u64(..10) {
-                0..4 => 9 * HOUR + dice.u64(..5 * HOUR),
-                4..7 => 17 * HOUR + dice.u64(..5 * HOUR),
-                _ => dice.u64(..DAY),
+        let chat = |rng: &mut Rng| {
+            let at = match rng.u64(..10) {
+                0..4 => 9 * HOUR + rng.u64(..5 * HOUR),
+                4..7 => 17 * HOUR + rng.u64(..5 * HOUR),
+                _ => rng.u64(..DAY),
             };
-            let lasts = if dice.u64(..20) == 0 { HOUR / 4 } else { 30 + dice.u64(..120) };
-            Chat { at, lasts }
+            let duration = if rng.u64(..20) == 0 { HOUR / 4 } else { 30 + rng.u64(..120) };
+            Chat { at, duration }
         };
-        let mut chats: Vec<Chat> = (0..CHATS).map(|_| chat(&mut dice)).collect();
+        let mut chats: Vec<Chat> = (0..CHATS).map(|_| chat(&mut rng)).collect();
         chats.sort_by_key(|chat| chat.at);
         Day { workers, chats }
     }
 }
 
-/// A rule that assigns conversations to agents.
-trait Rule {
-    fn comes(&mut self, agent: usize, now: u64);
-    fn goes(&mut self, agent: usize, now: u64);
-    fn asks(&mut self, chat: usize, now: u64);
-    fn ends(&mut self, chat: usize, agent: usize, now: u64);
+/// A strategy for assigning conversations to agents.
+trait Balancer {
+    fn agent_online(&mut self, agent: usize, now: u64);
+    fn agent_offline(&mut self, agent: usize, now: u64);
+    fn chat_opened(&mut self, chat: usize, now: u64);
+    fn chat_closed(&mut self, chat: usize, agent: usize, now: u64);
     /// The assignments since the last call.
-    fn given(&mut self) -> Vec<(usize, usize)>;
+    fn assignments(&mut self) -> Vec<(usize, usize)>;
 }
 
 /// The real desk.
@@ -87,144 +87,144 @@ impl Desk {
         Desk { world, read: 0 }
     }
 
-    fn tell(&mut self, now: u64, message: Mail) {
-        const ELSEWHERE: ShardId = ShardId(77);
+    fn send_mail(&mut self, now: u64, message: Mail) {
+        const OTHER_SHARD: ShardId = ShardId(77);
         self.world.now_ms = now * 1_000;
-        let seq = self.world.shard.inbox_seen(ELSEWHERE) + 1;
-        self.world.apply(Command::Inbox { from: ELSEWHERE, seq, message });
+        let seq = self.world.shard.inbox_seen(OTHER_SHARD) + 1;
+        self.world.apply(Command::Inbox { from: OTHER_SHARD, seq, message });
     }
 
     fn state(&mut self, agent: usize, now: u64, state: SeatState) {
-        self.tell(now, Mail::AgentState { site: SITE, agent: AgentId(agent as u64), state });
+        self.send_mail(now, Mail::AgentState { site: SITE, agent: AgentId(agent as u64), state });
     }
 }
 
-impl Rule for Desk {
-    fn comes(&mut self, agent: usize, now: u64) {
+impl Balancer for Desk {
+    fn agent_online(&mut self, agent: usize, now: u64) {
         self.state(agent, now, SeatState::Online);
     }
 
-    fn goes(&mut self, agent: usize, now: u64) {
+    fn agent_offline(&mut self, agent: usize, now: u64) {
         self.state(agent, now, SeatState::Offline);
     }
 
-    fn asks(&mut self, chat: usize, now: u64) {
+    fn chat_opened(&mut self, chat: usize, now: u64) {
         let (session, ask) = (SessionId(chat as u128), Box::new(Ask::default()));
-        self.tell(now, Mail::Want { site: SITE, session, conversation: 1, ask });
+        self.send_mail(now, Mail::Want { site: SITE, session, conversation: 1, ask });
     }
 
-    fn ends(&mut self, chat: usize, _: usize, now: u64) {
-        self.tell(now, Mail::Done { site: SITE, session: SessionId(chat as u128), conversation: 1, agent: None });
+    fn chat_closed(&mut self, chat: usize, _: usize, now: u64) {
+        self.send_mail(now, Mail::Done { site: SITE, session: SessionId(chat as u128), conversation: 1, agent: None });
     }
 
-    fn given(&mut self) -> Vec<(usize, usize)> {
+    fn assignments(&mut self) -> Vec<(usize, usize)> {
         let mails = self.world.shard.outbox(&self.world.rows, ONE, self.read, usize::MAX).unwrap();
         self.read += mails.len() as u64;
         self.world.apply(Command::OutboxAcked { to: ONE, upto: self.read });
-        assert!(mails.len() < ASSIGN_PER_COMMAND_MAX, "no more wait than one command serves");
-        let given = |mail| match mail {
+        assert!(mails.len() < ASSIGN_PER_COMMAND_MAX, "the queue must fit in one command");
+        let parse = |mail| match mail {
             Mail::Assign { session, agent, .. } => Some((session.0 as usize, agent.0 as usize)),
             _ => None,
         };
-        mails.into_iter().filter_map(|(_, mail)| given(mail)).collect()
+        mails.into_iter().filter_map(|(_, mail)| parse(mail)).collect()
     }
 }
 
 #[derive(Clone, Copy)]
-enum Simple {
+enum Policy {
     /// Any agent who is online and has room.
     Random,
     /// The next agent in turn who is online and has room.
     RoundRobin,
-    /// The agent whom the conversation's number selects among those online, with room or not.
+    /// The online agent selected by hashing the conversation's number, even if they are at capacity.
     Hash,
 }
 
-/// A simple rule.
-struct Plain<'a> {
+/// A simple strategy to compare the desk with.
+struct Baseline<'a> {
     day: &'a Day,
-    how: Simple,
-    dice: Rng,
-    here: BTreeSet<usize>,
+    policy: Policy,
+    rng: Rng,
+    online: BTreeSet<usize>,
     open: Vec<u32>,
-    /// The waiting conversations; for `Hash`, with their agent.
-    line: VecDeque<(usize, Option<usize>)>,
+    /// The queued conversations. With `Hash`, each has its agent.
+    queue: VecDeque<(usize, Option<usize>)>,
     last: usize,
-    given: Vec<(usize, usize)>,
+    assignments: Vec<(usize, usize)>,
 }
 
-impl<'a> Plain<'a> {
-    fn new(day: &'a Day, how: Simple) -> Plain<'a> {
-        let (here, open, line) = (BTreeSet::new(), vec![0; AGENTS], VecDeque::new());
-        Plain { day, how, dice: Rng::with_seed(7), here, open, line, last: 0, given: Vec::new() }
+impl<'a> Baseline<'a> {
+    fn new(day: &'a Day, policy: Policy) -> Baseline<'a> {
+        let (online, open, queue) = (BTreeSet::new(), vec![0; AGENTS], VecDeque::new());
+        Baseline { day, policy, rng: Rng::with_seed(7), online, open, queue, last: 0, assignments: Vec::new() }
     }
 
     fn has_room(&self, agent: usize) -> bool {
-        self.here.contains(&agent) && self.open[agent] < self.day.workers[agent].capacity
+        self.online.contains(&agent) && self.open[agent] < self.day.workers[agent].capacity
     }
 
-    fn choose(&mut self, named: Option<usize>) -> Option<usize> {
-        if let Some(agent) = named {
+    fn choose(&mut self, hashed: Option<usize>) -> Option<usize> {
+        if let Some(agent) = hashed {
             return self.has_room(agent).then_some(agent);
         }
-        let free: Vec<usize> = self.here.iter().copied().filter(|agent| self.has_room(*agent)).collect();
+        let free: Vec<usize> = self.online.iter().copied().filter(|agent| self.has_room(*agent)).collect();
         let last = self.last;
-        let agent = match self.how {
+        let agent = match self.policy {
             _ if free.is_empty() => return None,
-            Simple::Random | Simple::Hash => free[self.dice.u64(..free.len() as u64) as usize],
-            Simple::RoundRobin => free.iter().copied().find(|agent| *agent > last).unwrap_or(free[0]),
+            Policy::Random | Policy::Hash => free[self.rng.u64(..free.len() as u64) as usize],
+            Policy::RoundRobin => free.iter().copied().find(|agent| *agent > last).unwrap_or(free[0]),
         };
         self.last = agent;
         Some(agent)
     }
 
     fn serve(&mut self) {
-        let mut still = VecDeque::new();
-        while let Some((chat, named)) = self.line.pop_front() {
-            let named = named.map(|agent| if self.here.contains(&agent) { agent } else { self.name(chat) });
-            match self.choose(named) {
+        let mut remaining = VecDeque::new();
+        while let Some((chat, hashed)) = self.queue.pop_front() {
+            let hashed = hashed.map(|agent| if self.online.contains(&agent) { agent } else { self.hashed_agent(chat) });
+            match self.choose(hashed) {
                 Some(agent) => {
                     self.open[agent] += 1;
-                    self.given.push((chat, agent));
+                    self.assignments.push((chat, agent));
                 }
-                None => still.push_back((chat, named)),
+                None => remaining.push_back((chat, hashed)),
             }
-            if matches!(self.how, Simple::Random | Simple::RoundRobin) && !still.is_empty() {
-                still.append(&mut self.line);
+            if matches!(self.policy, Policy::Random | Policy::RoundRobin) && !remaining.is_empty() {
+                remaining.append(&mut self.queue);
             }
         }
-        self.line = still;
+        self.queue = remaining;
     }
 
-    fn name(&self, chat: usize) -> usize {
+    fn hashed_agent(&self, chat: usize) -> usize {
         let hash = (chat as u64 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 20;
-        *self.here.iter().nth(hash as usize % self.here.len()).unwrap()
+        *self.online.iter().nth(hash as usize % self.online.len()).unwrap()
     }
 }
 
-impl Rule for Plain<'_> {
-    fn comes(&mut self, agent: usize, _: u64) {
-        self.here.insert(agent);
+impl Balancer for Baseline<'_> {
+    fn agent_online(&mut self, agent: usize, _: u64) {
+        self.online.insert(agent);
         self.serve();
     }
 
-    fn goes(&mut self, agent: usize, _: u64) {
-        self.here.remove(&agent);
+    fn agent_offline(&mut self, agent: usize, _: u64) {
+        self.online.remove(&agent);
     }
 
-    fn asks(&mut self, chat: usize, _: u64) {
-        let named = matches!(self.how, Simple::Hash).then(|| self.name(chat));
-        self.line.push_back((chat, named));
+    fn chat_opened(&mut self, chat: usize, _: u64) {
+        let hashed = matches!(self.policy, Policy::Hash).then(|| self.hashed_agent(chat));
+        self.queue.push_back((chat, hashed));
         self.serve();
     }
 
-    fn ends(&mut self, _: usize, agent: usize, _: u64) {
+    fn chat_closed(&mut self, _: usize, agent: usize, _: u64) {
         self.open[agent] -= 1;
         self.serve();
     }
 
-    fn given(&mut self) -> Vec<(usize, usize)> {
-        std::mem::take(&mut self.given)
+    fn assignments(&mut self) -> Vec<(usize, usize)> {
+        std::mem::take(&mut self.assignments)
     }
 }
 
@@ -244,56 +244,56 @@ fn jain(shares: &[f64]) -> f64 {
     sum * sum / (shares.len() as f64 * squares)
 }
 
-fn play(day: &Day, rule: &mut dyn Rule) -> Outcome {
+fn simulate(day: &Day, balancer: &mut dyn Balancer) -> Outcome {
     #[derive(PartialEq, Eq, PartialOrd, Ord)]
     enum Event {
-        Comes(usize),
-        Ends(usize, usize),
-        Goes(usize),
-        Asks(usize),
+        Online(usize),
+        Closed(usize, usize),
+        Offline(usize),
+        Opened(usize),
     }
     let mut events = BinaryHeap::new();
     for (agent, worker) in day.workers.iter().enumerate() {
-        events.push(Reverse((worker.shift.0, Event::Comes(agent))));
-        events.push(Reverse((worker.shift.1, Event::Goes(agent))));
+        events.push(Reverse((worker.shift.0, Event::Online(agent))));
+        events.push(Reverse((worker.shift.1, Event::Offline(agent))));
     }
-    events.extend(day.chats.iter().enumerate().map(|(chat, of)| Reverse((of.at, Event::Asks(chat)))));
-    let (mut here, mut open) = (BTreeSet::new(), [0_u32; AGENTS]);
+    events.extend(day.chats.iter().enumerate().map(|(chat, of)| Reverse((of.at, Event::Opened(chat)))));
+    let (mut online, mut open) = (BTreeSet::new(), [0_u32; AGENTS]);
     let (mut own, mut fair) = (vec![0.0; AGENTS], vec![0.0; AGENTS]);
     let (mut waits, mut last) = (Vec::with_capacity(CHATS), 0);
     while let Some(Reverse((now, event))) = events.pop() {
         if now > DAY {
             break;
         }
-        let busy: u32 = here.iter().map(|agent: &usize| open[*agent]).sum();
-        let room: u32 = here.iter().map(|agent: &usize| day.workers[*agent].capacity).sum();
-        for agent in &here {
+        let busy: u32 = online.iter().map(|agent: &usize| open[*agent]).sum();
+        let room: u32 = online.iter().map(|agent: &usize| day.workers[*agent].capacity).sum();
+        for agent in &online {
             let seconds = (now - last) as f64;
             own[*agent] += f64::from(open[*agent]) / f64::from(day.workers[*agent].capacity) * seconds;
             fair[*agent] += f64::from(busy) / f64::from(room) * seconds;
         }
         last = now;
         match event {
-            Event::Comes(agent) => {
-                here.insert(agent);
-                rule.comes(agent, now);
+            Event::Online(agent) => {
+                online.insert(agent);
+                balancer.agent_online(agent, now);
             }
-            Event::Goes(agent) => {
-                here.remove(&agent);
-                rule.goes(agent, now);
+            Event::Offline(agent) => {
+                online.remove(&agent);
+                balancer.agent_offline(agent, now);
             }
-            Event::Asks(chat) => rule.asks(chat, now),
-            Event::Ends(chat, agent) => {
+            Event::Opened(chat) => balancer.chat_opened(chat, now),
+            Event::Closed(chat, agent) => {
                 open[agent] -= 1;
-                rule.ends(chat, agent, now);
+                balancer.chat_closed(chat, agent, now);
             }
         }
-        for (chat, agent) in rule.given() {
+        for (chat, agent) in balancer.assignments() {
             open[agent] += 1;
-            assert!(open[agent] <= day.workers[agent].capacity, "{agent} has too many");
-            assert!(here.contains(&agent), "{agent} is not there");
+            assert!(open[agent] <= day.workers[agent].capacity, "{agent} is over capacity");
+            assert!(online.contains(&agent), "{agent} is offline");
             waits.push(now - day.chats[chat].at);
-            events.push(Reverse((now + day.chats[chat].lasts, Event::Ends(chat, agent))));
+            events.push(Reverse((now + day.chats[chat].duration, Event::Closed(chat, agent))));
         }
     }
     waits.sort_unstable();
@@ -310,15 +310,15 @@ fn play(day: &Day, rule: &mut dyn Rule) -> Outcome {
 fn two_hundred_agents_share_a_hundred_thousand_conversations_evenly() {
     let day = Day::new();
     println!("| rule | Jain index | wait mean s | p99 s | max s |\n|---|---|---|---|---|");
-    let tell = |name: &str, rule: &mut dyn Rule| {
-        let outcome = play(&day, rule);
+    let report = |name: &str, balancer: &mut dyn Balancer| {
+        let outcome = simulate(&day, balancer);
         let Outcome { jain, wait_mean, wait_p99, wait_max } = outcome;
         println!("| {name} | {jain:.4} | {wait_mean:.1} | {wait_p99} | {wait_max} |");
         outcome
     };
-    let desk = tell("desk", &mut Desk::new(&day));
-    let others = [("random", Simple::Random), ("round robin", Simple::RoundRobin), ("hash only", Simple::Hash)]
-        .map(|(name, how)| tell(name, &mut Plain::new(&day, how)));
+    let desk = report("desk", &mut Desk::new(&day));
+    let others = [("random", Policy::Random), ("round robin", Policy::RoundRobin), ("hash only", Policy::Hash)]
+        .map(|(name, policy)| report(name, &mut Baseline::new(&day, policy)));
     assert!(desk.jain >= 0.98, "{}", desk.jain);
     assert!(others.iter().all(|other| other.jain < desk.jain));
 }

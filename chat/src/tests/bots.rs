@@ -1,4 +1,5 @@
-//! The rules for bots: who takes a conversation, one answer for each question, handoffs, timers, reports and the review queue.
+//! Tests of the bot rules: which bot takes a conversation, one answer per question, handoffs, timers, reports and the
+//! review queue.
 
 use super::reports::of_hours;
 use super::world::*;
@@ -62,7 +63,7 @@ pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
 }
 
 /// A shard with an agent who is online, and a visitor whose first message has seq 1 and is with the bot.
-fn asked() -> World {
+fn with_question() -> World {
     let mut world = World::alone();
     [Command::SetShardVersion { version: 4 }, open(1), login(1), presence(1, true), ask(1, "q1")]
         .into_iter()
@@ -76,7 +77,7 @@ fn view(world: &World) -> SessionView {
 }
 
 /// The session's events, one word for each.
-fn story(world: &World) -> String {
+fn event_summary(world: &World) -> String {
     let page = world.shard.history(&world.rows, session(1), HistoryRange::After(0), usize::MAX, usize::MAX);
     let word = |body: &EventBody| match body {
         EventBody::Message { from: Party::Bot(_), .. } | EventBody::Act { act: Act::Ask { .. }, .. } => "answer",
@@ -104,14 +105,14 @@ fn figures(world: &World, kind: ReportKind) -> Figures {
 }
 
 #[test]
-fn question_is_answered_once_and_the_desk_knows_nothing() {
-    let mut world = asked();
+fn question_is_answered_once_without_involving_the_desk() {
+    let mut world = with_question();
     assert_eq!(world.reply(answer(1, 2)), Reply::Rejected(Rejection::TargetInvalid));
     for _ in 0..2 {
         assert_eq!(world.reply(answer(1, 1)), Reply::Done);
-        world.chill();
+        world.checkpoint_and_evict();
     }
-    assert_eq!((story(&world).as_str(), view(&world).standing), ("question answer record", Standing::Bot));
+    assert_eq!((event_summary(&world).as_str(), view(&world).standing), ("question answer record", Standing::Bot));
     assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 0);
     let listed = world.shard.find_sessions(&world.rows, None, 10, |_| true).unwrap().sessions;
     assert_eq!(listed[0].standing, Standing::Bot);
@@ -127,13 +128,13 @@ fn bot_is_silent_after_handoff_takeover_and_close() {
         (release, "question queued taken_over assigned"),
         (close(1, Party::Visitor), "question closed"),
     ] {
-        let mut world = asked();
+        let mut world = with_question();
         for _ in 0..2 {
             world.apply(end.clone());
             assert_eq!(world.reply(answer(1, 1)), Reply::Rejected(Rejection::Changed));
         }
         wait(&mut world, 2 * IDLE_MS);
-        assert_eq!(story(&world), expected);
+        assert_eq!(event_summary(&world), expected);
         let seats = world.shard.desk(&world.rows, SITE).unwrap().seats;
         assert_eq!(seats[0].open, u32::from(expected.ends_with("assigned")), "{expected}");
         assert_eq!(world.shard.bot_conversations(), Some(Vec::new()));
@@ -141,41 +142,41 @@ fn bot_is_silent_after_handoff_takeover_and_close() {
 }
 
 #[test]
-fn further_message_keeps_the_deadline_and_a_missed_one_hands_off() {
-    let mut world = asked();
+fn follow_up_keeps_the_deadline_and_a_timeout_hands_off() {
+    let mut world = with_question();
     wait(&mut world, ANSWER_MS - 100);
     world.apply(ask(1, "q2"));
     assert_eq!(world.shard.bot_conversations(), Some(vec![(session(1), BOT, true)]));
     wait(&mut world, 100);
-    assert_eq!(story(&world), "question question queued timeout assigned");
+    assert_eq!(event_summary(&world), "question question queued timeout assigned");
     assert!(figures(&world, ReportKind::Site).wait.max_ms < 100, "waiting starts at the handoff");
 }
 
 #[test]
 fn idle_conversation_closes_as_resolved_and_an_unanswered_one_as_abandoned() {
-    let mut world = asked();
+    let mut world = with_question();
     world.apply(answer(1, 1));
     wait(&mut world, IDLE_MS);
-    assert_eq!(story(&world), "question answer record closed");
+    assert_eq!(event_summary(&world), "question answer record closed");
     world.apply(ask(1, "q2"));
     world.apply(close(1, Party::Visitor));
     let (site, bot) = (figures(&world, ReportKind::Site), figures(&world, ReportKind::Bot));
     assert_eq!((site.closed, site.abandoned, site.resolution.count), (2, 1, 0));
     assert_eq!((bot.opened, bot.from_system, bot.closed, bot.requeued), (2, 1, 1, 0));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'd'), 0);
 }
 
 #[test]
-fn answer_with_actions_and_a_handoff_is_one_step() {
-    let mut world = asked();
+fn answer_with_actions_and_a_handoff_is_atomic() {
+    let mut world = with_question();
     world.apply(answer_with(1, 1, Step::Knowledge, |answer| {
         let label = |label: &str| Act::Label { label: label.into(), on: true };
         answer.acts = vec![label("damage"), label(" "), Act::Recall { seq: 1 }];
         (answer.record.handoff, answer.team) = (Some(HandoffReason::Entry), Some(TeamId(3)));
     }));
     assert_eq!(
-        (story(&world).as_str(), view(&world).labels),
+        (event_summary(&world).as_str(), view(&world).labels),
         ("question answer act queued entry", vec!["damage".into()])
     );
     assert!(matches!(&waiting_mails(&world, ONE)[..], [Mail::Want { ask, .. }] if ask.team == Some(TeamId(3))));
@@ -185,7 +186,7 @@ fn answer_with_actions_and_a_handoff_is_one_step() {
 
 #[test]
 fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
-    let mut world = asked();
+    let mut world = with_question();
     world.apply(handoff(1, 1));
     world.settle();
     let facts = vec![("page".to_owned(), "/cart".to_owned())];
@@ -209,7 +210,7 @@ fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
 
 #[test]
 fn invited_visitor_gets_the_agent() {
-    let mut world = asked();
+    let mut world = with_question();
     world.apply(close(1, Party::Visitor));
     let act = Act::Invite { text: "Hello".into(), until_ms: world.now_ms + 60_000 };
     let (from, device, cid) = (Party::Agent(ANN), "d".into(), "i".into());
@@ -222,14 +223,14 @@ fn invited_visitor_gets_the_agent() {
 #[test]
 fn missed_question_is_reviewed_only_after_an_agents_reply() {
     for has_reply in [false, true] {
-        let mut world = asked();
+        let mut world = with_question();
         world.apply(answer_with(1, 1, Step::Suggestions, |answer| answer.choices = vec!["Talk to a person".into()]));
         world.apply(handoff(1, 3));
         world.settle();
         if has_reply {
             world.apply(say(1, Party::Agent(ANN), 1, "Like this."));
         }
-        world.chill();
+        world.checkpoint_and_evict();
         world.apply(close(1, Party::Agent(ANN)));
         world.settle();
         let items = world.shard.items(&world.rows, SITE, ItemKind::Review).unwrap();
@@ -244,7 +245,7 @@ fn missed_question_is_reviewed_only_after_an_agents_reply() {
 
 #[test]
 fn full_review_queue_drops_its_oldest() {
-    let mut world = asked();
+    let mut world = with_question();
     for seq in 1..=RESOURCE_ITEMS_MAX + 1 {
         let message = Mail::Review { site: SITE, session: SessionId(9), question_seq: seq, closed_seq: seq };
         world.apply(Command::Inbox { from: ShardId(9), seq, message });
@@ -256,7 +257,7 @@ fn full_review_queue_drops_its_oldest() {
 
 #[test]
 fn restored_bot_conversation_is_handed_off_by_the_first_tick() {
-    let mut world = asked();
+    let mut world = with_question();
     world.apply(answer(1, 1));
     world.checkpoint();
     let mut all = Reconciliation::new(1);
@@ -265,20 +266,20 @@ fn restored_bot_conversation_is_handed_off_by_the_first_tick() {
     world.rows.write(changes);
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
     wait(&mut world, 0);
-    assert_eq!(story(&world), "question answer record queued disabled");
+    assert_eq!(event_summary(&world), "question answer record queued disabled");
     assert_eq!((result.waiting, world.shard.desk(&world.rows, SITE).unwrap().queue_len), (1, 1));
 }
 
 #[test]
 fn knowledge_base_is_paged_from_rows_and_memory_up_to_its_limit() {
-    let mut world = asked();
+    let mut world = with_question();
     let put = |world: &mut World, numbers: std::ops::Range<u64>, text: Option<&str>| {
         let items = numbers.map(|number| (format!("entry {number}"), text.map(|text| text.repeat(200)))).collect();
         let reply = world.reply(Command::PutResources { site: SITE, kind: ItemKind::Knowledge, items });
         (reply, world.shard.bot_desk(&world.rows, SITE, 0).unwrap().revision)
     };
     let (_, first) = put(&mut world, 0..6_000, Some("a"));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(put(&mut world, 0..10, Some("a")), (Reply::Done, first), "nothing has changed");
     assert!(matches!(
         put(&mut world, 5_000..KNOWLEDGE_MAX.0 + 1, Some("b")).0,
@@ -298,7 +299,7 @@ fn knowledge_base_is_paged_from_rows_and_memory_up_to_its_limit() {
 
 #[test]
 fn token_count_starts_again_each_day() {
-    let mut world = asked();
+    let mut world = with_question();
     let count = |world: &mut World| {
         world.apply(Command::CountTokens { site: SITE, connector: "main".into(), tokens: 40 });
         world.shard.bot_desk(&world.rows, SITE, world.now_ms).unwrap().tokens[0].1

@@ -4,7 +4,7 @@ use super::world::*;
 use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WITHIN_MS};
 use crate::session::channel::ChannelRow;
 use crate::state::keys;
-use crate::state::rows::DueRow;
+use crate::state::rows::TimerRow;
 use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard};
 use proptest::prelude::*;
 use proto::codec::encode;
@@ -41,8 +41,8 @@ fn download() -> Download {
 /// Session 1 is linked. The visitor's message has seq 1, and a reply with seq 2 is queued.
 fn world() -> World {
     let mut world = World::alone();
-    let talk = [from_platform(Party::Visitor, "m1", "hi"), say_cid(1, Party::System, "r1", "hello")];
-    for command in [Command::SetShardVersion { version: 4 }, Command::Tick, link(1)].into_iter().chain(talk) {
+    let messages = [from_platform(Party::Visitor, "m1", "hi"), say_cid(1, Party::System, "r1", "hello")];
+    for command in [Command::SetShardVersion { version: 4 }, Command::Tick, link(1)].into_iter().chain(messages) {
         assert!(!matches!(world.reply(command), Reply::Rejected(_)));
     }
     world
@@ -140,7 +140,7 @@ fn a_number_selects_a_choice_only_right_after_the_question() {
 }
 
 #[test]
-fn an_account_reaches_only_its_own_sessions() {
+fn an_account_can_access_only_its_own_sessions() {
     let mut world = world();
     world.apply(open(2));
     assert_eq!(world.reply(link(2)), Reply::Rejected(Rejection::NotYours));
@@ -166,10 +166,10 @@ fn erasure_removes_the_address_and_the_waiting_work() {
     let mut world = world();
     world.apply(change(1, ChannelChange::Defer(download())));
     assert_eq!(world.shard.channel_tasks().len(), 2);
-    world.chill();
+    world.checkpoint_and_evict();
     world.apply(close(1, Party::System));
     world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!((link_of(&world), world.shard.channel_tasks(), world.rows.count(b'm')), (None, vec![], 0));
 }
 
@@ -202,6 +202,6 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("channel key", keys::channel(SessionId(300))),
         ("channel", encode(&ChannelRow { link })),
-        ("due channel", encode(&DueRow::Channel { has_sends: true, has_downloads: false })),
+        ("due channel", encode(&TimerRow::Channel { has_sends: true, has_downloads: false })),
     ]
 }

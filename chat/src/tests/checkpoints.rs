@@ -1,4 +1,5 @@
-//! Proves that checkpoints, evictions, failed writes and restarts never change an outcome. The model is a shard that never writes.
+//! Proves that checkpoints, evictions, failed writes and restarts never change an outcome. The model is a shard that
+//! never writes.
 
 use super::world::*;
 use super::{attachments, bots, inbox, reports};
@@ -16,7 +17,7 @@ use proto::peer::report::ReportKind;
 const SESSIONS: u128 = 4;
 const AGENTS: u64 = 3;
 
-/// A random step. Numbers of sends are only chosen when it runs, because the model knows the next ones.
+/// A random step. Send numbers are chosen only when it runs, because only the model knows the next ones.
 #[derive(Debug, Clone)]
 enum Step {
     Open(u128, u8),
@@ -54,7 +55,7 @@ enum Step {
     Evict(usize),
     EvictUnused(u64),
     Restart,
-    /// Puts version 2 in force.
+    /// Activates this format version.
     Upgrade(u16),
 }
 
@@ -74,7 +75,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => (0..9_u128, 0..4_u64).prop_map(|(s, c)| Step::Foreign(s, c)),
         8 => (session(), 0..4_u8, 0..40_u64, act()).prop_map(|(s, p, cid, act)| Step::Act(s, p, cid, act)),
         6 => desk_command().prop_map(Step::Desk),
-        3 => ending().prop_map(Step::Desk),
+        3 => visitor_command().prop_map(Step::Desk),
         8 => bots::commands(SESSIONS).prop_map(Step::Desk),
         4 => super::experiments::commands(SESSIONS).prop_map(Step::Desk),
         6 => super::channels::commands().prop_map(Step::Desk),
@@ -93,7 +94,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 /// Commands that erase, identify, log out, merge, block or prompt visitors.
-fn ending() -> impl Strategy<Value = Command> {
+fn visitor_command() -> impl Strategy<Value = Command> {
     let session = || (0..SESSIONS).prop_map(SessionId);
     prop_oneof![
         2 => (session(), 0..90_u64, any::<bool>())
@@ -142,8 +143,8 @@ fn desk_command() -> impl Strategy<Value = Command> {
     let site = SITE;
     let teams = prop_oneof![Just(vec![]), Just(vec![TeamId(1)])];
     let team = (any::<bool>(), prop_oneof![Just(0_u32), Just(20_000)], any::<bool>(), any::<bool>());
-    let team = team.prop_map(|(is_there, accept_ms, helps, hashed)| {
-        is_there.then(|| TeamRules { name: "team".into(), accept_ms, helps, hashed })
+    let team = team.prop_map(|(exists, accept_ms, helps, hashed)| {
+        exists.then(|| TeamRules { name: "team".into(), accept_ms, helps, hashed })
     });
     let answer = (0..3_u8, 0..AGENTS, 0..SESSIONS, 1..9_u64).prop_map(move |(how, agent, session, conversation)| {
         let (agent, session) = (AgentId(agent), SessionId(session));
@@ -169,7 +170,7 @@ fn attachment_command() -> impl Strategy<Value = Command> {
     let file = (0..SESSIONS, 0..4_u128, 0..2_u8, 1..3_000_usize);
     (file, 0..4_u8, 0..40_u8).prop_map(|((of, id, by, len), how, cid)| {
         let (id, by) = (of * 10 + id, party(by));
-        // Only one of the pieces has the length that the end of the upload names.
+        // Only the first of these chunks has the length that `done` declares.
         match how {
             0 => attachments::chunk(of, id, by, 0, vec![7; 900]),
             1 => attachments::chunk(of, id, by, cid.into(), vec![cid; len]),
@@ -187,12 +188,12 @@ fn party(number: u8) -> Party {
     }
 }
 
-/// The shard under test and its model, with everything that a restart must repeat.
+/// The shard under test and its model, with everything that a restart must replay.
 struct Pair {
     model: World,
     real: World,
     /// The rows of the current checkpoint, and how many commands it contains.
-    under_way: Option<(Changes, usize)>,
+    in_progress: Option<(Changes, usize)>,
     /// Every command with its time.
     log: Vec<(u64, Command)>,
     written: usize,
@@ -200,7 +201,7 @@ struct Pair {
 
 impl Pair {
     fn new() -> Pair {
-        Pair { model: World::alone(), real: World::alone(), under_way: None, log: Vec::new(), written: 0 }
+        Pair { model: World::alone(), real: World::alone(), in_progress: None, log: Vec::new(), written: 0 }
     }
 
     fn apply(&mut self, command: Command) -> Outcome {
@@ -231,7 +232,7 @@ impl Pair {
     }
 
     fn end(&mut self, written: bool) {
-        let Some((changes, count)) = self.under_way.take() else { return };
+        let Some((changes, count)) = self.in_progress.take() else { return };
         if written {
             self.real.rows.write(changes);
             self.written = count;
@@ -239,9 +240,9 @@ impl Pair {
         self.real.shard.end_checkpoint(written);
     }
 
-    /// The process fails: commands that were not written are applied again from the log.
+    /// Simulates a crash. Commands that were not checkpointed are replayed from the log.
     fn restart(&mut self) {
-        self.under_way = None;
+        self.in_progress = None;
         self.real.shard = Shard::open(ONE, 1, &self.real.rows).unwrap();
         for (now_ms, command) in &self.log[self.written..] {
             self.real.shard.apply(&self.real.rows, *now_ms, command.clone()).unwrap();
@@ -315,8 +316,8 @@ impl Pair {
             }
             Step::Deliver => drop(self.deliver()),
             Step::Settle => while self.deliver() {},
-            Step::Begin if self.under_way.is_none() => {
-                self.under_way = Some((self.real.shard.begin_checkpoint(), self.log.len()));
+            Step::Begin if self.in_progress.is_none() => {
+                self.in_progress = Some((self.real.shard.begin_checkpoint(), self.log.len()));
             }
             Step::Begin => {}
             Step::End(written) => self.end(written),
@@ -330,7 +331,7 @@ impl Pair {
         }
     }
 
-    /// Checks that all reads return the same.
+    /// Asserts that every read returns the same result on both shards.
     fn compare(&self) {
         let (model, real) = (&self.model, &self.real);
         for id in (0..SESSIONS).map(SessionId) {
@@ -410,7 +411,7 @@ proptest! {
         pair.compare();
         pair.step(Step::Upgrade(3));
         pair.end(true);
-        pair.real.chill();
+        pair.real.checkpoint_and_evict();
         assert_eq!(pair.real.shard.dirty_bytes(), 0);
         pair.compare();
         pair.written = pair.log.len();

@@ -38,17 +38,17 @@ fn contacts(world: &World) -> Vec<u128> {
 }
 
 #[test]
-fn added_customers_are_listed_apart_until_they_write_and_not_after_erasure() {
+fn added_customers_are_listed_as_contacts_until_they_write() {
     let mut world = world(4);
     (1..=5).for_each(|id| assert_eq!(world.reply(set(id, &[("name", Some("Mia"))])), Reply::Done));
-    world.chill();
-    assert_eq!(event_count(&world.apply(set(1, &[("name", Some("Mia"))])).effects), 0, "a repetition");
+    world.checkpoint_and_evict();
+    assert_eq!(event_count(&world.apply(set(1, &[("name", Some("Mia"))])).effects), 0, "a retry adds no event");
     world.apply(say(2, Party::Visitor, 1, "hello"));
     world.apply(Command::Erase { session: session(3), upto: 1, forget: true });
     for _ in 0..2 {
         assert_eq!(contacts(&world), [5, 4, 1]);
         assert_eq!(list(&world, &ALL, InboxOrder::Activity, 2), [2]);
-        world.chill();
+        world.checkpoint_and_evict();
     }
     assert_eq!(world.rows.count(b'i'), 4);
 }
@@ -63,11 +63,11 @@ fn verified_visitors_of_version_3_become_customers_with_version_4() {
         world.apply(Command::Act { session: session(id), site, from, device: "d".into(), n: 1, cid: "c".into(), act });
     }
     world.apply(open(4));
-    world.chill();
+    world.checkpoint_and_evict();
     world.apply(open(2));
     assert_eq!(world.rows.count(b'i'), 0);
     world.apply(Command::SetShardVersion { version: 4 });
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(contacts(&world), [3, 2, 1]);
 }
 
@@ -83,7 +83,7 @@ fn a_refused_change_stores_nothing() {
 }
 
 #[test]
-fn correcting_or_removing_an_address_ends_its_links() {
+fn changing_or_removing_an_email_address_revokes_its_links() {
     for new in [Some("mia@home.example"), None] {
         let mut world = world(4);
         let about = About { facts: vec![("email".into(), "mai@home.example".into())], ..About::default() };
@@ -100,7 +100,7 @@ fn correcting_or_removing_an_address_ends_its_links() {
 }
 
 #[test]
-fn a_merge_copies_missing_details_and_spares_open_and_verified_customers() {
+fn merge_copies_missing_details_and_rejects_open_or_verified_sources() {
     let mut world = world(4);
     world.apply(set(1, &[("name", Some("M.")), ("email", Some("mia@home.example"))]));
     world.apply(set(2, &[("name", Some("Mia")), ("user", Some("u2"))]));

@@ -10,7 +10,7 @@ use proto::model::desk::SeatState;
 const DESK: ShardId = ShardId(77);
 
 /// Sends a mail to the desk, as another shard would.
-fn tell(world: &mut World, message: Mail) -> crate::Outcome {
+fn send_mail(world: &mut World, message: Mail) -> crate::Outcome {
     let seq = world.shard.inbox_seen(DESK) + 1;
     world.apply(Command::Inbox { from: DESK, seq, message })
 }
@@ -33,11 +33,11 @@ fn assignments(world: &mut World) -> Vec<(u128, u64)> {
     let mails = waiting_mails(world, ONE);
     let head = world.shard.outbox_targets().first().map_or(0, |(_, _, head)| *head);
     world.apply(Command::OutboxAcked { to: ONE, upto: head });
-    let given = |mail| match mail {
+    let to_pair = |mail| match mail {
         Mail::Assign { session, agent, .. } => Some((session.0, agent.0)),
         _ => None,
     };
-    mails.into_iter().filter_map(given).collect()
+    mails.into_iter().filter_map(to_pair).collect()
 }
 
 fn counts(world: &World) -> (Vec<(u64, u32)>, u64) {
@@ -46,106 +46,106 @@ fn counts(world: &World) -> (Vec<(u64, u32)>, u64) {
 }
 
 #[test]
-fn the_idlest_agent_gets_the_next_conversation_and_ties_go_round() {
+fn least_loaded_agent_is_chosen_and_ties_go_round_robin() {
     let mut world = World::alone();
     for agent in [3, 1, 2] {
-        tell(&mut world, state(agent, true));
+        send_mail(&mut world, state(agent, true));
     }
     for id in 1..=5 {
-        tell(&mut world, want(id, 1));
+        send_mail(&mut world, want(id, 1));
     }
     assert_eq!(assignments(&mut world), [(1, 1), (2, 2), (3, 3), (4, 1), (5, 2)]);
-    tell(&mut world, done(1, 1, Some(1)));
+    send_mail(&mut world, done(1, 1, Some(1)));
     // Agents 1 and 3 have one conversation each, but agent 3 has waited longer for a new one.
-    tell(&mut world, want(6, 1));
-    tell(&mut world, want(7, 1));
+    send_mail(&mut world, want(6, 1));
+    send_mail(&mut world, want(7, 1));
     assert_eq!(assignments(&mut world), [(6, 3), (7, 1)]);
     assert_eq!(world.rows.count(b'Q'), 0);
 }
 
 #[test]
-fn an_agent_who_went_gets_nothing_new_and_keeps_what_they_have() {
+fn offline_agent_keeps_conversations_but_gets_no_new_ones() {
     let mut world = World::alone();
-    tell(&mut world, state(1, true));
-    tell(&mut world, want(1, 1));
-    tell(&mut world, state(1, false));
-    tell(&mut world, want(2, 1));
+    send_mail(&mut world, state(1, true));
+    send_mail(&mut world, want(1, 1));
+    send_mail(&mut world, state(1, false));
+    send_mail(&mut world, want(2, 1));
     assert_eq!(assignments(&mut world), [(1, 1)]);
     assert_eq!(counts(&world), (vec![(1, 1)], 1));
-    tell(&mut world, state(1, true));
+    send_mail(&mut world, state(1, true));
     assert_eq!(assignments(&mut world), [(2, 1)]);
 }
 
 #[test]
-fn who_waits_longest_is_served_first_even_out_of_rows() {
+fn queue_stays_first_in_first_out_after_eviction() {
     let mut world = World::alone();
     for id in 1..=700 {
-        tell(&mut world, want(id, 1));
+        send_mail(&mut world, want(id, 1));
         if id % 100 == 50 {
-            world.chill();
+            world.checkpoint_and_evict();
         }
         if id % 100 == 80 {
             world.checkpoint();
         }
     }
-    // Every seventh visitor gives up. Some of their rows are not in memory.
+    // Every seventh visitor leaves. Some of their rows are not in memory.
     for id in (7..=700).step_by(7) {
-        tell(&mut world, done(id, 1, None));
-        tell(&mut world, done(id, 1, None));
+        send_mail(&mut world, done(id, 1, None));
+        send_mail(&mut world, done(id, 1, None));
     }
     assert_eq!(counts(&world).1, 600);
-    tell(&mut world, state(1, true));
-    world.chill();
+    send_mail(&mut world, state(1, true));
+    world.checkpoint_and_evict();
     let mut served = Vec::new();
     while counts(&world).1 > 0 {
-        tell(&mut world, Mail::Onward { site: SITE, urgency: u8::MAX, lane: 0 });
+        send_mail(&mut world, Mail::Onward { site: SITE, urgency: u8::MAX, lane: 0 });
         if served.len() % 2 == 0 {
-            world.chill();
+            world.checkpoint_and_evict();
         }
         served.extend(assignments(&mut world));
     }
     let expected: Vec<(u128, u64)> = (1..=700).filter(|id| id % 7 != 0).map(|id| (id, 1)).collect();
     served.extend(assignments(&mut world));
     assert_eq!(served, expected);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!((world.rows.count(b'Q'), world.rows.count(b'W')), (0, 600));
 }
 
 #[test]
-fn a_want_or_a_done_twice_counts_once() {
+fn duplicate_want_and_done_mails_count_once() {
     let mut world = World::alone();
-    tell(&mut world, state(1, true));
+    send_mail(&mut world, state(1, true));
     for _ in 0..3 {
-        tell(&mut world, want(1, 1));
+        send_mail(&mut world, want(1, 1));
     }
     assert_eq!(counts(&world), (vec![(1, 1)], 0));
-    tell(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 7 });
-    assert_eq!(counts(&world), (vec![(1, 1)], 0), "that was given in another turn");
-    tell(&mut world, done(1, 2, None));
+    send_mail(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 7 });
+    assert_eq!(counts(&world), (vec![(1, 1)], 0), "the returned assignment is from another turn");
+    send_mail(&mut world, done(1, 2, None));
     assert_eq!(counts(&world), (vec![(1, 1)], 0), "another conversation");
     for _ in 0..3 {
-        tell(&mut world, done(1, 1, Some(1)));
+        send_mail(&mut world, done(1, 1, Some(1)));
     }
     assert_eq!(counts(&world), (vec![(1, 0)], 0));
-    tell(&mut world, want(1, 2));
-    tell(&mut world, done(1, 1, Some(1)));
-    assert_eq!(counts(&world), (vec![(1, 1)], 0), "the late one is about the conversation before");
+    send_mail(&mut world, want(1, 2));
+    send_mail(&mut world, done(1, 1, Some(1)));
+    assert_eq!(counts(&world), (vec![(1, 1)], 0), "the late mail refers to the previous conversation");
 }
 
 #[test]
-fn a_hundred_thousand_who_wait_are_drained_in_bounded_steps() {
+fn queue_of_a_hundred_thousand_drains_in_bounded_steps() {
     let mut world = World::alone();
     let count = 100_000_u64;
     for id in 1..=count {
-        tell(&mut world, want(id.into(), 1));
+        send_mail(&mut world, want(id.into(), 1));
     }
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'Q'), count as usize);
-    tell(&mut world, state(1, true));
+    send_mail(&mut world, state(1, true));
     for agent in 2..=4 {
-        tell(&mut world, state(agent, true));
+        send_mail(&mut world, state(agent, true));
     }
-    // Only one mail `Onward` is under way, however many commands came.
+    // Only one `Onward` mail is in flight, regardless of how many commands ran.
     let mails = waiting_mails(&world, ONE);
     assert_eq!(mails.iter().filter(|mail| matches!(mail, Mail::Onward { .. })).count(), 1);
     assert_eq!(mails.len(), 4 * ASSIGN_PER_COMMAND_MAX + 1);
@@ -153,7 +153,7 @@ fn a_hundred_thousand_who_wait_are_drained_in_bounded_steps() {
     while world.deliver_one() {
         steps += 1;
         if steps % 500 == 0 {
-            world.chill();
+            world.checkpoint_and_evict();
         }
     }
     // The sessions do not exist, so the desk keeps counting each assignment, up to each agent's limit.
@@ -161,7 +161,7 @@ fn a_hundred_thousand_who_wait_are_drained_in_bounded_steps() {
     world.checkpoint();
     assert_eq!((world.rows.count(b'Q'), world.rows.count(b'O')), (60_000, 0));
     // All agents are full. The next one takes the rest, up to their own limit.
-    tell(&mut world, state(5, true));
+    send_mail(&mut world, state(5, true));
     world.settle();
     assert_eq!(counts(&world).1, 50_000);
 }
@@ -194,7 +194,7 @@ fn a_reopened_shard_has_its_outbox_and_forgets_what_was_acknowledged() {
 }
 
 #[test]
-fn a_reassigned_conversation_leaves_the_queue_or_the_seat_it_had_and_the_next_one_moves_up() {
+fn reassignment_frees_the_previous_queue_entry_or_seat() {
     let mut world = World::alone();
     let moved = |id, conversation, agent| Mail::Reassigned {
         site: SITE,
@@ -204,18 +204,18 @@ fn a_reassigned_conversation_leaves_the_queue_or_the_seat_it_had_and_the_next_on
         agent: AgentId(agent),
     };
     for id in 1..=3 {
-        tell(&mut world, want(id, 1));
+        send_mail(&mut world, want(id, 1));
     }
-    tell(&mut world, moved(2, 1, 9));
+    send_mail(&mut world, moved(2, 1, 9));
     assert_eq!(counts(&world), (vec![(9, 1)], 2));
-    tell(&mut world, state(1, true));
+    send_mail(&mut world, state(1, true));
     assert_eq!(assignments(&mut world), [(1, 1), (3, 1)]);
-    tell(&mut world, moved(1, 1, 9));
+    send_mail(&mut world, moved(1, 1, 9));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));
     // Both come too late: agent 1 no longer has the conversation, and the other conversation is unknown.
-    tell(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 1 });
-    tell(&mut world, moved(1, 7, 1));
+    send_mail(&mut world, Mail::Returned { site: SITE, session: session(1), turn: 1 });
+    send_mail(&mut world, moved(1, 7, 1));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));
-    tell(&mut world, done(1, 1, Some(9)));
+    send_mail(&mut world, done(1, 1, Some(9)));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 1)], 0));
 }

@@ -1,4 +1,4 @@
-//! Tests that a dry run tells what then happens.
+//! Tests that a dry run predicts the real assignment.
 
 use super::routing::{Desk, SALES};
 use super::world::*;
@@ -12,8 +12,8 @@ use proto::model::desk::{Ask, Condition, Route, SeatState, SiteRules, TeamRules,
 const TEAMS: [TeamId; 3] = [SALES, TeamId(2), TeamId(3)];
 const SKILLS: [&str; 3] = ["de", "en", "zh"];
 
-fn some<T: Copy>(dice: &mut Rng, of: &[T]) -> Vec<T> {
-    of.iter().copied().filter(|_| dice.bool()).collect()
+fn random_subset<T: Copy>(rng: &mut Rng, of: &[T]) -> Vec<T> {
+    of.iter().copied().filter(|_| rng.bool()).collect()
 }
 
 fn dry_run(desk: &Desk, ask: &Ask) -> DryRun {
@@ -25,13 +25,13 @@ fn of_language(language: &str) -> Ask {
 }
 
 #[test]
-fn whoever_a_dry_run_names_gets_the_conversation() {
-    let (mut given, mut waits) = (0, 0);
+fn dry_run_predicts_the_assigned_agent() {
+    let (mut assignments, mut waits) = (0, 0);
     for seed in 0..40 {
-        let mut dice = Rng::with_seed(seed);
+        let mut rng = Rng::with_seed(seed);
         let mut desk = Desk::new();
         for team in TEAMS {
-            desk.team(team, TeamRules { helps: dice.u8(..4) == 0, hashed: dice.bool(), ..TeamRules::default() });
+            desk.team(team, TeamRules { helps: rng.u8(..4) == 0, hashed: rng.bool(), ..TeamRules::default() });
         }
         let route = |language: &str, team: Option<TeamId>, skills: Vec<&str>| Route {
             when: vec![Condition { fact: "language".into(), test: Test::Is(vec![language.into()]) }],
@@ -40,41 +40,41 @@ fn whoever_a_dry_run_names_gets_the_conversation() {
             priority: 0,
         };
         let routes = vec![
-            route("de", Some(SALES), some(&mut dice, &SKILLS)),
-            route("en", None, some(&mut dice, &SKILLS)),
+            route("de", Some(SALES), random_subset(&mut rng, &SKILLS)),
+            route("en", None, random_subset(&mut rng, &SKILLS)),
             // A route to a team that was removed is not used.
             route("zh", Some(TeamId(9)), Vec::new()),
         ];
         let rules = SiteRules { routes, ..SiteRules::default() };
         assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
         for agent in 1..=6 {
-            let (teams, skills) = (some(&mut dice, &TEAMS), some(&mut dice, &SKILLS));
-            desk.seat(agent, dice.u32(1..4), &teams, &skills);
+            let (teams, skills) = (random_subset(&mut rng, &TEAMS), random_subset(&mut rng, &SKILLS));
+            desk.seat(agent, rng.u32(1..4), &teams, &skills);
         }
         for id in 1..=12 {
-            let ask = of_language(SKILLS[dice.usize(..3)]);
+            let ask = of_language(SKILLS[rng.usize(..3)]);
             let found = dry_run(&desk, &ask);
-            assert_eq!(found, dry_run(&desk, &ask), "it changes nothing");
+            assert_eq!(found, dry_run(&desk, &ask), "a dry run changes nothing");
             desk.want(id, ask);
-            let names = |agent: Option<u64>| found.teams.iter().any(|one| one.agent == agent.map(AgentId));
-            match desk.given()[..] {
+            let predicts = |agent: Option<u64>| found.teams.iter().any(|one| one.agent == agent.map(AgentId));
+            match desk.assignments()[..] {
                 [(_, agent, _)] => {
-                    assert!(names(Some(agent)), "seed {seed}: {agent} got it, and not {found:?}");
-                    given += 1;
+                    assert!(predicts(Some(agent)), "seed {seed}: {agent} got it, but the dry run predicted {found:?}");
+                    assignments += 1;
                 }
                 [] => {
-                    assert!(names(None), "seed {seed}: it waits, and not {found:?}");
+                    assert!(predicts(None), "seed {seed}: it was queued, but the dry run predicted {found:?}");
                     waits += 1;
                 }
                 ref several => panic!("seed {seed}: {several:?}"),
             }
         }
     }
-    assert!(given > 100 && waits > 100, "{given} were given, {waits} wait");
+    assert!(assignments > 100 && waits > 100, "{assignments} were assigned, {waits} were queued");
 }
 
 #[test]
-fn a_dry_run_tells_which_route_fits_and_whether_anybody_ever_could() {
+fn dry_run_reports_the_route_and_whether_any_agent_is_eligible() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     let when = vec![Condition { fact: "language".into(), test: Test::Is(vec!["zh".into()]) }];
@@ -94,7 +94,11 @@ fn a_dry_run_tells_which_route_fits_and_whether_anybody_ever_could() {
     assert_eq!(dry_run(&desk, &of_language("zh")), to_sales(Some(2), true));
     desk.want(1, of_language("zh"));
     desk.state(2, SeatState::Away);
-    assert_eq!(dry_run(&desk, &of_language("zh")), to_sales(None, true), "full and away, but not for ever");
+    assert_eq!(
+        dry_run(&desk, &of_language("zh")),
+        to_sales(None, true),
+        "the agent is full and away, but still eligible"
+    );
     let to_all = TeamDryRun { team: None, agent: Some(AgentId(1)), is_possible: true };
     assert_eq!(dry_run(&desk, &of_language("en")), DryRun { route: None, teams: vec![to_all], closed: None });
 }

@@ -1,4 +1,4 @@
-//! Tests of e-mails that wait: collecting, sealing, failing, and erasing a visitor.
+//! Tests of pending emails: batching, sealing, failures, and erasing a visitor.
 
 use super::world::*;
 use crate::limits::{
@@ -21,9 +21,9 @@ fn found(id: u128, kind: EmailKind, seq: u64, due_ms: u64) -> EmailFound {
 
 /// A step that reads the feed to its end.
 fn step(world: &mut World, found: Vec<EmailFound>) -> Reply {
-    let course = world.shard.email_progress(&world.rows).unwrap();
-    let version = course.stands.map_or(0, |(version, _)| version);
-    let step = EmailStep { version, after: course.head, missed: 0, found };
+    let progress = world.shard.email_progress(&world.rows).unwrap();
+    let version = progress.position.map_or(0, |(version, _)| version);
+    let step = EmailStep { version, after: progress.head, missed: 0, found };
     change(world, EmailChange::Step(Box::new(step)))
 }
 
@@ -31,12 +31,12 @@ fn all(world: &mut World) -> Vec<Email> {
     world.shard.emails(&world.rows, SITE, EMAILS_MAX).unwrap().0
 }
 
-fn told(email: &Email, fate: EmailOutcome) -> EmailChange {
+fn report(email: &Email, fate: EmailOutcome) -> EmailChange {
     let Email { session, kind, number, tries, .. } = *email;
     EmailChange::Told(vec![EmailResult { session, kind, number, tries, fate }])
 }
 
-fn talked() -> World {
+fn with_messages() -> World {
     let mut world = World::alone();
     for id in 1..=2 {
         world.apply(open(id));
@@ -50,9 +50,9 @@ fn sealed() -> EmailOutcome {
 }
 
 #[test]
-fn messages_of_one_run_gather_in_one_e_mail_until_it_is_sealed() {
-    let mut world = talked();
-    assert_eq!(world.shard.email_progress(&world.rows).unwrap().stands, None);
+fn messages_are_batched_into_one_email_until_it_is_sealed() {
+    let mut world = with_messages();
+    assert_eq!(world.shard.email_progress(&world.rows).unwrap().position, None);
     assert_eq!(
         step(&mut world, vec![found(1, EmailKind::Missed, 1, 50), found(1, EmailKind::Missed, 2, 90)]),
         Reply::Done
@@ -64,24 +64,24 @@ fn messages_of_one_run_gather_in_one_e_mail_until_it_is_sealed() {
     let waiting = all(&mut world);
     let brief: Vec<_> = waiting.iter().map(|one| (one.kind, one.number, one.first, one.upto, one.due_ms)).collect();
     assert_eq!(brief, [(EmailKind::Missed, 1, 1, 5, 50), (EmailKind::Form, 2, 4, 4, 70)]);
-    // Messages after the seal go into the next e-mail.
-    assert_eq!(change(&mut world, told(&waiting[0], sealed())), Reply::Done);
+    // Messages after the seal go into the next email.
+    assert_eq!(change(&mut world, report(&waiting[0], sealed())), Reply::Done);
     step(&mut world, vec![found(1, EmailKind::Missed, 7, 100)]);
-    world.chill();
+    world.checkpoint_and_evict();
     let waiting = all(&mut world);
     let brief: Vec<_> = waiting.iter().map(|one| (one.number, one.first, one.upto, one.stage)).collect();
     let (gathers, is_sealed) = (EmailStage::Gathers, EmailStage::Sealed);
     assert_eq!(brief, [(1, 1, 5, is_sealed), (2, 4, 4, gathers), (3, 7, 7, gathers)]);
     let due = world.shard.emails_due(&world.rows, 70, 9).unwrap();
     assert_eq!(due.iter().map(|one| one.number).collect::<Vec<_>>(), [1, 2]);
-    change(&mut world, told(&waiting[0], EmailOutcome::Over));
+    change(&mut world, report(&waiting[0], EmailOutcome::Over));
     assert_eq!(all(&mut world).len(), 2);
     assert_eq!(world.shard.emails_count(&world.rows).unwrap(), (2, 0));
 }
 
 #[test]
-fn a_step_that_does_not_know_the_last_one_changes_nothing() {
-    let mut world = talked();
+fn outdated_or_invalid_step_changes_nothing() {
+    let mut world = with_messages();
     step(&mut world, Vec::new());
     let head = world.shard.feed_head();
     let late = EmailStep { version: 0, after: head, missed: 0, found: vec![found(1, EmailKind::Missed, 1, 50)] };
@@ -100,19 +100,19 @@ fn a_step_that_does_not_know_the_last_one_changes_nothing() {
 }
 
 #[test]
-fn what_fails_is_tried_again_dies_and_is_sent_after_all_and_a_late_word_changes_nothing() {
-    let mut world = talked();
+fn failed_email_can_be_retried_and_stale_results_are_ignored() {
+    let mut world = with_messages();
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 50)]);
     let first = all(&mut world).remove(0);
-    change(&mut world, told(&first, sealed()));
+    change(&mut world, report(&first, sealed()));
     let why = "4\r\n52 later".to_owned();
-    change(&mut world, told(&first, EmailOutcome::Failed { why: why.clone(), due_ms: 900 }));
+    change(&mut world, report(&first, EmailOutcome::Failed { why: why.clone(), due_ms: 900 }));
     let second = all(&mut world).remove(0);
     assert_eq!((second.tries, second.due_ms, second.why.as_str()), (1, 900, "452 later"));
     // A deposed leader repeats an outdated result.
-    change(&mut world, told(&first, EmailOutcome::Over));
+    change(&mut world, report(&first, EmailOutcome::Over));
     assert_eq!(all(&mut world), std::slice::from_ref(&second));
-    change(&mut world, told(&second, EmailOutcome::Dead { why, due_ms: 9_000 }));
+    change(&mut world, report(&second, EmailOutcome::Dead { why, due_ms: 9_000 }));
     let dead = all(&mut world).remove(0);
     assert_eq!((dead.stage, dead.tries, world.shard.emails_count(&world.rows).unwrap()), (EmailStage::Dead, 2, (0, 1)));
     let (session, number) = (dead.session, dead.number);
@@ -123,26 +123,26 @@ fn what_fails_is_tried_again_dies_and_is_sent_after_all_and_a_late_word_changes_
     assert_eq!((again.stage, again.since_ms, again.first), (EmailStage::Sealed, 0, 1));
     assert_eq!(change(&mut world, EmailChange::Forget { session, number }), Reply::Done, "it is not dead");
     assert_eq!(all(&mut world).len(), 1);
-    change(&mut world, told(&again, EmailOutcome::Dead { why: String::new(), due_ms: 9_000 }));
+    change(&mut world, report(&again, EmailOutcome::Dead { why: String::new(), due_ms: 9_000 }));
     change(&mut world, EmailChange::Forget { session, number });
     assert!(all(&mut world).is_empty());
 }
 
 #[test]
-fn a_transcript_is_asked_for_once_by_an_id_and_only_so_often() {
-    let mut world = talked();
+fn transcript_requests_are_deduplicated_and_rate_limited() {
+    let mut world = with_messages();
     let ask = |id: u128, limited: bool| EmailChange::Ask { session: session(1), id, to: "a@b.example".into(), limited };
     for id in 0..EMAIL_ASKS_PER_HOUR_MAX as u128 {
         assert_eq!(change(&mut world, ask(id, true)), Reply::Done);
-        assert_eq!(change(&mut world, ask(id, true)), Reply::Done, "it was repeated");
+        assert_eq!(change(&mut world, ask(id, true)), Reply::Done, "a retry succeeds");
     }
     assert_eq!(all(&mut world).len(), EMAIL_ASKS_PER_HOUR_MAX);
     let limited = Reply::Rejected(Rejection::LimitReached("transcripts by e-mail"));
     assert_eq!(change(&mut world, ask(99, true)), limited);
     for id in 100..100 + (EMAIL_ASKS_UNLIMITED_MAX - EMAIL_ASKS_PER_HOUR_MAX) as u128 {
-        assert_eq!(change(&mut world, ask(id, false)), Reply::Done, "an agent");
+        assert_eq!(change(&mut world, ask(id, false)), Reply::Done, "agents have a higher limit");
     }
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(change(&mut world, ask(999, false)), limited);
     world.now_ms += HOUR_MS;
     assert_eq!(change(&mut world, ask(99, true)), Reply::Done);
@@ -156,14 +156,14 @@ fn a_transcript_is_asked_for_once_by_an_id_and_only_so_often() {
 }
 
 #[test]
-fn an_asked_receiver_gets_what_gathered_once_they_confirm_the_address() {
-    let mut world = talked();
+fn batched_email_is_due_once_the_address_is_confirmed() {
+    let mut world = with_messages();
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 10)]);
     let secret = SecretBytes(vec![5; EMAIL_SECRET_BYTES]);
     let one = all(&mut world).remove(0);
-    change(&mut world, told(&one, EmailOutcome::Sealed { secret: secret.clone() }));
-    change(&mut world, told(&one, EmailOutcome::Asked { due_ms: 9_000_000 }));
-    // New missed messages wait in the same e-mail, and the visitor is not asked to confirm twice.
+    change(&mut world, report(&one, EmailOutcome::Sealed { secret: secret.clone() }));
+    change(&mut world, report(&one, EmailOutcome::Asked { due_ms: 9_000_000 }));
+    // New missed messages wait in the same email, and the visitor is not asked to confirm twice.
     step(&mut world, vec![found(1, EmailKind::Missed, 2, 20)]);
     let asked = all(&mut world);
     assert_eq!((asked.len(), asked[0].upto, asked[0].stage, asked[0].due_ms), (1, 2, EmailStage::Gathers, 9_000_000));
@@ -173,15 +173,15 @@ fn an_asked_receiver_gets_what_gathered_once_they_confirm_the_address() {
         proof: SecretBytes(EmailKey::Legacy(secret.clone()).sign(of)),
     };
     let wrong = change(&mut world, confirm("victim@b.example", "a@b.example"));
-    assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "the proof of one address is none of another");
+    assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "a proof is valid only for its own address");
     assert_eq!(change(&mut world, confirm("a@b.example", "a@b.example")), Reply::Done);
     let confirmed = all(&mut world).remove(0);
     assert!(confirmed.due_ms <= world.now_ms && confirmed.why.is_empty(), "{confirmed:?}");
 }
 
 #[test]
-fn a_transcript_of_a_part_holds_events_that_are_there() {
-    let mut world = talked();
+fn partial_transcript_requires_an_existing_range() {
+    let mut world = with_messages();
     let ask = |first, upto| {
         let (session, to) = (session(1), "a@b.example".into());
         EmailChange::AskPart {
@@ -206,24 +206,24 @@ fn a_transcript_of_a_part_holds_events_that_are_there() {
 }
 
 #[test]
-fn who_has_the_secret_of_an_e_mail_stops_them_and_nobody_else() {
-    let mut world = talked();
-    let stop = |byte: u8, bytes: usize| EmailChange::Unsubscribe {
+fn unsubscribing_requires_the_secret_from_an_email() {
+    let mut world = with_messages();
+    let unsubscribe = |byte: u8, bytes: usize| EmailChange::Unsubscribe {
         session: session(1),
         secret: SecretBytes(vec![byte; bytes]),
     };
     let refused = Reply::Rejected(Rejection::TargetInvalid);
-    assert_eq!(change(&mut world, stop(0, 0)), refused, "no e-mail was written yet");
+    assert_eq!(change(&mut world, unsubscribe(0, 0)), refused, "no email was sent yet");
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 50)]);
     let email = all(&mut world).remove(0);
-    change(&mut world, told(&email, sealed()));
+    change(&mut world, report(&email, sealed()));
     // The first secret is kept.
-    change(&mut world, told(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![8; 16]) }));
+    change(&mut world, report(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![8; 16]) }));
     for (byte, bytes) in [(8, 16), (7, 15), (7, 17), (0, 0)] {
-        assert_eq!(change(&mut world, stop(byte, bytes)), refused);
+        assert_eq!(change(&mut world, unsubscribe(byte, bytes)), refused);
     }
-    assert_eq!(change(&mut world, stop(7, 16)), Reply::Done);
-    world.chill();
+    assert_eq!(change(&mut world, unsubscribe(7, 16)), Reply::Done);
+    world.checkpoint_and_evict();
     let known = EmailPreferences { unsubscribed: true, key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))) };
     assert_eq!(world.shard.email_preferences(&world.rows, session(1)).unwrap(), known);
     assert_eq!(world.shard.email_preferences(&world.rows, session(2)).unwrap(), EmailPreferences::default());
@@ -233,8 +233,8 @@ fn who_has_the_secret_of_an_e_mail_stops_them_and_nobody_else() {
 fn key_of(world: &mut World, byte: u8) -> EmailKey {
     step(world, vec![found(1, EmailKind::Missed, 1, 50)]);
     let email = all(world).remove(0);
-    change(world, told(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![byte; EMAIL_SECRET_BYTES]) }));
-    world.chill();
+    change(world, report(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![byte; EMAIL_SECRET_BYTES]) }));
+    world.checkpoint_and_evict();
     world.shard.email_preferences(&world.rows, session(1)).unwrap().key.unwrap()
 }
 
@@ -249,7 +249,7 @@ fn upgrade(world: &mut World) {
 
 #[test]
 fn legacy_signatures_end_30_days_after_the_upgrade() {
-    let mut world = talked();
+    let mut world = with_messages();
     let legacy = key_of(&mut world, 7);
     upgrade(&mut world);
     let key = key_of(&mut world, 8);
@@ -266,7 +266,7 @@ fn legacy_signatures_end_30_days_after_the_upgrade() {
 
 #[test]
 fn ending_all_logins_revokes_links_and_reply_addresses() {
-    let mut world = talked();
+    let mut world = with_messages();
     let legacy = key_of(&mut world, 7);
     world.apply(Command::EndVisitorLogins { session: session(1) });
     assert!(is_valid(&mut world, &legacy), "older versions keep their outcome");
@@ -280,7 +280,7 @@ fn ending_all_logins_revokes_links_and_reply_addresses() {
 #[test]
 fn a_restore_revokes_links_and_reply_addresses() {
     for keeps_credentials in [true, false] {
-        let mut world = talked();
+        let mut world = with_messages();
         let legacy = key_of(&mut world, 7);
         upgrade(&mut world);
         let key = key_of(&mut world, 8);
@@ -297,8 +297,8 @@ fn a_restore_revokes_links_and_reply_addresses() {
 }
 
 #[test]
-fn nothing_of_a_forgotten_visitors_e_mails_stays() {
-    let mut world = talked();
+fn erasing_a_visitor_deletes_their_emails_and_settings() {
+    let mut world = with_messages();
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 50), found(2, EmailKind::Missed, 1, 50)]);
     let ask = EmailChange::Ask { session: session(1), id: 1, to: "a@b.example".into(), limited: true };
     change(&mut world, ask);
@@ -313,8 +313,8 @@ fn nothing_of_a_forgotten_visitors_e_mails_stays() {
 }
 
 #[test]
-fn a_full_shard_counts_what_it_does_not_take_and_no_site_takes_the_places_of_all() {
-    let mut world = talked();
+fn emails_beyond_the_site_or_shard_limit_count_as_missed() {
+    let mut world = with_messages();
     let mut find = |site, ids: std::ops::Range<usize>| {
         let ids: Vec<u128> = ids.map(|id| id as u128).collect();
         for ids in ids.chunks(1_000) {
@@ -326,6 +326,6 @@ fn a_full_shard_counts_what_it_does_not_take_and_no_site_takes_the_places_of_all
     };
     assert_eq!(find(SITE, 0..EMAILS_OF_SITE_MAX + 10), (EMAILS_OF_SITE_MAX, 10));
     assert_eq!(find(SiteId(7), 10_000..12_010), (EMAILS_MAX, 20));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.shard.emails_count(&world.rows).unwrap().0, EMAILS_MAX);
 }

@@ -41,7 +41,7 @@ fn with_conversation() -> World {
         world.apply(command);
     }
     world.settle();
-    world.chill();
+    world.checkpoint_and_evict();
     world
 }
 

@@ -1,7 +1,7 @@
 //! Tests of erasing, blocking, attributes and ratings.
 
 use super::world::*;
-use crate::limits::{ATTRIBUTES_MAX, COMMENT_BYTES_MAX, ERASE_EVENTS_MAX, PROOF_AGAIN_MS};
+use crate::limits::{ATTRIBUTES_MAX, COMMENT_BYTES_MAX, ERASE_EVENTS_MAX, PROOF_RETRY_MS};
 use crate::{HistoryRange, Rejection, Reply, SessionView};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, EventBody, Mail, Party};
@@ -10,7 +10,7 @@ use proto::model::desk::About;
 
 const ADA: Party = Party::Agent(AgentId(4));
 
-fn with_talk() -> World {
+fn with_conversation() -> World {
     let mut world = World::alone();
     for command in [open(1), login(4), presence(4, true), say(1, Party::Visitor, 1, "hello")] {
         world.apply(command);
@@ -39,8 +39,8 @@ fn erase(upto: u64, forget: bool) -> Command {
 }
 
 #[test]
-fn a_visitor_rates_the_last_conversation_and_may_think_better_of_it() {
-    let mut world = with_talk();
+fn visitor_can_rate_the_last_conversation_and_change_the_rating() {
+    let mut world = with_conversation();
     let rate = |conversation, score, comment: &str| Act::Rate { conversation, score, comment: comment.to_owned() };
     world.apply(close(1, ADA));
     assert!(matches!(act(&mut world, Party::Visitor, rate(1, 2, "slow")), Reply::Sent { .. }));
@@ -59,13 +59,13 @@ fn a_visitor_rates_the_last_conversation_and_may_think_better_of_it() {
     }
     world.apply(say(1, Party::Visitor, 2, "again"));
     assert_eq!(act(&mut world, Party::Visitor, rate(1, 1, "")), Reply::Rejected(Rejection::Changed));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(view(&world).rating, Some((1, 4)));
 }
 
 #[test]
-fn attributes_of_a_visitor_stay_and_those_of_a_conversation_end_with_it() {
-    let mut world = with_talk();
+fn visitor_attributes_persist_and_conversation_attributes_do_not() {
+    let mut world = with_conversation();
     let set = |whose, name: &str, value: Option<&str>| Act::Attribute {
         whose,
         name: name.to_owned(),
@@ -101,24 +101,24 @@ fn attributes_of_a_visitor_stay_and_those_of_a_conversation_end_with_it() {
     world.apply(close(1, ADA));
     world.settle();
     world.apply(say(1, Party::Visitor, 2, "again"));
-    let asks: Vec<Mail> = waiting_mails(&world, ONE);
-    let Some(Mail::Want { ask, .. }) = asks.first() else { panic!("nobody is asked: {asks:?}") };
+    let mails: Vec<Mail> = waiting_mails(&world, ONE);
+    let Some(Mail::Want { ask, .. }) = mails.first() else { panic!("no agent was requested: {mails:?}") };
     assert!(ask.facts.contains(&("attribute.plan".into(), "pro".into())));
-    world.chill();
+    world.checkpoint_and_evict();
     assert!(known(&world).contains(&plan) && known(&world).iter().all(|(whose, ..)| *whose == Whose::Visitor));
 }
 
 #[test]
-fn nothing_is_taken_from_a_blocked_visitor_until_the_time_is_over() {
-    let mut world = with_talk();
+fn blocked_visitor_is_rejected_until_the_block_expires() {
+    let mut world = with_conversation();
     let block = |until_ms| Command::Block { session: session(1), until_ms };
     assert_eq!(world.reply(block(Some(5_000))), Reply::Done);
     let refused = Reply::Rejected(Rejection::Blocked);
     assert_eq!(world.reply(say(1, Party::Visitor, 2, "spam")), refused);
-    assert!(matches!(world.reply(say(1, ADA, 1, "go away")), Reply::Sent { .. }), "others are heard");
-    world.chill();
+    assert!(matches!(world.reply(say(1, ADA, 1, "go away")), Reply::Sent { .. }), "agents can still write");
+    world.checkpoint_and_evict();
     world.now_ms = 6_000;
-    assert_eq!(world.reply(say(1, Party::Visitor, 2, "spam")), refused, "a repeated send gets its first answer");
+    assert_eq!(world.reply(say(1, Party::Visitor, 2, "spam")), refused, "a retry gets the original reply");
     assert!(matches!(world.reply(say(1, Party::Visitor, 3, "sorry")), Reply::Sent { .. }));
     world.apply(block(Some(u64::MAX)));
     assert_eq!(world.reply(say(1, Party::Visitor, 4, "more")), refused);
@@ -127,24 +127,26 @@ fn nothing_is_taken_from_a_blocked_visitor_until_the_time_is_over() {
 }
 
 #[test]
-fn a_send_that_is_not_let_through_uses_its_number_and_stays_refused() {
-    let mut world = with_talk();
+fn barred_send_uses_its_number_and_stays_rejected() {
+    let mut world = with_conversation();
     let bar = |n: u64| {
         let (device, cid) = ("d".into(), format!("c{n}").into());
         Command::Bar { session: session(1), from: Party::Visitor, device, n, cid }
     };
     let refused = Reply::Rejected(Rejection::Blocked);
     assert_eq!(world.reply(bar(2)), refused);
-    assert_eq!(world.reply(say(1, Party::Visitor, 2, "word")), refused, "as it was answered first");
+    assert_eq!(world.reply(say(1, Party::Visitor, 2, "word")), refused, "a retry gets the original reply");
     assert!(matches!(world.reply(say(1, Party::Visitor, 3, "fine")), Reply::Sent { seq, dup: false, .. } if seq > 2));
-    let Reply::Sent { seq, .. } = world.reply(say(1, Party::Visitor, 3, "fine")) else { panic!("not a repetition") };
+    let Reply::Sent { seq, .. } = world.reply(say(1, Party::Visitor, 3, "fine")) else {
+        panic!("the retry was not acknowledged")
+    };
     assert!(matches!(world.reply(bar(3)), Reply::Sent { seq: first, dup: true, .. } if first == seq));
     assert_eq!(world.reply(bar(9)), Reply::Rejected(Rejection::CidGap { expected: 4 }));
 }
 
 #[test]
-fn what_is_erased_keeps_its_place_and_nothing_else() {
-    let mut world = with_talk();
+fn erasure_removes_all_content_but_keeps_seqs() {
+    let mut world = with_conversation();
     let facts = vec![("email".to_owned(), "ada@example.org".to_owned())];
     world.apply(Command::About { session: session(1), about: About { facts, ..About::default() } });
     world.apply(say(1, ADA, 1, "secret one"));
@@ -155,7 +157,7 @@ fn what_is_erased_keeps_its_place_and_nothing_else() {
     world.apply(close(1, ADA));
     let head = view(&world).head;
     assert!(matches!(world.reply(erase(u64::MAX, true)), Reply::Sent { seq, .. } if seq == head));
-    // A repetition finds nothing to erase but the event that reports the erasing.
+    // A retry finds nothing left to erase except the event that records the erasure.
     for _ in 0..2 {
         world.apply(erase(head, true));
     }
@@ -165,13 +167,13 @@ fn what_is_erased_keeps_its_place_and_nothing_else() {
     assert_eq!(now[head as usize..], [EventBody::Erased { upto: head }]);
     let known = view(&world);
     assert!(known.facts.is_empty() && known.attributes.is_empty() && known.tokens.is_empty());
-    world.chill();
+    world.checkpoint_and_evict();
     for (key, value) in &world.rows.map {
         for secret in [&b"secret"[..], b"ada@example", b"hello"] {
-            assert!(!value.windows(secret.len()).any(|part| part == secret), "{key:?} still holds it");
+            assert!(!value.windows(secret.len()).any(|part| part == secret), "{key:?} still contains erased text");
         }
     }
-    // Repetitions of erased sends are still recognised, and numbers continue.
+    // Repetitions of erased sends are still recognized, and numbers continue.
     assert!(matches!(world.reply(say(1, Party::Visitor, 1, "hello")), Reply::Sent { seq: 1, dup: true, .. }));
     assert!(
         matches!(world.reply(say(1, Party::Visitor, 2, "new")), Reply::Sent { seq, dup: false, .. } if seq == head + 2)
@@ -181,8 +183,8 @@ fn what_is_erased_keeps_its_place_and_nothing_else() {
 }
 
 #[test]
-fn a_long_session_is_erased_in_bounded_steps_and_only_what_is_old() {
-    let mut world = with_talk();
+fn long_session_is_erased_in_batches_up_to_the_cutoff() {
+    let mut world = with_conversation();
     let count = ERASE_EVENTS_MAX as u64 + 500;
     for n in 2..=count {
         world.apply(say(1, Party::Visitor, n, "old"));
@@ -193,18 +195,18 @@ fn a_long_session_is_erased_in_bounded_steps_and_only_what_is_old() {
     let erasable = |world: &World, before| world.shard.erasable(&world.rows, session(1), before).unwrap();
     assert_eq!(erasable(&world, cutoff), None, "a conversation is open");
     world.apply(close(1, Party::Visitor));
-    world.chill();
+    world.checkpoint_and_evict();
     let mut steps = 0;
     while let Some(upto) = erasable(&world, cutoff) {
         assert!(matches!(world.reply(erase(upto, false)), Reply::Sent { .. }));
         steps += 1;
-        assert!(steps < 10, "it does not end");
+        assert!(steps < 10, "the erasure does not terminate");
     }
     assert_eq!(steps, 2);
     let now = bodies(&world);
     let texts: Vec<&EventBody> = now.iter().filter(|body| matches!(body, EventBody::Message { .. })).collect();
     assert!(matches!(texts[..], [EventBody::Message { text, .. }] if text == "new"));
-    // The events that report an erasing are not erased again for ever.
+    // The events that record an erasure do not trigger endless further erasures.
     let later = world.now_ms + 1_000_000;
     world.now_ms = later;
     let upto = erasable(&world, later).unwrap();
@@ -213,7 +215,7 @@ fn a_long_session_is_erased_in_bounded_steps_and_only_what_is_old() {
 }
 
 #[test]
-fn a_proof_opens_a_session_once_and_again_only_while_its_answer_may_be_lost() {
+fn identity_proof_is_single_use_except_for_prompt_retries() {
     let mut world = World::alone();
     let identify = |token: u8, proof: u8, until_ms| {
         let (token, proof) = ([token; 32], [proof; 32]);
@@ -222,8 +224,8 @@ fn a_proof_opens_a_session_once_and_again_only_while_its_answer_may_be_lost() {
     let is_open = |reply: Reply| matches!(reply, Reply::Opened { .. } | Reply::Done);
     assert!(is_open(world.reply(identify(1, 1, 900_000))));
     assert!(is_open(world.reply(identify(2, 1, 900_000))), "the first answer was lost");
-    world.chill();
-    world.now_ms += PROOF_AGAIN_MS + 1;
+    world.checkpoint_and_evict();
+    world.now_ms += PROOF_RETRY_MS + 1;
     assert_eq!(world.reply(identify(3, 1, 900_000)), Reply::Rejected(Rejection::ProofUsed));
     assert!(is_open(world.reply(identify(2, 1, 900_000))), "the same command again");
     assert!(is_open(world.reply(identify(4, 2, 900_000))));

@@ -1,4 +1,4 @@
-//! Tests of the feed: every event of a site comes once and in order, whether it is in memory or not.
+//! Tests that the feed returns every event of a site once and in order, whether it is in memory or not.
 
 use super::world::*;
 use crate::limits::{FEED_BLOCK, FEED_KEPT, FEED_SCAN_MAX};
@@ -36,7 +36,7 @@ fn all(world: &World, site: SiteId) -> Vec<(SessionId, u64)> {
 }
 
 #[test]
-fn the_feed_tells_every_event_of_its_site_once_and_each_session_in_order() {
+fn feed_returns_each_event_of_a_site_once_and_in_order() {
     let mut world = World::alone();
     for id in 1..=6 {
         let site = if id % 3 == 0 { OTHER } else { SITE };
@@ -49,7 +49,7 @@ fn the_feed_tells_every_event_of_its_site_once_and_each_session_in_order() {
         }
         match n % 7 {
             0 => world.checkpoint(),
-            3 => world.chill(),
+            3 => world.checkpoint_and_evict(),
             _ => {}
         }
     }
@@ -62,10 +62,14 @@ fn the_feed_tells_every_event_of_its_site_once_and_each_session_in_order() {
         let expected: BTreeMap<SessionId, u64> = sessions.into_iter().map(|id| (SessionId(id), 400)).collect();
         assert_eq!(last, expected);
     }
-    let nobody = page(&world, SiteId(9), 0);
-    assert_eq!((nobody.items.len(), nobody.next), (0, FEED_SCAN_MAX as u64), "it looks at no more than that");
+    let empty = page(&world, SiteId(9), 0);
+    assert_eq!((empty.items.len(), empty.next), (0, FEED_SCAN_MAX as u64), "a page scans a limited number of entries");
     let few = world.shard.feed(&world.rows, SITE, 10, 3, usize::MAX).unwrap();
-    assert_eq!((few.items.len(), few.items[2].number, few.next), (3, 14, 15), "what is another site's is behind it");
+    assert_eq!(
+        (few.items.len(), few.items[2].number, few.next),
+        (3, 14, 15),
+        "`next` skips the entries of other sites"
+    );
     let small = world.shard.feed(&world.rows, SITE, 0, 100, 1).unwrap();
     assert_eq!(small.items.len(), 1);
     let end = page(&world, SITE, 99_999);
@@ -82,7 +86,7 @@ fn the_feed_tells_every_event_of_its_site_once_and_each_session_in_order() {
 }
 
 #[test]
-fn events_of_a_long_session_are_read_many_at_once() {
+fn events_of_a_long_session_are_read_in_batches() {
     let reads = |sessions: u128, events: u64| {
         let mut world = World::alone();
         for id in 1..=sessions {
@@ -91,7 +95,7 @@ fn events_of_a_long_session_are_read_many_at_once() {
                 world.apply(say(id, Party::Visitor, n, "x"));
             }
         }
-        world.chill();
+        world.checkpoint_and_evict();
         world.rows.reads.set(0);
         assert_eq!(all(&world, SITE).len() as u128, sessions * u128::from(events));
         world.rows.reads.get()
@@ -111,7 +115,7 @@ fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
             world.apply(say(id, Party::Visitor, n, &format!("{id}/{n}")));
         }
     }
-    world.chill();
+    world.checkpoint_and_evict();
     world.rows.reads.set(0);
     let page = world.shard.feed_of_all(&world.rows, 100, 64).unwrap();
     let reads = world.rows.reads.get();
@@ -124,7 +128,7 @@ fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
 }
 
 #[test]
-fn who_keeps_something_beside_the_state_reads_the_events_of_all_sites_as_they_are_now() {
+fn feed_of_all_sites_returns_events_in_their_current_form() {
     let mut world = World::alone();
     for (id, site) in [(1, SITE), (2, OTHER)] {
         let (session, visitor) = (SessionId(id), VisitorId(id));
@@ -144,19 +148,19 @@ fn who_keeps_something_beside_the_state_reads_the_events_of_all_sites_as_they_ar
             EventBody::Message { text, .. } => text.clone(),
             other => panic!("{other:?}"),
         };
-        assert_eq!((text(0), text(1)), ("".into(), "secret".into()), "what was recalled since is gone");
-        world.chill();
+        assert_eq!((text(0), text(1)), ("".into(), "secret".into()), "recalled text is not returned");
+        world.checkpoint_and_evict();
     }
     assert_eq!(world.shard.event(&world.rows, SessionId(1), 9).unwrap(), None);
     assert_eq!(world.shard.event(&world.rows, SessionId(9), 1).unwrap(), None);
 }
 
 #[test]
-fn what_is_too_old_is_dropped_and_whoever_is_further_back_can_tell() {
+fn old_entries_are_dropped_and_lagging_readers_can_detect_it() {
     let mut world = World::alone();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "x"));
-    world.chill();
+    world.checkpoint_and_evict();
     // Pretends that a million more events exist.
     let head = FEED_KEPT + 3 * FEED_BLOCK - 1;
     let entry = FeedEntryRow { site: SITE, session: SessionId(1), seq: 1 };
@@ -173,13 +177,13 @@ fn what_is_too_old_is_dropped_and_whoever_is_further_back_can_tell() {
     }
     let before = world.rows.count(b'F');
     world.checkpoint();
-    assert_eq!(world.rows.count(b'F'), before, "two more, and two less");
+    assert_eq!(world.rows.count(b'F'), before, "two blocks were added and two deleted");
     let page = page(&world, SITE, 0);
     assert_eq!((page.first, page.items[0].number), (4 * FEED_BLOCK + 1, 4 * FEED_BLOCK + 1));
 }
 
 #[test]
-fn a_feed_that_does_not_fit_its_header_is_corrupt() {
+fn feed_that_does_not_match_its_header_is_corrupt() {
     let mut world = World::alone();
     world.apply(open(1));
     world.apply(say(1, Party::Visitor, 1, "x"));

@@ -1,6 +1,6 @@
 //! Tests of archived files. The objects themselves are not needed.
 
-use super::attachments::{all_bytes, file, read, send, small, upload, with_session};
+use super::attachments::{all_bytes, file, read, send, upload, upload_small, with_session};
 use super::world::*;
 use crate::limits::RECALL_WITHIN_MS;
 use crate::{LocalFile, Rejection, Reply, Shard};
@@ -30,9 +30,9 @@ fn moved(of: u128, file: u128, objects: &[FileObject]) -> Command {
     change(of, ArchiveChange::FileMoved { file: AttachmentId(file), objects: objects.to_vec() })
 }
 
-fn here(world: &World) -> Vec<u128> {
+fn local_file_ids(world: &World) -> Vec<u128> {
     let found = world.shard.local_files(&world.rows, SITE, u64::MAX, 100).unwrap();
-    found.into_iter().map(|here| here.file.0).collect()
+    found.into_iter().map(|local| local.file.0).collect()
 }
 
 fn objects_of(world: &World, of: u128, id: u128) -> Option<Vec<FileObject>> {
@@ -40,15 +40,15 @@ fn objects_of(world: &World, of: u128, id: u128) -> Option<Vec<FileObject>> {
     found.map(|state| state.objects)
 }
 
-/// The names of objects that nothing refers to, and whether they must be deleted.
-fn loose(world: &World) -> Vec<(String, bool)> {
+/// Returns the names of the orphan objects, and whether each must be deleted.
+fn orphans(world: &World) -> Vec<(String, bool)> {
     let found = world.shard.orphan_objects(&world.rows, 100).unwrap();
     let mut found: Vec<_> = found.into_iter().map(|object| (object.name, object.is_dropped)).collect();
     found.sort();
     found
 }
 
-fn gone(names: &[&str]) -> Vec<(String, bool)> {
+fn dropped(names: &[&str]) -> Vec<(String, bool)> {
     names.iter().map(|name| ((*name).to_owned(), true)).collect()
 }
 
@@ -68,17 +68,17 @@ fn with_moved() -> World {
 }
 
 #[test]
-fn a_file_that_was_moved_leaves_no_piece_here_and_is_known_as_before() {
+fn archived_file_keeps_its_metadata_and_leaves_no_chunks() {
     let mut world = with_session();
     upload(&mut world, 1, 7, Party::Visitor);
-    small(&mut world, 1, 8, Party::Visitor);
+    upload_small(&mut world, 1, 8, Party::Visitor);
     world.apply(send(1, Party::Visitor, "a", "", &[7, 8]));
-    world.chill();
+    world.checkpoint_and_evict();
     let before = world.shard.attachment(&world.rows, session(1), AttachmentId(7)).unwrap().unwrap();
     let usage = world.shard.attachment_usage(&world.rows, SITE).unwrap();
     assert!(!world.shard.has_archived(&world.rows).unwrap());
     world.apply(begin(1, 7, &["f7"]));
-    assert_eq!(loose(&world), [("f7".to_owned(), false)]);
+    assert_eq!(orphans(&world), [("f7".to_owned(), false)]);
     assert_eq!(world.reply(moved(1, 7, &[object("f7", all_bytes())])), Reply::Done);
     for _ in 0..2 {
         let now = world.shard.attachment(&world.rows, session(1), AttachmentId(7)).unwrap().unwrap();
@@ -88,12 +88,16 @@ fn a_file_that_was_moved_leaves_no_piece_here_and_is_known_as_before() {
             let piece = world.shard.attachment_piece(&world.rows, session(1), AttachmentId(7), Variant::Whole, number);
             assert_eq!(piece.unwrap(), None);
         }
-        assert_eq!(read(&world, 1, 8), Some(vec![9; 9]), "the other one stays");
-        assert_eq!(here(&world), [8]);
-        assert_eq!(loose(&world), []);
-        assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap(), usage, "the site keeps it all the same");
+        assert_eq!(read(&world, 1, 8), Some(vec![9; 9]), "the other file stays local");
+        assert_eq!(local_file_ids(&world), [8]);
+        assert_eq!(orphans(&world), []);
+        assert_eq!(
+            world.shard.attachment_usage(&world.rows, SITE).unwrap(),
+            usage,
+            "archived files still count toward the site's usage"
+        );
         assert!(world.shard.has_archived(&world.rows).unwrap());
-        world.chill();
+        world.checkpoint_and_evict();
         world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
     }
     assert_eq!((world.rows.count(b'N'), world.rows.count(b'n')), (1, 1));
@@ -104,17 +108,17 @@ fn a_file_that_was_moved_leaves_no_piece_here_and_is_known_as_before() {
         source: [1; 32],
         sha256: [2; 32],
     };
-    assert_eq!(world.reply(again), Reply::Done, "the upload may be repeated late");
+    assert_eq!(world.reply(again), Reply::Done, "a late retry of the upload succeeds");
 }
 
 #[test]
-fn files_wait_to_be_moved_from_when_a_message_names_them_in_that_order() {
+fn sent_files_are_listed_for_archiving_in_send_order() {
     let mut world = with_session();
     for id in [9, 7, 8] {
-        small(&mut world, 1, id, Party::Visitor);
+        upload_small(&mut world, 1, id, Party::Visitor);
     }
-    small(&mut world, 2, 6, Party::Visitor);
-    assert_eq!(here(&world), [], "no message names any");
+    upload_small(&mut world, 2, 6, Party::Visitor);
+    assert_eq!(local_file_ids(&world), [], "no file was sent yet");
     assert_eq!(world.reply(begin(1, 7, &["f7"])), CHANGED);
     for (of, id) in [(1, 8), (2, 6), (1, 9)] {
         world.now_ms += 1_000;
@@ -122,28 +126,28 @@ fn files_wait_to_be_moved_from_when_a_message_names_them_in_that_order() {
     }
     let upto = |world: &World, upto_ms: u64, limit: usize| {
         let found = world.shard.local_files(&world.rows, SITE, upto_ms, limit).unwrap();
-        found.into_iter().map(|here| here.file.0).collect::<Vec<_>>()
+        found.into_iter().map(|local| local.file.0).collect::<Vec<_>>()
     };
     for _ in 0..2 {
-        assert_eq!(here(&world), [8, 6, 9]);
+        assert_eq!(local_file_ids(&world), [8, 6, 9]);
         assert_eq!(upto(&world, world.now_ms - 1_000, 9), [8, 6]);
         assert_eq!(upto(&world, world.now_ms, 2), [8, 6]);
         assert_eq!(upto(&world, world.now_ms - 3_000, 9), [] as [u128; 0]);
         let first = world.shard.local_files(&world.rows, SITE, u64::MAX, 1).unwrap();
         assert_eq!(first, [LocalFile { session: session(1), file: AttachmentId(8), bytes: 9 }]);
-        world.chill();
+        world.checkpoint_and_evict();
     }
     // Changes that are not in rows yet count too.
     world.apply(begin(1, 8, &["f8"]));
     world.apply(moved(1, 8, &[object("f8", 9)]));
     world.now_ms += 1_000;
     world.apply(send(1, Party::Visitor, "c7", "", &[7]));
-    assert_eq!((here(&world), upto(&world, u64::MAX, 2)), (vec![6, 9, 7], vec![6, 9]));
+    assert_eq!((local_file_ids(&world), upto(&world, u64::MAX, 2)), (vec![6, 9, 7], vec![6, 9]));
     assert_eq!(world.shard.cached_bytes(), world.shard.recount_bytes());
 }
 
 #[test]
-fn a_thumbnail_has_an_object_of_its_own_beside_its_image() {
+fn thumbnail_is_archived_in_its_own_object() {
     let mut world = with_session();
     for variant in [Variant::Whole, Variant::Thumbnail] {
         let (attachment, bytes) = (AttachmentId(7), SecretBytes(vec![variant as u8; 50]));
@@ -159,23 +163,23 @@ fn a_thumbnail_has_an_object_of_its_own_beside_its_image() {
     world.apply(send(1, Party::Visitor, "a", "", &[7]));
     world.apply(begin(1, 7, &["whole", "small"]));
     let both = [object("whole", 50), object("small", 50)];
-    assert_eq!(world.reply(moved(1, 7, &both[..1])), CHANGED, "the thumbnail would be nowhere");
+    assert_eq!(world.reply(moved(1, 7, &both[..1])), CHANGED, "the thumbnail would have no object");
     assert_eq!(world.reply(moved(1, 7, &[both[0].clone(), both[0].clone()])), CHANGED);
     assert_eq!(world.reply(moved(1, 7, &both)), Reply::Done);
     assert_eq!(objects_of(&world, 1, 7), Some(both.to_vec()));
     world.apply(recall(1));
-    world.chill();
-    assert_eq!(loose(&world), gone(&["small", "whole"]));
+    world.checkpoint_and_evict();
+    assert_eq!(orphans(&world), dropped(&["small", "whole"]));
     assert_eq!(world.rows.count(b'N'), 0);
 }
 
 #[test]
-fn whoever_moves_a_file_and_comes_too_late_or_says_something_else_changes_nothing() {
+fn late_or_mismatched_file_move_changes_nothing() {
     let right = [object("f7", all_bytes())];
     let mut world = with_session();
     upload(&mut world, 1, 7, Party::Visitor);
     world.apply(send(1, Party::Visitor, "a", "", &[7]));
-    assert_eq!(world.reply(moved(1, 7, &right)), CHANGED, "nobody began it");
+    assert_eq!(world.reply(moved(1, 7, &right)), CHANGED, "the object was not announced");
     assert_eq!(world.reply(begin(1, 9, &["f9"])), CHANGED, "there is no such file");
     assert_eq!(world.reply(begin(2, 7, &["f7"])), CHANGED, "it is in another session");
     assert_eq!(world.reply(begin(1, 7, &[])), CHANGED);
@@ -185,29 +189,29 @@ fn whoever_moves_a_file_and_comes_too_late_or_says_something_else_changes_nothin
     for wrong in [vec![], vec![object("f7", all_bytes() - 1)], vec![part], vec![object("dropped", all_bytes())]] {
         assert_eq!(world.reply(moved(1, 7, &wrong)), CHANGED, "{wrong:?}");
     }
-    assert!(read(&world, 1, 7).is_some(), "it is still here");
+    assert!(read(&world, 1, 7).is_some(), "the file is still stored locally");
     // The session of the file has an open conversation, which continues during the move.
     world.apply(send(1, Party::Visitor, "b", "hello?", &[]));
     assert_eq!(world.reply(moved(1, 7, &right)), Reply::Done);
-    assert_eq!(world.reply(moved(1, 7, &[object("late", all_bytes())])), CHANGED, "it was moved before");
-    assert_eq!(world.reply(begin(1, 7, &["f7"])), CHANGED, "an object that holds a file is not begun again");
+    assert_eq!(world.reply(moved(1, 7, &[object("late", all_bytes())])), CHANGED, "the file was already moved");
+    assert_eq!(world.reply(begin(1, 7, &["f7"])), CHANGED, "an object in use cannot be announced again");
     world.apply(change(1, ArchiveChange::Dropped { object: "f7".into() }));
-    assert_eq!(loose(&world), [("dropped".to_owned(), true), ("late".to_owned(), false)]);
+    assert_eq!(orphans(&world), [("dropped".to_owned(), true), ("late".to_owned(), false)]);
     assert_eq!(objects_of(&world, 1, 7), Some(right.to_vec()));
     // Another file is recalled while its object is being written.
-    small(&mut world, 1, 8, Party::Visitor);
+    upload_small(&mut world, 1, 8, Party::Visitor);
     world.apply(send(1, Party::Visitor, "c", "", &[8]));
     world.apply(begin(1, 8, &["f8"]));
     world.apply(recall(3));
     assert_eq!(world.reply(moved(1, 8, &[object("f8", 9)])), CHANGED);
     world.apply(change(1, ArchiveChange::Dropped { object: "f8".into() }));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(objects_of(&world, 1, 8), None);
-    assert_eq!(loose(&world), [("dropped".to_owned(), true), ("f8".to_owned(), true), ("late".to_owned(), false)]);
+    assert_eq!(orphans(&world), [("dropped".to_owned(), true), ("f8".to_owned(), true), ("late".to_owned(), false)]);
 }
 
 #[test]
-fn the_object_of_a_file_that_is_recalled_or_erased_is_to_be_deleted() {
+fn recall_or_erasure_marks_the_file_object_for_deletion() {
     let mut recalled = with_moved();
     recalled.now_ms += RECALL_WITHIN_MS / 2;
     assert!(matches!(recalled.reply(recall(1)), Reply::Sent { .. }));
@@ -220,15 +224,15 @@ fn the_object_of_a_file_that_is_recalled_or_erased_is_to_be_deleted() {
     assert!(matches!(erased.reply(Command::Erase { session: session(1), upto: 9, forget: true }), Reply::Sent { .. }));
     for mut world in [recalled, erased] {
         for _ in 0..2 {
-            assert_eq!(loose(&world), gone(&["f7"]));
-            assert_eq!((objects_of(&world, 1, 7), here(&world)), (None, vec![]));
+            assert_eq!(orphans(&world), dropped(&["f7"]));
+            assert_eq!((objects_of(&world, 1, 7), local_file_ids(&world)), (None, vec![]));
             assert_eq!(world.shard.attachment_usage(&world.rows, SITE).unwrap(), (0, 0));
-            world.chill();
+            world.checkpoint_and_evict();
         }
-        assert!(world.shard.has_archived(&world.rows).unwrap(), "the object may still be there");
+        assert!(world.shard.has_archived(&world.rows).unwrap(), "the object may still exist");
         world.apply(change(1, ArchiveChange::Deleted { object: "f7".into() }));
-        world.chill();
-        assert_eq!((loose(&world), world.rows.count(b'h')), (vec![], 0));
+        world.checkpoint_and_evict();
+        assert_eq!((orphans(&world), world.rows.count(b'h')), (vec![], 0));
         assert!(!world.shard.has_archived(&world.rows).unwrap());
     }
 }

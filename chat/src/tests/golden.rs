@@ -1,5 +1,5 @@
-//! Checks that stored bytes and the state hash never change.
-//! A changed line here makes the data of running clusters unreadable: add a new type instead.
+//! Checks that the stored bytes and the state hash never change. Changing an expected value here would make the data of
+//! running clusters unreadable, so add a new type instead.
 
 use super::golden_side::*;
 use super::world::*;
@@ -39,7 +39,7 @@ fn session_row() -> SessionRow {
             number: 3,
             first_seq: 69_000,
             agent: Some(AGENT),
-            waits_again: false,
+            waits_needs_rescan: false,
             part: 1,
             snoozed: None,
             team: Some(TeamId(2)),
@@ -90,7 +90,7 @@ fn seat_row() -> SeatRow {
         skills: vec!["en".into(), "zh".into()],
     };
     let (channels, offers) = (vec![(Channel(3), 1)], vec![SESSION]);
-    SeatRow { state: SeatState::Online, open: 1, channels, last_turn: 40, rules, offers, gone_ms: 9 }
+    SeatRow { state: SeatState::Online, open: 1, channels, last_turn: 40, rules, offers, offline_since_ms: 9 }
 }
 
 fn team_row() -> TeamRow {
@@ -105,7 +105,16 @@ fn desk_row() -> DeskRow {
     let route = Route { when, team: Some(TeamId(2)), skills: vec!["zh".into()], priority: 1 };
     let rules = SiteRules { routes: vec![route], sticky_ms: 86_400_000, requeue_ms: 180_000, hours: Some(hours) };
     let paces = vec![PaceRow { team: TeamId(2), last_ms: 1_763_700_000_000, every_ms: 9_000 }];
-    DeskRow { rules, aside: 2, turn: 41, next_ticket: 1_000, nudged: true, again: false, paces, closed: Some(9) }
+    DeskRow {
+        rules,
+        aside: 2,
+        turn: 41,
+        next_ticket: 1_000,
+        scan_pending: true,
+        needs_rescan: false,
+        paces,
+        closed: Some(9),
+    }
 }
 
 fn golden_text() -> String {
@@ -126,7 +135,7 @@ fn golden_text() -> String {
     };
     let need = NeedRow { team: TeamId(2), priority: 1, channel: Channel(3), skills: vec!["zh".into()] };
     let want =
-        |place| encode(&WantRow { conversation: 3, need: need.clone(), ticket: 990, since_ms: 9, part: 1, place });
+        |place| encode(&RequestRow { conversation: 3, need: need.clone(), ticket: 990, since_ms: 9, part: 1, place });
     let lines = [
         ("header key", keys::HEADER.to_vec()),
         ("header", encode(&header)),
@@ -150,20 +159,20 @@ fn golden_text() -> String {
         ("seat", encode(&seat_row())),
         ("team key", keys::team(SiteId(7), TeamId(2))),
         ("team", encode(&team_row())),
-        ("lane key", keys::lane_facts(SiteId(7), 5)),
-        ("lane", encode(&LaneRow { need: need.clone(), front: 990, queued: 6, spread: vec![(3, 6)] })),
+        ("lane key", keys::lane_row(SiteId(7), 5)),
+        ("lane", encode(&LaneRow { need: need.clone(), front: 990, queued: 6, buckets: vec![(3, 6)] })),
         ("queued key", keys::queued(SiteId(7), 5, 990)),
         ("queued", encode(&QueuedRow { session: SESSION, conversation: 3, since_ms: 9, part: 1 })),
-        ("want key", keys::want(SiteId(7), SESSION)),
+        ("want key", keys::request(SiteId(7), SESSION)),
         ("want queued", want(PlaceRow::Queued { lane: 5 })),
         ("want aside", want(PlaceRow::Aside { until_ms: 1_763_700_000_000 })),
         ("want offered", want(PlaceRow::Offered { agent: AGENT, offer: 41, until_ms: 1_763_700_000_000 })),
         ("want assigned", want(PlaceRow::Assigned { agent: AGENT, offer: 41, turn: 42 })),
-        ("due key", keys::due(1_763_700_000_000, SiteId(7), SESSION)),
-        ("due missed", encode(&DueRow::Missed { offer: 41 })),
-        ("due again", encode(&DueRow::Again)),
-        ("due absent", encode(&DueRow::Absent { since_ms: 9 })),
-        ("due wake", encode(&DueRow::Wake { conversation: 3, part: 2 })),
+        ("due key", keys::timer(1_763_700_000_000, SiteId(7), SESSION)),
+        ("due missed", encode(&TimerRow::Missed { offer: 41 })),
+        ("due again", encode(&TimerRow::Again)),
+        ("due absent", encode(&TimerRow::Absent { since_ms: 9 })),
+        ("due wake", encode(&TimerRow::Wake { conversation: 3, part: 2 })),
         ("mail key", keys::mail(ShardId(2), 6)),
         ("item key", keys::item((SiteId(7), ItemKind::Macro, 300))),
         ("item", encode(&ItemRow { item: Item { name: "hello".into(), text: "{}".into() } })),
@@ -184,7 +193,7 @@ fn golden_text() -> String {
 /// The rows of features and format versions that were added after the first ones, in the order of the golden file.
 fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
     let features = attachment_lines().into_iter().chain(report_lines()).chain(archive_lines()).chain(email_lines());
-    let versions = features.chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
+    let versions = features.chain(outreach_lines()).chain(version_2_lines()).chain(version_3_lines());
     versions
         .chain(bot_lines())
         .chain(super::reports_sla::golden_lines())
@@ -229,7 +238,7 @@ fn the_state_hash_of_a_known_history_stays_the_same() {
 fn round_trips<T: Frozen + PartialEq + Debug>(row: &T) {
     let bytes = encode(row);
     assert_eq!(decode::<T>(&bytes).as_ref(), Ok(row));
-    // Bytes that are cut off or too long cause an error, and never another value.
+    // Truncated or oversized input must fail to decode, and never decode to another value.
     assert!(decode::<T>(&bytes[..bytes.len() - 1]).is_err());
     assert!(decode::<T>(&[bytes, vec![0]].concat()).is_err());
 }
@@ -238,7 +247,7 @@ fn cursors() -> impl Strategy<Value = CursorRow> {
     any::<(u64, u64)>().prop_map(|(received, read)| CursorRow { received, read })
 }
 
-fn sents() -> impl Strategy<Value = Vec<SentRow>> {
+fn sent_rows() -> impl Strategy<Value = Vec<SentRow>> {
     vec(any::<(u64, u64)>().prop_map(|(seq, ts_ms)| SentRow { seq, ts_ms }), 0..33)
 }
 
@@ -302,7 +311,7 @@ proptest! {
     }
 
     #[test]
-    fn device_rows_round_trip(last_n: u64, cids: u64, page in sents()) {
+    fn device_rows_round_trip(last_n: u64, cids: u64, page in sent_rows()) {
         page.iter().for_each(round_trips);
         round_trips(&PageRow { sent: page.clone() });
         round_trips(&DeviceRow { last_n, cids, page });
@@ -322,7 +331,7 @@ proptest! {
     #[test]
     fn desk_rows_round_trip(
         seats in vec(any::<(u64, bool, u32, u64)>(), 0..40),
-        (turn, next_ticket, front, queued, nudged) in any::<(u64, u64, u64, u64, bool)>(),
+        (turn, next_ticket, front, queued, scan_pending) in any::<(u64, u64, u64, u64, bool)>(),
         (session, conversation, place, assigned) in any::<(u128, u64, u32, bool)>(),
         skills in vec(".{0,9}", 0..4),
     ) {
@@ -333,21 +342,21 @@ proptest! {
         };
         seats.into_iter().map(|(agent, busy, open, turn): (u64, bool, u32, u64)| seat((agent.into(), busy, open, turn)))
             .for_each(|row| round_trips(&row));
-        round_trips(&LaneRow { need: need.clone(), front, queued, spread: vec![(front, 7), (queued, 1)] });
+        round_trips(&LaneRow { need: need.clone(), front, queued, buckets: vec![(front, 7), (queued, 1)] });
         round_trips(&team_row());
-        round_trips(&DeskRow { turn, next_ticket, nudged, ..desk_row() });
+        round_trips(&DeskRow { turn, next_ticket, scan_pending, ..desk_row() });
         round_trips(&QueuedRow { session: SessionId(session), conversation, since_ms: queued, part: turn });
         let agent = AgentId(u64::from(place));
         let place = if assigned { PlaceRow::Assigned { agent, offer: turn, turn: front } } else { PlaceRow::Queued { lane: place } };
-        round_trips(&WantRow { conversation, need, ticket: front, since_ms: queued, part: turn, place });
-        round_trips(&DueRow::Missed { offer: turn });
+        round_trips(&RequestRow { conversation, need, ticket: front, since_ms: queued, part: turn, place });
+        round_trips(&TimerRow::Missed { offer: turn });
         round_trips(&BotRow { asked_seq: turn, due_ms: front, missed: vec![front; queued as usize % 3], ..bot_row() });
         round_trips(&ItemRow { item: Item { name: "n".repeat(turn as usize % 9), text: "t".into() } });
         round_trips(&ResourceUsageRow { items: turn, bytes: front });
-        round_trips(&ChainRow { ts_ms: turn, seen: vec![SeenRow { act: front.into(), is_end: nudged, seq: turn }; queued as usize % 9], ..chain_row() });
+        round_trips(&ChainRow { ts_ms: turn, seen: vec![SeenRow { act: front.into(), is_end: scan_pending, seq: turn }; queued as usize % 9], ..chain_row() });
         round_trips(&audit_row());
         round_trips(&archived_row());
-        round_trips(&ObjectRow { name: "n".repeat(turn as usize % 9), since_ms: front, is_dropped: nudged });
+        round_trips(&ObjectRow { name: "n".repeat(turn as usize % 9), since_ms: front, is_dropped: scan_pending });
         round_trips(&AttachmentRow { made_ms: turn, seq: None, sent_ms: front, ..attachment_row() });
         round_trips(&StoredFileRow { bytes: front });
         round_trips(&ChunkRow { bytes: vec![7; turn as usize % 300] });
@@ -356,7 +365,7 @@ proptest! {
         round_trips(&RollupRow { labels: turn, ..rollup_row() });
         round_trips(&QuartersRow { later: vec![(3, rollup_row().figures); turn as usize % 3], ..quarters_row() });
         round_trips(&AgentTimeRow { since_ms: turn, held: front, ..agent_time_row() });
-        round_trips(&TalkRow { asked_ms: turn, waits_ms: front, team: None, ..talk_row() });
+        round_trips(&StatsRow { asked_ms: turn, waits_ms: front, team: None, ..stats_row() });
         round_trips(&EmailRow { email: Email { number: turn, due_ms: front, ..email() } });
         round_trips(&EmailPreferencesRow { asked: vec![(turn, front.into()); queued as usize % 9], ..email_preferences() });
         round_trips(&EmailProgressRow { version: turn, after: front, numbers: queued, missed: turn });

@@ -1,4 +1,4 @@
-//! Samples of the rows in `side_rows`, for the tests of stored bytes. See `golden`.
+//! Sample values of the rows in `side_rows`, for the tests in `golden`.
 
 use super::golden::{AGENT, AGENT_PARTY, SESSION};
 use crate::reports::rollup::RollupKey;
@@ -31,9 +31,9 @@ pub(super) fn agent_time_row() -> AgentTimeRow {
     AgentTimeRow { site: SiteId(7), since_ms, due_ms, state: SeatState::Busy, held: 3 }
 }
 
-pub(super) fn talk_row() -> TalkRow {
+pub(super) fn stats_row() -> StatsRow {
     let (team, agent) = (Some(TeamId(2)), Some(AGENT));
-    TalkRow {
+    StatsRow {
         opened_ms: 1_763_700_000_000,
         first_ms: 1_763_700_000_000,
         asked_ms: 1_763_700_000_001,
@@ -66,7 +66,7 @@ pub(super) fn audit_row() -> AuditRow {
     let act = AuditAct {
         act: 1 << 100,
         phase: AuditPhase::Done { begun: 299, status: 204 },
-        who: "key:crm".into(),
+        search_text: "key:crm".into(),
         role: "key".into(),
         address: "192.0.2.7".into(),
         node: "n3".into(),
@@ -99,11 +99,11 @@ pub(super) fn attachment_row() -> AttachmentRow {
     AttachmentRow { site, by, made_ms, pieces, done, seq: Some(300), sent_ms: 1_763_700_000_000, objects }
 }
 
-pub(super) fn reach_row() -> OutreachRow {
+pub(super) fn outreach_row() -> OutreachRow {
     let (trigger, ms) = ("hello".to_owned(), 1_763_700_000_000);
     OutreachRow {
         prompts: vec![PromptRow { trigger: trigger.clone(), ms, visit: 3 }],
-        said: Some(LastPromptRow { trigger, ms, seq: 251, team: Some(TeamId(2)) }),
+        last_prompt: Some(LastPromptRow { trigger, ms, seq: 251, team: Some(TeamId(2)) }),
         invite: Some(InviteRow { agent: AGENT, seq: 300, until_ms: ms }),
         invited_ms: vec![ms],
         declined_ms: ms,
@@ -120,7 +120,7 @@ pub(super) fn archive_lines() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-/// A sample e-mail, with a different value in each number.
+/// A sample email with a distinct value in each numeric field.
 pub(super) fn email() -> Email {
     let (kind, stage) = (EmailKind::Form, EmailStage::Dead);
     let (to, why) = ("a@b.example".to_owned(), "550".to_owned());
@@ -133,7 +133,7 @@ pub(super) fn email_preferences() -> EmailPreferencesRow {
 }
 
 pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
-    let course = EmailProgressRow { version: 300, after: 70_000, numbers: 251, missed: 9 };
+    let progress = EmailProgressRow { version: 300, after: 70_000, numbers: 251, missed: 9 };
     vec![
         ("email key", keys::email((SESSION, EmailKind::Form, 300))),
         ("email", encode(&EmailRow { email: email() })),
@@ -146,14 +146,14 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("legacy email key", keys::EMAIL_LEGACY.to_vec()),
         ("legacy email", encode(&LegacyEmailRow { until_ms: 300 })),
         ("email course key", keys::EMAIL_PROGRESS.to_vec()),
-        ("email course", encode(&course)),
+        ("email course", encode(&progress)),
     ]
 }
 
 pub(super) fn attachment_lines() -> Vec<(&'static str, Vec<u8>)> {
     let key = (SESSION, AttachmentId(300));
     vec![
-        ("due unsent", encode(&DueRow::Unsent { session: SESSION })),
+        ("due unsent", encode(&TimerRow::Unsent { session: SESSION })),
         ("attachment key", keys::attachment(key)),
         ("attachment", encode(&attachment_row())),
         ("attachment chunk key", keys::attachment_chunk((key.0, key.1, Variant::Thumbnail, 258))),
@@ -162,7 +162,7 @@ pub(super) fn attachment_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("attachment day", encode(&DayRow { day: 20_413, files: 9, bytes: 300 })),
         ("attachment usage key", keys::attachment_usage(SiteId(7))),
         ("attachment usage", encode(&UsageRow { files: 9, bytes: 300, moved: 4 })),
-        ("here key", keys::here((SiteId(7), 300, SESSION, AttachmentId(300)))),
+        ("here key", keys::local_file((SiteId(7), 300, SESSION, AttachmentId(300)))),
         ("here", encode(&StoredFileRow { bytes: 300 })),
     ]
 }
@@ -170,14 +170,14 @@ pub(super) fn attachment_lines() -> Vec<(&'static str, Vec<u8>)> {
 /// The rows of reports.
 pub(super) fn report_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![
-        ("due sweep", encode(&DueRow::Sweep)),
-        ("due stint", encode(&DueRow::AgentTime)),
+        ("due sweep", encode(&TimerRow::Sweep)),
+        ("due stint", encode(&TimerRow::AgentTime)),
         ("rollup key", keys::rollup(RollupKey { site: SiteId(7), kind: ReportKind::Agent, hour: 489_916, id: 300 })),
         ("rollup", encode(&rollup_row())),
         ("stint key", keys::agent_time(AGENT)),
         ("stint", encode(&agent_time_row())),
-        ("talk key", keys::talk(SESSION)),
-        ("talk", encode(&talk_row())),
+        ("talk key", keys::stats(SESSION)),
+        ("talk", encode(&stats_row())),
     ]
 }
 
@@ -189,8 +189,8 @@ pub(super) fn webhook_state() -> WebhookState {
     WebhookState { version, after, lags: vec![lag], dead: vec![letter], letters, dropped, missed }
 }
 
-pub(super) fn reach_lines() -> [(&'static str, Vec<u8>); 2] {
-    [("reach key", keys::reach(SESSION)), ("reach", encode(&reach_row()))]
+pub(super) fn outreach_lines() -> [(&'static str, Vec<u8>); 2] {
+    [("reach key", keys::outreach(SESSION)), ("reach", encode(&outreach_row()))]
 }
 
 pub(super) fn quarters_row() -> QuartersRow {
@@ -219,8 +219,8 @@ pub(super) fn bot_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("bot key", keys::bot(SESSION)),
         ("bot", encode(&bot_row())),
-        ("due bot", encode(&DueRow::Bot { bot: BotId(300), has_question: true })),
-        ("due bot restored", encode(&DueRow::BotRestored)),
+        ("due bot", encode(&TimerRow::Bot { bot: BotId(300), has_question: true })),
+        ("due bot restored", encode(&TimerRow::BotRestored)),
         ("bot device key", keys::device(SESSION, Party::Bot(BotId(300)), "d")),
         ("bot rollup key", rollup(ReportKind::Bot)),
         ("entry rollup key", rollup(ReportKind::Entry)),
@@ -248,7 +248,7 @@ pub(super) fn version_2_lines() -> Vec<(&'static str, Vec<u8>)> {
         labels: vec!["refund".into()],
         channel: Channel(1),
         score: 4,
-        who: "lin\nlin@example.com".into(),
+        search_text: "lin\nlin@example.com".into(),
     };
     vec![
         ("agent access key", keys::agent_access(AGENT)),

@@ -1,4 +1,4 @@
-//! Tests of the lists of conversations: their content and order, and that the index gives the same as reading every session.
+//! Tests the content and order of inbox lists, and that the index gives the same result as scanning every session.
 
 use super::world::*;
 use crate::inbox::{InboxFilter, InboxOrder, InboxPosition};
@@ -20,7 +20,7 @@ pub(super) const ALL: InboxFilter = InboxFilter {
     rating: None,
     from_ms: None,
     to_ms: None,
-    who: Vec::new(),
+    search_terms: Vec::new(),
 };
 
 fn filter(standings: &[Standing]) -> InboxFilter {
@@ -32,8 +32,8 @@ pub(super) fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit
     let (mut found, mut after) = (Vec::new(), None::<InboxPosition>);
     loop {
         let page = world.shard.inbox(&world.rows, filter, order, after, limit).unwrap();
-        assert!(page.places.len() <= limit && page.next.is_none_or(|next| after.is_none_or(|after| next > after)));
-        found.extend(page.places.iter().map(|place| place.session.0));
+        assert!(page.positions.len() <= limit && page.next.is_none_or(|next| after.is_none_or(|after| next > after)));
+        found.extend(page.positions.iter().map(|position| position.session.0));
         match page.next {
             Some(next) => after = Some(next),
             None => return found,
@@ -45,8 +45,8 @@ fn line(world: &World, id: u128) -> Option<InboxLine> {
     world.shard.inbox_line(&world.rows, SessionId(id)).unwrap()
 }
 
-/// The same list, made by reading every session.
-fn looked_through(world: &World, sessions: u128, filter: &InboxFilter, order: InboxOrder) -> Vec<u128> {
+/// Builds the same list by scanning every session.
+fn full_scan(world: &World, sessions: u128, filter: &InboxFilter, order: InboxOrder) -> Vec<u128> {
     let mut found: Vec<_> = (0..sessions)
         .filter_map(|id| Some((id, line(world, id)?)))
         .filter(|(_, line)| filter.standings.is_empty() || filter.standings.contains(&line.state))
@@ -68,7 +68,7 @@ fn looked_through(world: &World, sessions: u128, filter: &InboxFilter, order: In
     found.into_iter().map(|(_, _, id)| id).collect()
 }
 
-/// Checks that every list of a shard is the same as reading every session.
+/// Asserts that every list of a shard equals the result of scanning every session.
 pub(super) fn check(world: &World, sessions: u128) {
     let mut filters = vec![ALL, filter(&[Standing::Closed]), filter(&[Standing::Open, Standing::Waiting])];
     filters.push(InboxFilter { agent: Some(AgentId(1)), ..filter(&[Standing::Open, Standing::Snoozed]) });
@@ -77,7 +77,7 @@ pub(super) fn check(world: &World, sessions: u128) {
     filters.push(InboxFilter { from_ms: Some(1_020), to_ms: Some(1_060), ..ALL });
     for filter in filters {
         for order in [InboxOrder::Activity, InboxOrder::Wait] {
-            let expected = looked_through(world, sessions, &filter, order);
+            let expected = full_scan(world, sessions, &filter, order);
             for limit in [1, 3, 100] {
                 assert_eq!(list(world, &filter, order, limit), expected, "{filter:?} {order:?} by {limit}");
             }
@@ -85,10 +85,10 @@ pub(super) fn check(world: &World, sessions: u128) {
     }
     let counted: u64 = world.shard.inbox_counts(&world.rows, SITE).unwrap().iter().map(|count| count.count).sum();
     let open = filter(&[Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot]);
-    assert_eq!(counted, looked_through(world, sessions, &open, InboxOrder::Activity).len() as u64);
+    assert_eq!(counted, full_scan(world, sessions, &open, InboxOrder::Activity).len() as u64);
 }
 
-/// A shard with version 2 in force.
+/// A shard with version 2 active.
 fn world() -> World {
     let mut world = World::alone();
     world.apply(Command::SetShardVersion { version: 2 });
@@ -97,7 +97,7 @@ fn world() -> World {
     world
 }
 
-fn talk(world: &mut World, id: u128, texts: &[&str]) {
+fn send_messages(world: &mut World, id: u128, texts: &[&str]) {
     world.apply(open(id));
     for (text, n) in texts.iter().zip(1..) {
         world.apply(say(id, Party::Visitor, n, text));
@@ -106,11 +106,11 @@ fn talk(world: &mut World, id: u128, texts: &[&str]) {
 }
 
 #[test]
-fn a_line_says_who_waits_since_when_and_the_last_words() {
+fn line_shows_the_agent_waiting_time_and_last_message() {
     let mut world = world();
     world.apply(login(1));
     world.apply(presence(1, true));
-    talk(&mut world, 7, &["hello", "  where is\n my parcel? "]);
+    send_messages(&mut world, 7, &["hello", "  where is\n my parcel? "]);
     let waits = line(&world, 7).unwrap();
     assert_eq!((waits.state, waits.agent), (Standing::Open, Some(AgentId(1))));
     assert_eq!((&*waits.text, waits.by, waits.unread), ("where is my parcel?", Some(SaidBy::Visitor), 2));
@@ -124,13 +124,13 @@ fn a_line_says_who_waits_since_when_and_the_last_words() {
 }
 
 #[test]
-fn a_line_keeps_the_last_message_and_unread_count_behind_many_or_large_events() {
+fn line_finds_the_last_message_behind_many_or_large_events() {
     let mut world = world();
     let long = "x".repeat(14_000);
-    talk(&mut world, 1, &["my parcel"]);
-    talk(&mut world, 2, &["a", &long, &long, &long]);
-    talk(&mut world, 3, &["hello"; 25]);
-    talk(&mut world, 4, &["hello"; 130]);
+    send_messages(&mut world, 1, &["my parcel"]);
+    send_messages(&mut world, 2, &["a", &long, &long, &long]);
+    send_messages(&mut world, 3, &["hello"; 25]);
+    send_messages(&mut world, 4, &["hello"; 130]);
     for n in 0..50 {
         let act = Act::Label { label: "vip".into(), on: n % 2 == 0 };
         let (session, site, from) = (SessionId(1), Some(SITE), Party::System);
@@ -139,24 +139,24 @@ fn a_line_keeps_the_last_message_and_unread_count_behind_many_or_large_events() 
     for _ in 0..2 {
         assert_eq!(line(&world, 1).unwrap().text, "my parcel");
         assert_eq!([1, 2, 3, 4].map(|id| line(&world, id).unwrap().unread), [1, 4, 25, 100]);
-        world.chill();
+        world.checkpoint_and_evict();
     }
 }
 
 #[test]
 fn visitors_are_found_by_their_form_fields_but_not_by_their_page() {
     let mut world = world();
-    talk(&mut world, 1, &["hello"]);
+    send_messages(&mut world, 1, &["hello"]);
     let facts = [("order", "A-1001"), ("page", "/checkout"), ("phone", "+1 202 555 0147")];
     let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     world.apply(Command::About {
         session: SessionId(1),
         about: proto::model::desk::About { facts, ..Default::default() },
     });
-    world.chill();
+    world.checkpoint_and_evict();
     for (word, found) in [("a-1001", 1), ("2025550147", 1), ("checkout", 0)] {
         assert_eq!(
-            list(&world, &InboxFilter { who: vec![word.into()], ..ALL }, InboxOrder::Activity, 9).len(),
+            list(&world, &InboxFilter { search_terms: vec![word.into()], ..ALL }, InboxOrder::Activity, 9).len(),
             found,
             "{word}"
         );
@@ -164,38 +164,38 @@ fn visitors_are_found_by_their_form_fields_but_not_by_their_page() {
 }
 
 #[test]
-fn who_never_wrote_is_in_no_list_and_a_recalled_text_shows_nowhere() {
+fn silent_visitors_are_not_listed_and_recalled_text_is_hidden() {
     let mut world = world();
     world.apply(open(1));
     assert_eq!(line(&world, 1), None);
-    let asked = |site| world.shard.line_of(&world.rows, site, SessionId(1)).unwrap();
+    let line_in = |site| world.shard.line_of(&world.rows, site, SessionId(1)).unwrap();
     assert_eq!(
-        asked(SITE).map(|line| (line.state, line.conversation, line.text)),
+        line_in(SITE).map(|line| (line.state, line.conversation, line.text)),
         Some((Standing::Closed, 0, "".into()))
     );
-    assert_eq!(asked(SiteId(SITE.0 + 1)), None);
-    talk(&mut world, 2, &["my password is hunter2"]);
+    assert_eq!(line_in(SiteId(SITE.0 + 1)), None);
+    send_messages(&mut world, 2, &["my password is hunter2"]);
     let recall = Act::Recall { seq: 1 };
     let (session, from, cid) = (SessionId(2), Party::Visitor, "r".into());
     world.apply(Command::Act { session, site: None, from, device: "d".into(), n: 0, cid, act: recall });
     assert_eq!(line(&world, 2).unwrap().text, "");
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(list(&world, &ALL, InboxOrder::Activity, 9), [2]);
 }
 
 #[test]
-fn who_waits_longest_is_first_and_closed_ones_follow_by_time() {
+fn longest_wait_sorts_first_and_closed_ones_follow_by_time() {
     let mut world = world();
     for id in 1..=5 {
-        talk(&mut world, id, &["hello"]);
+        send_messages(&mut world, id, &["hello"]);
     }
     world.apply(say(1, Party::Visitor, 2, "anybody?"));
     world.apply(close(2, Party::System));
     world.apply(close(4, Party::System));
-    for chilled in [false, true] {
-        assert_eq!(list(&world, &ALL, InboxOrder::Wait, 2), [1, 3, 5, 4, 2], "chilled: {chilled}");
-        assert_eq!(list(&world, &ALL, InboxOrder::Activity, 2), [4, 2, 1, 5, 3], "chilled: {chilled}");
-        world.chill();
+    for evicted in [false, true] {
+        assert_eq!(list(&world, &ALL, InboxOrder::Wait, 2), [1, 3, 5, 4, 2], "evicted: {evicted}");
+        assert_eq!(list(&world, &ALL, InboxOrder::Activity, 2), [4, 2, 1, 5, 3], "evicted: {evicted}");
+        world.checkpoint_and_evict();
     }
 }
 
@@ -203,7 +203,7 @@ fn who_waits_longest_is_first_and_closed_ones_follow_by_time() {
 fn customers_are_found_by_part_of_a_name_an_address_or_an_attribute() {
     let mut world = world();
     for (id, name, value) in [(1, "name", "Lin Wei"), (2, "email", "ada@example.com"), (3, "plan", "Gold")] {
-        talk(&mut world, id, &["hello"]);
+        send_messages(&mut world, id, &["hello"]);
         let act = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: Some(value.into()) };
         let (session, cid) = (SessionId(id), "a".into());
         world.apply(Command::Act {
@@ -216,26 +216,26 @@ fn customers_are_found_by_part_of_a_name_an_address_or_an_attribute() {
             act,
         });
     }
-    for chilled in [false, true] {
+    for evicted in [false, true] {
         for (words, found) in
             [("lin", vec![1]), ("wei lin", vec![1]), ("example", vec![2]), ("gold", vec![3]), ("eve", vec![])]
         {
-            let filter = InboxFilter { who: words.split(' ').map(str::to_owned).collect(), ..ALL };
-            assert_eq!(list(&world, &filter, InboxOrder::Activity, 9), found, "{words}, chilled: {chilled}");
+            let filter = InboxFilter { search_terms: words.split(' ').map(str::to_owned).collect(), ..ALL };
+            assert_eq!(list(&world, &filter, InboxOrder::Activity, 9), found, "{words}, evicted: {evicted}");
         }
-        world.chill();
+        world.checkpoint_and_evict();
     }
 }
 
 #[test]
-fn what_was_stored_under_version_1_is_listed_once_version_2_is_in_force() {
+fn version_1_sessions_are_indexed_once_version_2_is_active() {
     let mut world = World::alone();
     for id in 0..6 {
-        talk(&mut world, id, &["hello"]);
+        send_messages(&mut world, id, &["hello"]);
     }
     (0..3).for_each(|id| drop(world.apply(close(id, Party::System))));
     world.settle();
-    world.chill();
+    world.checkpoint_and_evict();
     // One session is in memory only, and one has changed after it was written.
     world.apply(Command::Cursor { session: SessionId(4), party: Party::Visitor, received: 1, read: 1 });
     assert_eq!(world.rows.count(b'i'), 0);
@@ -245,7 +245,7 @@ fn what_was_stored_under_version_1_is_listed_once_version_2_is_in_force() {
     world.checkpoint();
     assert!(world.shard.has_inbox());
     check(&world, 6);
-    world.chill();
+    world.checkpoint_and_evict();
     check(&world, 6);
     assert_eq!(world.rows.count(b'i'), 6);
 }
@@ -254,16 +254,16 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn closed_conversations_cost_a_page_no_more_than_it_shows(count in 1..120_u128, limit in 1..20_usize) {
+    fn closed_conversations_are_paged_newest_first(count in 1..120_u128, limit in 1..20_usize) {
         let mut world = world();
         for id in 0..count {
-            talk(&mut world, id, &["hello"]);
+            send_messages(&mut world, id, &["hello"]);
             world.apply(close(id, Party::System));
         }
-        world.chill();
+        world.checkpoint_and_evict();
         let page = world.shard.inbox(&world.rows, &ALL, InboxOrder::Activity, None, limit).unwrap();
         let newest: Vec<u128> = (0..count).rev().take(limit).collect();
-        prop_assert_eq!(page.places.iter().map(|place| place.session.0).collect::<Vec<_>>(), newest);
+        prop_assert_eq!(page.positions.iter().map(|position| position.session.0).collect::<Vec<_>>(), newest);
         prop_assert_eq!(page.next.is_some(), count > limit as u128);
     }
 }

@@ -1,5 +1,5 @@
-//! Proves that mails between shards never give a visitor two agents and never lose a seat.
-//! They may be late, repeated, or in any order between pairs of shards.
+//! Proves that mail between shards never gives a visitor two agents and never loses a seat, even if it is delayed,
+//! duplicated, or reordered between pairs of shards.
 
 use super::steps::*;
 use super::world::*;
@@ -19,7 +19,7 @@ fn site_of(id: u64) -> SiteId {
 #[derive(Default)]
 pub(super) struct Cluster {
     pub worlds: BTreeMap<ShardId, World>,
-    pub said: BTreeMap<(SessionId, Party), u64>,
+    pub last_sent: BTreeMap<(SessionId, Party), u64>,
     /// Agents whose capacity was set lower than the number of their conversations.
     pub lowered: BTreeSet<AgentId>,
     acts: u64,
@@ -54,9 +54,9 @@ impl Cluster {
     }
 
     pub(super) fn say(&mut self, id: u128, from: Party) {
-        let n = self.said.get(&(SessionId(id), from)).copied().unwrap_or(0) + 1;
+        let n = self.last_sent.get(&(SessionId(id), from)).copied().unwrap_or(0) + 1;
         if matches!(self.apply(say(id, from, n, "x")).reply, Reply::Sent { dup: false, .. }) {
-            self.said.insert((SessionId(id), from), n);
+            self.last_sent.insert((SessionId(id), from), n);
         }
     }
 
@@ -73,7 +73,7 @@ impl Cluster {
         for (seq, message) in mails.into_iter().take((count + again) as usize) {
             let outcome = self.world(to).apply(Command::Inbox { from: ShardId(from), seq, message });
             assert_eq!(outcome.reply, Reply::Done);
-            assert!(seq > seen || outcome.effects.is_empty(), "a repeated mail did something");
+            assert!(seq > seen || outcome.effects.is_empty(), "a duplicate mail had an effect");
             new += usize::from(seq > seen);
         }
         new
@@ -96,7 +96,7 @@ impl Cluster {
                 self.apply(Command::Reassign { session, agent });
             }
             Step::Presence(agent, online) => drop(self.apply(presence(agent, online))),
-            Step::Says(agent, state) => {
+            Step::SetState(agent, state) => {
                 let agent = AgentId(agent);
                 self.apply(Command::AgentState { agent, state });
             }
@@ -120,13 +120,13 @@ impl Cluster {
                 self.world(from).apply(Command::OutboxAcked { to: ShardId(to), upto });
             }
             Step::Checkpoint(id) => self.world(id).checkpoint(),
-            Step::Chill(id) => self.world(id).chill(),
-            other => self.ruled_step(other),
+            Step::Evict(id) => self.world(id).checkpoint_and_evict(),
+            other => self.rule_step(other),
         }
     }
 
-    /// Runs a step that changes rules, or what agents and operators do to conversations.
-    fn ruled_step(&mut self, step: Step) {
+    /// Runs a step that changes rules, or in which an agent or operator acts on a conversation.
+    fn rule_step(&mut self, step: Step) {
         match step {
             Step::Team(team, rules) => {
                 for site in [SiteId(1), SiteId(2)] {
@@ -144,7 +144,7 @@ impl Cluster {
                 let team = (team > 0).then_some(TeamId(team));
                 self.apply(Command::Release { session: SessionId(id), by, seen: u64::MAX, team });
             }
-            Step::Hand(id, to) => self.hand(SessionId(id), AgentId(to)),
+            Step::Transfer(id, to) => self.transfer(SessionId(id), AgentId(to)),
             Step::Snooze(id, ms) => {
                 let held = self.open().into_iter().find(|((of, _), _)| of.0 == id);
                 let Some(((session, conversation), (_, Some(agent)))) = held else { return };
@@ -176,7 +176,7 @@ impl Cluster {
                 }
                 self.apply(Command::PutSeat { site: site_of(agent), agent: AgentId(agent), rules });
             }
-            other => unreachable!("{other:?} is no step of rules"),
+            other => unreachable!("{other:?} is not a rule step"),
         }
     }
 
@@ -187,7 +187,7 @@ impl Cluster {
         let command = Command::Act { session, site, from, device, n, cid, act };
         let first = self.apply(command.clone());
         let again = self.apply(command);
-        assert!(again.effects.is_empty(), "said again it did something: {first:?} {again:?}");
+        assert!(again.effects.is_empty(), "the retry had an effect: {first:?} {again:?}");
     }
 
     fn answer(&mut self, session: SessionId, agent: AgentId, how: u8) {
@@ -205,10 +205,10 @@ impl Cluster {
         let first = self.apply(command.clone());
         let again = self.apply(command);
         assert_eq!(first.reply, again.reply);
-        assert!(again.effects.is_empty(), "said again it did something: {again:?}");
+        assert!(again.effects.is_empty(), "the retry had an effect: {again:?}");
     }
 
-    fn hand(&mut self, session: SessionId, to: AgentId) {
+    fn transfer(&mut self, session: SessionId, to: AgentId) {
         let held = self.open().into_iter().find(|((id, _), _)| *id == session);
         let Some(((_, conversation), (site, Some(agent)))) = held.filter(|(_, (site, _))| *site == site_of(to.0))
         else {
@@ -219,10 +219,13 @@ impl Cluster {
         let command = Command::Hand { site, agent, session, conversation, part, to };
         let first = self.apply(command.clone());
         let again = self.apply(command);
-        assert!(first.reply == again.reply && again.effects.is_empty(), "said again: {first:?} {again:?}");
+        assert!(
+            first.reply == again.reply && again.effects.is_empty(),
+            "the retry had a different result: {first:?} {again:?}"
+        );
     }
 
-    /// Delivers mails until none waits anywhere.
+    /// Delivers mail until every outbox is drained.
     pub(super) fn settle(&mut self) {
         loop {
             let pairs = (1..=SHARDS).flat_map(|from| (1..=SHARDS).map(move |to| (from, to)));
@@ -244,16 +247,20 @@ impl Cluster {
         self.settle();
     }
 
-    /// The conversations that the agents' rows list, and their agents.
-    pub(super) fn believed(&self) -> BTreeMap<(SessionId, u64), AgentId> {
-        let mut believed = BTreeMap::new();
+    /// Returns the agent of each conversation according to the agents' rows.
+    pub(super) fn assignments_by_agents(&self) -> BTreeMap<(SessionId, u64), AgentId> {
+        let mut assignments_by_agents = BTreeMap::new();
         for agent in (0..AGENTS).map(AgentId) {
             let world = self.at(Target::Agent(agent));
-            for talk in world.shard.agent(&world.rows, agent).unwrap().unwrap().open {
-                assert_eq!(believed.insert(talk, agent), None, "two agents have conversation {talk:?}");
+            for conversation in world.shard.agent(&world.rows, agent).unwrap().unwrap().open {
+                assert_eq!(
+                    assignments_by_agents.insert(conversation, agent),
+                    None,
+                    "two agents have conversation {conversation:?}"
+                );
             }
         }
-        believed
+        assignments_by_agents
     }
 
     /// The open conversations by session, without snoozed ones.
@@ -266,20 +273,20 @@ impl Cluster {
         (0..SESSIONS).filter_map(|id| open(SessionId(id))).collect()
     }
 
-    /// Checks each session's history: a conversation is assigned before it is closed, only its agent writes, and seqs are gapless. Returns how often
-    /// a conversation went from one agent to another.
+    /// Checks each session's history: a conversation is assigned before it is closed, only its agent writes, and seqs
+    /// are gapless. Returns how often a conversation went from one agent to another.
     pub(super) fn check_histories(&self) -> usize {
         let mut moved = 0;
         for id in (0..SESSIONS).map(SessionId) {
             let world = self.at(Target::Session(id));
             let page = world.shard.history(&world.rows, id, HistoryRange::After(0), usize::MAX, usize::MAX).unwrap();
-            let (mut owner, mut closed, mut aside) = (None, 0, false);
+            let (mut owner, mut closed, mut is_snoozed) = (None, 0, false);
             for (event, seq) in page.unwrap().events.iter().zip(1..) {
                 assert_eq!(event.seq, seq);
                 match &event.body {
                     EventBody::Assigned { conversation, agent } => {
-                        assert_eq!(*conversation, closed + 1, "given too late");
-                        assert_ne!(owner, Some(*agent), "given twice");
+                        assert_eq!(*conversation, closed + 1, "assigned after it was closed");
+                        assert_ne!(owner, Some(*agent), "assigned to the same agent twice");
                         moved += usize::from(owner.replace(*agent).is_some());
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
@@ -288,15 +295,18 @@ impl Cluster {
                     EventBody::Encrypted(_) => panic!("nothing is encrypted"),
                     EventBody::Closed { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);
-                        (owner, closed, aside) = (None, *conversation, false);
+                        (owner, closed, is_snoozed) = (None, *conversation, false);
                     }
                     EventBody::Queued { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);
-                        assert!(owner.take().is_some() || std::mem::take(&mut aside), "nobody had it");
+                        assert!(
+                            owner.take().is_some() || std::mem::take(&mut is_snoozed),
+                            "the conversation had no agent"
+                        );
                     }
                     EventBody::Act { act: Act::Snooze { conversation, .. }, .. } => {
-                        assert!(*conversation == closed + 1 && owner.take().is_some(), "nobody had it");
-                        aside = true;
+                        assert!(*conversation == closed + 1 && owner.take().is_some(), "the conversation had no agent");
+                        is_snoozed = true;
                     }
                     EventBody::Act { act: Act::Reopen { conversation }, .. } => {
                         assert_eq!((*conversation, owner), (closed, None));
@@ -304,7 +314,7 @@ impl Cluster {
                     }
                     EventBody::Act { .. } => {}
                     EventBody::Message { from: Party::Agent(agent), .. } => {
-                        assert_eq!(owner, Some(*agent), "not theirs")
+                        assert_eq!(owner, Some(*agent), "an agent wrote in another agent's conversation")
                     }
                     EventBody::Message { .. } => {}
                 }
@@ -313,11 +323,11 @@ impl Cluster {
         moved
     }
 
-    /// Checks that sessions, agents and desks agree when no mail is under way.
+    /// Checks that sessions, agents and desks agree when no mail is in flight.
     pub(super) fn check_settled(&self) {
         let open = self.open();
-        let assigned = open.iter().filter_map(|(talk, (_, agent))| agent.map(|agent| (*talk, agent)));
-        assert_eq!(self.believed(), assigned.collect::<BTreeMap<_, _>>());
+        let assigned = open.iter().filter_map(|(conversation, (_, agent))| agent.map(|agent| (*conversation, agent)));
+        assert_eq!(self.assignments_by_agents(), assigned.collect::<BTreeMap<_, _>>());
         for site in [SiteId(1), SiteId(2)] {
             let world = self.at(Target::Desk(site));
             let desk = world.shard.desk(&world.rows, site).unwrap();
@@ -344,7 +354,7 @@ proptest! {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);
-            cluster.believed();
+            cluster.assignments_by_agents();
         }
         cluster.settle();
         assert_eq!(cluster.check_histories(), 0);
@@ -352,7 +362,7 @@ proptest! {
     }
 
     #[test]
-    fn offers_teams_and_breaks_leave_nobody_waiting_beside_room_and_exceed_no_capacity(steps in steps_with_rules()) {
+    fn offers_teams_and_breaks_serve_everyone_within_capacity(steps in steps_with_rules()) {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);
@@ -362,9 +372,10 @@ proptest! {
         check_everyone_is_served_by_the_rules(cluster);
     }
 
-    // While the mails of a transfer are under way, the old agent may still list a conversation in which they can no longer write.
+    // While the mails of a transfer are in flight, the old agent may still list a conversation in which they can no
+    // longer write.
     #[test]
-    fn a_conversation_that_an_operator_moves_has_one_agent_at_a_time_and_no_seat_is_lost(steps in steps()) {
+    fn reassignment_keeps_one_agent_at_a_time_and_loses_no_seat(steps in steps()) {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);
@@ -375,7 +386,7 @@ proptest! {
     }
 }
 
-/// Call this when no mail is under way: all agents come online, and everybody must be served.
+/// Brings all agents online, and asserts that every visitor is served. Call this when no mail is in flight.
 pub(super) fn check_everyone_is_served(mut cluster: Cluster) {
     cluster.check_settled();
     for agent in 0..AGENTS {
@@ -386,7 +397,8 @@ pub(super) fn check_everyone_is_served(mut cluster: Cluster) {
     assert!(cluster.open().values().all(|(_, agent)| agent.is_some()), "everyone is served in the end");
 }
 
-/// As `check_everyone_is_served`, with rules: time passes, all agents come online with enough room, and accept.
+/// Like `check_everyone_is_served`, but for runs with rules. Time passes, and all agents come online with enough
+/// capacity and accept their offers.
 pub(super) fn check_everyone_is_served_by_the_rules(mut cluster: Cluster) {
     cluster.step(Step::Site(0));
     // Declined conversations are offered again. Offers that nobody accepts wait until an agent changes their state.
@@ -398,7 +410,7 @@ pub(super) fn check_everyone_is_served_by_the_rules(mut cluster: Cluster) {
     for agent in 0..AGENTS {
         cluster.step(Step::Seat(agent, SEAT_DEFAULT));
         cluster.step(Step::Presence(agent, true));
-        cluster.step(Step::Says(agent, SeatState::Online));
+        cluster.step(Step::SetState(agent, SeatState::Online));
     }
     (1..3).for_each(|team| cluster.step(Step::Team(team, None)));
     cluster.settle();

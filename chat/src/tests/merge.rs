@@ -1,4 +1,4 @@
-//! Tests of merging a visitor's anonymous session into their own one.
+//! Tests of merging a visitor's anonymous session into their verified one.
 
 use super::world::*;
 use crate::{Effect, HistoryRange, Rejection, Reply, SessionView};
@@ -8,7 +8,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
 
 const ADA: Party = Party::Agent(AgentId(4));
-/// The session of the visitor's proven identity.
+/// The visitor's verified session.
 const OWN: SessionId = SessionId(2);
 const TOKEN: [u8; 32] = [1; 32];
 
@@ -30,8 +30,8 @@ fn bodies(world: &World, id: u128) -> Vec<EventBody> {
     page.unwrap().unwrap().events.iter().map(|event| event.body.clone()).collect()
 }
 
-/// Session 1 belongs to an anonymous visitor who talks with Ada. Session 2 has a proven identity.
-fn with_talk() -> World {
+/// Session 1 belongs to an anonymous visitor who is chatting with Ada. Session 2 is verified.
+fn with_conversation() -> World {
     let mut world = World::alone();
     for id in [1, 3] {
         let (site, visitor) = (SITE, VisitorId(id));
@@ -45,8 +45,8 @@ fn with_talk() -> World {
 }
 
 #[test]
-fn what_was_open_goes_on_in_the_session_of_the_name_with_the_agent_who_had_it() {
-    let mut world = with_talk();
+fn open_conversation_continues_with_the_same_agent_after_a_merge() {
+    let mut world = with_conversation();
     let attribute = |world: &mut World, id, name: &str, value: &str| {
         let act = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: Some(value.into()) };
         let (device, cid) = ("d".into(), format!("{name} {id}").into());
@@ -60,28 +60,28 @@ fn what_was_open_goes_on_in_the_session_of_the_name_with_the_agent_who_had_it() 
     world.apply(Command::About { session: session(1), about: about.clone() });
     let head = view(&world, 1).head;
     assert_eq!(view(&world, 1).open.unwrap().agent, Some(AgentId(4)));
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "again");
     world.settle();
     let (before, own) = (view(&world, 1), view(&world, 2));
     assert_eq!((before.open, before.merged_into, before.head), (None, Some(OWN), head + 1));
     assert_eq!((own.merged.as_slice(), own.open.unwrap().agent), (&[session(1)][..], Some(AgentId(4))));
     let of_visitor: Vec<_> = own.attributes.iter().map(|(_, name, value)| (name.as_str(), value.as_str())).collect();
-    assert_eq!(of_visitor, [("plan", "pro"), ("size", "9")], "what was known of the name goes before");
+    assert_eq!(of_visitor, [("plan", "pro"), ("size", "9")], "attributes of the verified session take precedence");
     assert_eq!(own.facts, about.facts);
-    let told = bodies(&world, 2);
+    let events = bodies(&world, 2);
     let is_merge = |body: &&EventBody| matches!(body, EventBody::Act { act: Act::Merge { session: earlier, upto }, .. } if (*earlier, *upto) == (session(1), head + 1));
-    assert_eq!(told.iter().filter(is_merge).count(), 1, "{told:?}");
+    assert_eq!(events.iter().filter(is_merge).count(), 1, "{events:?}");
     assert!(matches!(bodies(&world, 1).last(), Some(EventBody::Closed { reason, .. }) if reason == "merged"));
     let agent = world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap();
-    assert_eq!(agent.open, [(OWN, 1)], "the seat is free of the other one");
+    assert_eq!(agent.open, [(OWN, 1)], "the old conversation no longer occupies the seat");
 }
 
 #[test]
-fn a_merge_takes_over_no_email_address() {
-    let mut world = with_talk();
+fn merge_does_not_copy_the_email_address() {
+    let mut world = with_conversation();
     world.apply(Command::SetShardVersion { version: 4 });
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some("first@example.com".into()) };
     let (device, cid) = ("d".into(), "c".into());
@@ -96,18 +96,18 @@ fn a_merge_takes_over_no_email_address() {
 }
 
 #[test]
-fn only_who_holds_the_token_of_a_session_without_a_name_merges_it_and_once() {
-    let mut world = with_talk();
+fn merge_needs_the_anonymous_sessions_token_and_happens_once() {
+    let mut world = with_conversation();
     let other = SessionId(3);
     assert_eq!(world.reply(merge([7; 32])), Reply::Rejected(Rejection::NotYours));
     let unknown = Command::Merge { session: session(8), token: TOKEN, into: OWN };
     assert_eq!(world.reply(unknown), Reply::Rejected(Rejection::UnknownSession));
-    let named = Command::Merge { session: OWN, token: [9; 32], into: other };
-    assert_eq!(world.reply(named), Reply::Rejected(Rejection::NotYours));
+    let verified = Command::Merge { session: OWN, token: [9; 32], into: other };
+    assert_eq!(world.reply(verified), Reply::Rejected(Rejection::NotYours));
     let itself = Command::Merge { session: session(1), token: TOKEN, into: session(1) };
     assert_eq!(world.reply(itself), Reply::Rejected(Rejection::NotYours));
     let silent = Command::Merge { session: other, token: TOKEN, into: OWN };
-    assert_eq!(world.reply(silent), Reply::Done, "nothing was said there");
+    assert_eq!(world.reply(silent), Reply::Done, "an empty session has nothing to merge");
     assert_eq!(view(&world, 3).merged_into, None);
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     let again = Command::Merge { session: session(1), token: TOKEN, into: other };
@@ -116,15 +116,15 @@ fn only_who_holds_the_token_of_a_session_without_a_name_merges_it_and_once() {
     assert_eq!(view(&world, 2).merged, [session(1)]);
     // In version 1, a tab that did not learn of the merge can still write in the old session.
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "still here")), Reply::Sent { .. }));
-    let by_hand = Act::Merge { session: other, upto: 1 };
+    let forged = Act::Merge { session: other, upto: 1 };
     let (device, cid) = ("d".into(), "c".into());
-    let act = Command::Act { session: OWN, site: Some(SITE), from: ADA, device, n: 0, cid, act: by_hand };
+    let act = Command::Act { session: OWN, site: Some(SITE), from: ADA, device, n: 0, cid, act: forged };
     assert_eq!(world.reply(act), Reply::Rejected(Rejection::NotYours));
 }
 
 #[test]
-fn a_conversation_that_waits_keeps_waiting_under_the_name_and_one_that_is_open_there_goes_on() {
-    let mut world = with_talk();
+fn queued_conversation_joins_the_one_open_in_the_verified_session() {
+    let mut world = with_conversation();
     world.apply(close(1, ADA));
     world.apply(presence(4, false));
     world.settle();
@@ -134,7 +134,7 @@ fn a_conversation_that_waits_keeps_waiting_under_the_name_and_one_that_is_open_t
     world.apply(merge(TOKEN));
     world.settle();
     let own = view(&world, 2);
-    assert_eq!((own.conversations, own.open.map(|open| open.number)), (1, Some(1)), "one is enough");
+    assert_eq!((own.conversations, own.open.map(|open| open.number)), (1, Some(1)), "no second conversation is opened");
     assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 1);
     world.apply(presence(4, true));
     world.settle();
@@ -142,8 +142,8 @@ fn a_conversation_that_waits_keeps_waiting_under_the_name_and_one_that_is_open_t
 }
 
 #[test]
-fn who_was_not_heard_before_is_not_heard_under_the_name_either() {
-    let mut world = with_talk();
+fn block_carries_over_to_the_verified_session() {
+    let mut world = with_conversation();
     world.apply(Command::Block { session: session(1), until_ms: Some(1_000_000) });
     world.apply(merge(TOKEN));
     world.settle();
@@ -153,14 +153,14 @@ fn who_was_not_heard_before_is_not_heard_under_the_name_either() {
 }
 
 #[test]
-fn merging_ends_the_earlier_token_and_can_be_repeated() {
-    let mut world = with_talk();
+fn merge_revokes_the_old_token_and_can_be_retried() {
+    let mut world = with_conversation();
     world.apply(Command::SetShardVersion { version: 2 });
     let outcome = world.apply(merge(TOKEN));
     assert!(outcome.effects.contains(&Effect::LoggedOut { session: session(1), gone: vec![TOKEN] }));
     assert!(view(&world, 1).tokens.is_empty());
     world.settle();
-    assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "the answer was lost");
+    assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "a retry succeeds");
     assert_eq!(view(&world, 2).merged, [session(1)]);
     let elsewhere = Command::Merge { session: session(1), token: TOKEN, into: SessionId(3) };
     assert_eq!(world.reply(elsewhere), Reply::Rejected(Rejection::NotYours));

@@ -1,4 +1,4 @@
-//! Tests of sends: seqs, repetitions, refusals and history.
+//! Tests of sends: seqs, retries, refusals and history.
 
 use super::world::*;
 use crate::limits::{BLOCK_SEAL_EVENTS, CID_BYTES_MAX, DEVICE_BYTES_MAX, PAGE_SENDS, TEXT_BYTES_MAX};
@@ -40,7 +40,7 @@ fn a_repeated_numbered_send_gets_its_first_answer_for_ever() {
             let found = world.shard.find_sent(&world.rows, session(1), VISITOR, "d", n, "").unwrap();
             assert_eq!(found, Some((seq, ts_ms)));
         }
-        if round == 0 { world.checkpoint() } else { world.chill() }
+        if round == 0 { world.checkpoint() } else { world.checkpoint_and_evict() }
     }
     assert_eq!(world.shard.find_sent(&world.rows, session(1), VISITOR, "d", count + 1, "").unwrap(), None);
     assert_eq!(world.shard.find_sent(&world.rows, session(1), VISITOR, "e", 1, "").unwrap(), None);
@@ -62,7 +62,7 @@ fn a_repeated_unnumbered_send_gets_its_first_answer_for_ever() {
             let found = world.shard.find_sent(&world.rows, session(1), VISITOR, "d", 0, cid).unwrap();
             assert_eq!(found.map(|(seq, _)| seq), Some(index as u64 + 1));
         }
-        world.chill();
+        world.checkpoint_and_evict();
     }
     assert_eq!(world.rows.count(b'C'), 300);
 }
@@ -83,7 +83,7 @@ fn parties_and_devices_do_not_share_their_numbers() {
         attachments: Vec::new(),
     };
     assert!(matches!(world.reply(other.clone()), Reply::Sent { seq: 3, dup: false, .. }));
-    world.chill();
+    world.checkpoint_and_evict();
     assert!(matches!(world.reply(other), Reply::Sent { seq: 3, dup: true, .. }));
 }
 
@@ -97,7 +97,7 @@ fn a_gap_in_a_devices_numbers_is_refused_with_the_number_expected() {
 }
 
 #[test]
-fn what_is_malformed_is_refused_by_name() {
+fn malformed_send_is_rejected_with_a_specific_reason() {
     let mut world = with_session();
     let send = |device: &str, cid: &str, text: String| Command::Send {
         session: session(1),
@@ -130,7 +130,7 @@ fn what_is_malformed_is_refused_by_name() {
 }
 
 #[test]
-fn an_agent_speaks_only_in_a_conversation_that_is_theirs() {
+fn agent_can_write_only_in_their_own_conversation() {
     let mut world = with_session();
     let agent = Party::Agent(AgentId(4));
     assert_eq!(world.reply(say(1, agent, 1, "x")), Reply::Rejected(Rejection::ConversationClosed));
@@ -157,9 +157,9 @@ fn history_pages_are_gapless_in_both_directions_wherever_the_events_are() {
             world.checkpoint();
         }
     }
-    for chilled in [false, true] {
-        if chilled {
-            world.chill();
+    for evicted in [false, true] {
+        if evicted {
+            world.checkpoint_and_evict();
         }
         let read =
             |range, limit, bytes| world.shard.history(&world.rows, session(1), range, limit, bytes).unwrap().unwrap();
@@ -198,7 +198,7 @@ fn a_message_keeps_what_was_said_and_time_never_goes_back() {
     world.apply(say(1, VISITOR, 1, "later"));
     world.now_ms = 5;
     world.apply(say(1, VISITOR, 2, "earlier"));
-    world.chill();
+    world.checkpoint_and_evict();
     let page = world.shard.history(&world.rows, session(1), HistoryRange::Latest, 9, 9_999).unwrap().unwrap();
     assert_eq!(page.events[0].ts_ms, page.events[1].ts_ms);
     let expected = EventBody::Message {
@@ -217,7 +217,7 @@ fn a_message_keeps_what_was_said_and_time_never_goes_back() {
 #[test]
 fn a_warm_send_touches_no_row() {
     let mut world = with_session();
-    // The first send of an hour may read the roll-ups of that hour.
+    // The first send of an hour may read the rollups of that hour.
     world.apply(say_cid(1, VISITOR, "first", "hello"));
     let commands =
         [say(1, VISITOR, 1, "a"), say(1, VISITOR, 2, "b"), say_cid(1, VISITOR, "c", "d"), say(1, VISITOR, 1, "")];
@@ -242,7 +242,7 @@ fn a_refusal_is_the_answer_for_ever_and_uses_its_number() {
         world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
         if cold {
             world.checkpoint();
-            world.chill();
+            world.checkpoint_and_evict();
         }
         // Late copies do not become messages, and the next message is not mistaken for one of them.
         assert_eq!(world.reply(say(1, agent, 1, "too early")), no);
@@ -262,7 +262,7 @@ fn a_follower_has_the_same_state_and_keeps_no_effects() {
         follower.shard.apply_as_follower(&follower.rows, follower.now_ms, command).unwrap();
         assert_eq!(follower.shard.state_hash(), leader.shard.state_hash());
     }
-    // Once it leads, it tells only of what it applies from then on.
+    // After it becomes the leader, it emits effects only for new commands.
     let next = say(1, VISITOR, 2, "anybody there?");
     assert_eq!(follower.apply(next.clone()).effects, leader.apply(next).effects);
 }

@@ -1,5 +1,5 @@
-//! The tests of the whole crate, and what they share.
-//! Invariant: every random case can be repeated from its seed.
+//! The crate's tests and their shared helpers.
+//! Invariant: every random case can be reproduced from its seed.
 
 mod acts;
 mod agent_access;

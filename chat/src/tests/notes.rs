@@ -23,11 +23,11 @@ fn edit(from: Party, text: &str) -> Command {
 fn with_note(version: u16, note: Command) -> World {
     let mut world = World::alone();
     let upload = [chunk(1, 7, ADA, 0, b"scan".into()), done(1, 7, ADA, 4)];
-    let talk =
+    let setup =
         [Command::SetShardVersion { version }, open(1), say(1, Party::Visitor, 1, "hello"), close(1, Party::System)];
-    talk.into_iter().chain(upload).for_each(|command| drop(world.apply(command)));
+    setup.into_iter().chain(upload).for_each(|command| drop(world.apply(command)));
     assert!(matches!(world.reply(note), Reply::Sent { seq: 3, .. }));
-    world.chill();
+    world.checkpoint_and_evict();
     world
 }
 
@@ -51,7 +51,7 @@ fn note_with_file() -> Command {
 
 /// Whether any block of events contains the text.
 fn is_stored(world: &mut World, text: &str) -> bool {
-    world.chill();
+    world.checkpoint_and_evict();
     let mut blocks = world.rows.map.iter().filter(|(key, _)| key[0] == b'E');
     blocks.any(|(_, block)| block.windows(text.len()).any(|part| part == text.as_bytes()))
 }
@@ -78,7 +78,7 @@ fn editing_and_deleting_a_note_is_private_and_leaves_no_old_text_or_file() {
 }
 
 #[test]
-fn only_its_author_changes_a_note_and_only_from_version_4_on() {
+fn only_the_author_can_change_a_note_and_only_from_version_4() {
     for (version, from) in [(4, BEN), (4, Party::Visitor), (4, Party::System), (3, ADA)] {
         let mut world = with_note(version, plain_note());
         for command in [edit(from, "mine"), act(from, "r", Act::Recall { seq: 3 })] {
@@ -103,7 +103,7 @@ fn the_file_of_a_note_cannot_be_sent_to_the_visitor_and_is_erased_with_it() {
 }
 
 #[test]
-fn the_longest_emoji_is_a_reaction_from_version_4_on() {
+fn longest_emoji_is_a_valid_reaction_from_version_4() {
     for (version, is_sent) in [(3, false), (4, true)] {
         let react = act(
             Party::Visitor,

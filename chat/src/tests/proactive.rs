@@ -12,7 +12,7 @@ use proto::model::resources::ItemKind;
 const MINUTE_MS: u64 = 60_000;
 const TEAM: TeamId = TeamId(2);
 
-fn says(trigger: &str, again: Again, visit: u64) -> Command {
+fn fire(trigger: &str, again: Again, visit: u64) -> Command {
     let (trigger, text) = (trigger.to_owned(), "May I help?".to_owned());
     let prompt = Prompt { trigger, name: Some("Ada".into()), text, again, visit, team: Some(TEAM) };
     Command::Prompt { session: session(1), site: SITE, prompt: Box::new(prompt) }
@@ -28,7 +28,7 @@ fn invite(world: &World, agent: u64, cid: &str) -> Command {
     act(Party::Agent(AgentId(agent)), cid, Act::Invite { text: "May I help?".into(), until_ms })
 }
 
-fn visitor_says(cid: &str) -> Command {
+fn visitor_message(cid: &str) -> Command {
     say_cid(1, Party::Visitor, cid, "yes")
 }
 
@@ -37,7 +37,7 @@ fn head(world: &World) -> u64 {
 }
 
 /// Agents 4 and 5 are online.
-fn begun() -> World {
+fn with_agents() -> World {
     let mut world = World::alone();
     for command in [open(1), login(4), presence(4, true), login(5), presence(5, true)] {
         world.apply(command);
@@ -61,81 +61,81 @@ fn refused(refusal: Rejection) -> Reply {
 }
 
 #[test]
-fn a_trigger_speaks_in_its_place_and_opens_no_conversation() {
-    let mut world = begun();
-    let outcome = world.apply(says("shoes", Again::Never, 1));
+fn prompt_is_appended_without_opening_a_conversation() {
+    let mut world = with_agents();
+    let outcome = world.apply(fire("shoes", Again::Never, 1));
     assert_eq!((outcome.reply, event_count(&outcome.effects)), (Reply::Done, 1));
     let Some(Effect::Event { event, .. }) =
         outcome.effects.iter().find(|effect| matches!(effect, Effect::Event { .. }))
     else {
-        panic!("it tells nobody");
+        panic!("no event was emitted");
     };
-    let said = Act::Prompt { trigger: "shoes".into(), name: Some("Ada".into()), text: "May I help?".into() };
-    assert!(matches!(&event.body, EventBody::Act { from: Party::System, act, .. } if *act == said));
+    let expected = Act::Prompt { trigger: "shoes".into(), name: Some("Ada".into()), text: "May I help?".into() };
+    assert!(matches!(&event.body, EventBody::Act { from: Party::System, act, .. } if *act == expected));
     world.settle();
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     assert_eq!((view.head, view.open, view.conversations), (1, None, 0));
     assert_eq!(world.shard.waiting(&world.rows, SITE, 9).unwrap().1, 0);
     // The visitor's answer opens a conversation as usual, but its agent also sees the prompt.
-    assert!(matches!(world.reply(visitor_says("c1")), Reply::Sent { seq: 2, .. }));
+    assert!(matches!(world.reply(visitor_message("c1")), Reply::Sent { seq: 2, .. }));
     world.settle();
     assert!(agent(&world).is_some());
     assert_eq!(first_seq(&world), Some(1));
     // The next conversation answers no prompt.
     world.apply(close(1, Party::Visitor));
-    world.apply(visitor_says("c2"));
+    world.apply(visitor_message("c2"));
     world.settle();
     assert_eq!(first_seq(&world), Some(5));
 }
 
 #[test]
-fn a_trigger_speaks_as_often_as_it_may_whatever_is_in_memory() {
+fn trigger_frequency_is_enforced_across_evictions() {
     for (again, later_visit, later_day) in
         [(Again::Never, 1, 1), (Again::NextVisit, 2, 2), (Again::After { ms: 1_440 * MINUTE_MS }, 1, 2)]
     {
-        let mut world = begun();
+        let mut world = with_agents();
         for _ in 0..3 {
-            assert_eq!(world.reply(says("shoes", again, 1)), Reply::Done);
-            world.chill();
+            assert_eq!(world.reply(fire("shoes", again, 1)), Reply::Done);
+            world.checkpoint_and_evict();
             assert_eq!(head(&world), 1, "{again:?}");
         }
         world.now_ms += PROMPT_PAUSE_MS;
-        world.apply(says("shoes", again, 2));
+        world.apply(fire("shoes", again, 2));
         assert_eq!(head(&world), later_visit, "{again:?}");
         // A page from an earlier visit is still open.
-        world.apply(says("shoes", again, 1));
+        world.apply(fire("shoes", again, 1));
         assert_eq!(head(&world), later_visit, "{again:?}");
         world.now_ms += 1_441 * MINUTE_MS;
-        world.apply(says("shoes", again, 2));
+        world.apply(fire("shoes", again, 2));
         assert_eq!(head(&world), later_day, "{again:?}");
     }
 }
 
 #[test]
-fn nothing_is_said_by_triggers_that_is_not_their_turn() {
-    let mut world = begun();
-    world.apply(says("shoes", Again::Never, 1));
-    assert_eq!(world.reply(says("hats", Again::Never, 1)), refused(Rejection::TooOften));
+fn prompt_is_rejected_when_too_soon_invalid_or_unwanted() {
+    let mut world = with_agents();
+    world.apply(fire("shoes", Again::Never, 1));
+    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::TooOften));
     world.now_ms += PROMPT_PAUSE_MS;
     let foreign = |command| match command {
         Command::Prompt { session, prompt, .. } => Command::Prompt { session, site: SiteId(9), prompt },
         other => other,
     };
-    assert_eq!(world.reply(foreign(says("hats", Again::Never, 1))), refused(Rejection::SiteMismatch));
-    assert_eq!(world.reply(says("", Again::Never, 1)), refused(Rejection::ActInvalid));
-    world.apply(visitor_says("c1"));
-    assert_eq!(world.reply(says("hats", Again::Never, 1)), refused(Rejection::Talking));
+    assert_eq!(world.reply(foreign(fire("hats", Again::Never, 1))), refused(Rejection::SiteMismatch));
+    assert_eq!(world.reply(fire("", Again::Never, 1)), refused(Rejection::ActInvalid));
+    world.apply(visitor_message("c1"));
+    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::Talking));
     world.apply(close(1, Party::Visitor));
     world.apply(Command::Block { session: session(1), until_ms: Some(u64::MAX) });
-    assert_eq!(world.reply(says("hats", Again::Never, 1)), refused(Rejection::Blocked));
+    assert_eq!(world.reply(fire("hats", Again::Never, 1)), refused(Rejection::Blocked));
     // No client can send a prompt as an act.
     let forged = Act::Prompt { trigger: "hats".into(), name: None, text: "x".into() };
     assert_eq!(world.reply(act(Party::System, "c2", forged)), refused(Rejection::ActInvalid));
 }
 
 #[test]
-fn it_is_counted_how_often_a_trigger_spoke_and_was_answered() {
-    let mut world = begun();
+fn prompts_and_their_answers_are_counted_per_trigger() {
+    let mut world = with_agents();
     let put_resource = |text: Option<&str>| Command::PutResource {
         site: SITE,
         kind: ItemKind::Trigger,
@@ -146,61 +146,61 @@ fn it_is_counted_how_often_a_trigger_spoke_and_was_answered() {
         let items = world.shard.items(&world.rows, SITE, ItemKind::TriggerCount).unwrap();
         items.into_iter().map(|item| item.text).collect::<Vec<_>>()
     };
-    world.apply(says("shoes", Again::NextVisit, 1));
+    world.apply(fire("shoes", Again::NextVisit, 1));
     world.settle();
     assert!(counts(&world).is_empty(), "there is no such trigger");
     world.apply(put_resource(Some("{}")));
     for visit in 2..5 {
         world.now_ms += PROMPT_PAUSE_MS;
-        world.apply(says("shoes", Again::NextVisit, visit));
-        world.apply(says("shoes", Again::NextVisit, visit));
+        world.apply(fire("shoes", Again::NextVisit, visit));
+        world.apply(fire("shoes", Again::NextVisit, visit));
         world.settle();
     }
     assert_eq!(counts(&world), ["[3,0]"]);
-    world.apply(visitor_says("c1"));
-    world.apply(visitor_says("c2"));
+    world.apply(visitor_message("c1"));
+    world.apply(visitor_message("c2"));
     world.apply(close(1, Party::Visitor));
-    world.apply(visitor_says("c3"));
+    world.apply(visitor_message("c3"));
     world.settle();
     assert_eq!(counts(&world), ["[3,1]"]);
     // A message a day later does not count as an answer.
     world.apply(close(1, Party::Visitor));
     world.now_ms += PROMPT_PAUSE_MS;
-    world.apply(says("shoes", Again::NextVisit, 5));
+    world.apply(fire("shoes", Again::NextVisit, 5));
     world.now_ms += PROMPT_ANSWER_MS;
-    world.apply(visitor_says("c4"));
+    world.apply(visitor_message("c4"));
     world.settle();
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(counts(&world), ["[4,1]"]);
 }
 
 #[test]
-fn an_answer_is_for_the_team_of_the_trigger_unless_the_visitor_chose() {
-    let mut world = begun();
+fn reply_to_a_prompt_is_routed_to_the_triggers_team() {
+    let mut world = with_agents();
     let rules = TeamRules { name: "shoes".into(), ..TeamRules::default() };
     world.apply(Command::PutTeam { site: SITE, team: TEAM, rules: Some(rules) });
     let rules = SeatRules { teams: vec![TEAM], capacity: 9, channels: Vec::new(), skills: Vec::new() };
     world.apply(Command::PutSeat { site: SITE, agent: AgentId(5), rules });
-    world.apply(says("shoes", Again::Never, 1));
-    world.apply(visitor_says("c1"));
+    world.apply(fire("shoes", Again::Never, 1));
+    world.apply(visitor_message("c1"));
     world.settle();
     assert_eq!(agent(&world), Some(5));
 }
 
 #[test]
-fn one_of_two_agents_invites_and_the_visitors_answer_is_theirs() {
-    let mut world = begun();
+fn first_inviting_agent_wins_and_gets_the_reply() {
+    let mut world = with_agents();
     let (first, second) = (invite(&world, 5, "i5"), invite(&world, 4, "i4"));
     assert!(matches!(world.reply(first.clone()), Reply::Sent { seq: 1, dup: false, .. }));
     assert_eq!(world.reply(second.clone()), refused(Rejection::Invited));
-    // A repetition, because the answer was lost.
-    world.chill();
+    // The first agent retries, because the reply was lost.
+    world.checkpoint_and_evict();
     assert!(matches!(world.reply(first), Reply::Sent { seq: 1, dup: true, .. }));
     assert_eq!(world.reply(second.clone()), refused(Rejection::Invited));
-    assert_eq!(world.reply(says("shoes", Again::Never, 1)), refused(Rejection::Invited));
+    assert_eq!(world.reply(fire("shoes", Again::Never, 1)), refused(Rejection::Invited));
     world.settle();
     assert_eq!((agent(&world), head(&world)), (None, 1));
-    world.apply(visitor_says("c1"));
+    world.apply(visitor_message("c1"));
     world.settle();
     assert_eq!(agent(&world), Some(5));
     assert_eq!(world.reply(invite(&world, 4, "i4b")), refused(Rejection::Talking));
@@ -210,9 +210,9 @@ fn one_of_two_agents_invites_and_the_visitors_answer_is_theirs() {
 }
 
 #[test]
-fn the_answer_goes_the_usual_way_when_the_inviter_is_gone_or_it_comes_too_late() {
-    for (gone, late_ms) in [(true, 0), (false, 10 * MINUTE_MS)] {
-        let mut world = begun();
+fn reply_is_routed_normally_if_late_or_the_inviter_is_offline() {
+    for (is_offline, late_ms) in [(true, 0), (false, 10 * MINUTE_MS)] {
+        let mut world = with_agents();
         // Agent 5 had a conversation last, so agent 4 would normally be next.
         world.apply(open(2));
         let to_five = Command::Reassign { session: session(2), agent: AgentId(5) };
@@ -221,20 +221,20 @@ fn the_answer_goes_the_usual_way_when_the_inviter_is_gone_or_it_comes_too_late()
         world.apply(to_five);
         world.settle();
         world.apply(invite(&world, 5, "i5"));
-        if gone {
+        if is_offline {
             world.apply(presence(5, false));
             world.settle();
         }
         world.now_ms += late_ms;
-        world.apply(visitor_says("c1"));
+        world.apply(visitor_message("c1"));
         world.settle();
-        assert_eq!(agent(&world), Some(4), "gone: {gone}");
+        assert_eq!(agent(&world), Some(4), "offline: {is_offline}");
     }
 }
 
 #[test]
-fn a_visitor_who_declines_is_left_alone_for_a_while_and_nobody_is_invited_all_the_time() {
-    let mut world = begun();
+fn declining_pauses_invitations_and_a_daily_limit_applies() {
+    let mut world = with_agents();
     world.apply(invite(&world, 5, "i1"));
     let decline = |seq| Act::Decline { seq };
     assert_eq!(world.reply(act(Party::Agent(AgentId(4)), "d0", decline(1))), refused(Rejection::NotYours));
@@ -265,32 +265,32 @@ fn a_visitor_who_declines_is_left_alone_for_a_while_and_nobody_is_invited_all_th
 }
 
 #[test]
-fn what_was_said_before_a_conversation_that_was_opened_again_is_answered_by_nothing_behind_it() {
+fn prompt_before_a_reopen_is_not_answered_by_a_later_message() {
     for by_agent in [true, false] {
-        let mut world = begun();
-        world.apply(visitor_says("c1"));
+        let mut world = with_agents();
+        world.apply(visitor_message("c1"));
         world.settle();
         world.apply(close(1, Party::Visitor));
-        let first = if by_agent { invite(&world, 5, "i5") } else { says("shoes", Again::Never, 1) };
+        let first = if by_agent { invite(&world, 5, "i5") } else { fire("shoes", Again::Never, 1) };
         world.apply(first);
         let reopened = act(Party::Agent(AgentId(4)), "r", Act::Reopen { conversation: 1 });
         assert!(matches!(world.reply(reopened), Reply::Sent { .. }));
         world.settle();
         world.apply(close(1, Party::Visitor));
         let seq = head(&world) + 1;
-        world.apply(visitor_says("c2"));
+        world.apply(visitor_message("c2"));
         world.settle();
         assert_eq!(first_seq(&world), Some(seq), "by an agent: {by_agent}");
     }
 }
 
 #[test]
-fn what_was_said_first_is_forgotten_with_the_visitor() {
-    let mut world = begun();
-    world.apply(says("shoes", Again::Never, 1));
-    world.chill();
+fn erasing_a_visitor_deletes_their_prompt_history() {
+    let mut world = with_agents();
+    world.apply(fire("shoes", Again::Never, 1));
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'e'), 1);
     world.apply(Command::Erase { session: session(1), upto: u64::MAX, forget: true });
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'e'), 0);
 }

@@ -1,4 +1,4 @@
-//! Tests of the queue's list for agents, and of the position and waiting time that visitors see.
+//! Tests of the queue list that agents see, and of the position and waiting time that visitors see.
 
 use super::routing::{Desk, SALES, of};
 use super::world::*;
@@ -9,7 +9,7 @@ impl Desk {
     /// The position and waiting time of each session.
     fn places(&self, ids: impl IntoIterator<Item = u128>) -> Vec<(u128, u64, Option<u64>)> {
         let sessions: Vec<SessionId> = ids.into_iter().map(session).collect();
-        let places = self.world.shard.places(&self.world.rows, SITE, &sessions).unwrap();
+        let places = self.world.shard.positions(&self.world.rows, SITE, &sessions).unwrap();
         places.into_iter().map(|place| (place.session.0, place.position, place.wait_ms)).collect()
     }
 
@@ -24,7 +24,7 @@ fn urgent(priority: u8) -> Ask {
 }
 
 #[test]
-fn who_waits_is_told_the_position_and_the_list_is_in_the_same_order() {
+fn positions_match_the_order_of_the_queue_list() {
     let mut desk = Desk::new();
     for (id, priority) in [(1, 0), (2, 1), (3, 0), (4, 2), (5, 1)] {
         desk.want(id, urgent(priority));
@@ -37,23 +37,23 @@ fn who_waits_is_told_the_position_and_the_list_is_in_the_same_order() {
     assert!(listed.0.iter().all(|(id, since)| *since == 1_000 + *id as u64), "{listed:?}");
     assert_eq!(desk.listed(2), (listed.0[..2].to_vec(), 5));
     // Rows give the same answer.
-    desk.world.chill();
+    desk.world.checkpoint_and_evict();
     assert_eq!((desk.listed(10), desk.listed(2).0), (listed.clone(), listed.0[..2].to_vec()));
     desk.seat(1, 2, &[], &[]);
     assert_eq!(desk.places(order).iter().map(|place| (place.0, place.1)).collect::<Vec<_>>(), [(5, 1), (1, 2), (3, 3)]);
     assert_eq!(desk.listed(10).0, listed.0[2..]);
-    assert_eq!(desk.places([77]), [], "who does not wait has no place");
+    assert_eq!(desk.places([77]), [], "a session that is not queued has no position");
 }
 
 #[test]
-fn the_wait_follows_the_pace_of_the_team_and_an_offer_is_place_zero() {
+fn expected_wait_follows_the_team_pace_and_an_offer_is_position_0() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     (1..=10).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!(desk.places([1, 3]), [(1, 1, None), (3, 3, None)], "nobody knows yet");
+    assert_eq!(desk.places([1, 3]), [(1, 1, None), (3, 3, None)], "the pace is not known yet");
     desk.world.now_ms += 20_000;
     desk.seat(1, 1, &[SALES], &[]);
-    assert_eq!(desk.given(), [(1, 1, false)]);
+    assert_eq!(desk.assignments(), [(1, 1, false)]);
     let places = desk.places([1, 2, 4]);
     assert_eq!(places.iter().map(|place| (place.0, place.1)).collect::<Vec<_>>(), [(1, 0), (2, 1), (4, 3)]);
     let (one, three) = (places[1].2.unwrap(), places[2].2.unwrap());
@@ -68,16 +68,16 @@ fn the_wait_follows_the_pace_of_the_team_and_an_offer_is_place_zero() {
 }
 
 #[test]
-fn a_queue_of_a_hundred_thousand_knows_the_place_of_everybody() {
+fn positions_stay_accurate_in_a_queue_of_a_hundred_thousand() {
     let mut desk = Desk::new();
     (1..=100_000).for_each(|id| desk.want(id, Ask::default()));
-    // Every third visitor gives up.
+    // Every third visitor leaves.
     (1..=100_000).filter(|id| id % 3 == 0).for_each(|id| desk.done(id));
     let exact = |id: u128| id as u64 - id as u64 / 3;
     for id in [1, 2, 50_000, 77_777, 100_000] {
         assert_eq!(desk.places([id])[0].1, exact(id));
     }
-    desk.world.chill();
+    desk.world.checkpoint_and_evict();
     let reads = desk.world.rows.reads.get();
     for id in [1, 50_000, 77_777, 100_000] {
         let place = desk.places([id])[0].1;

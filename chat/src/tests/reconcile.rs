@@ -1,5 +1,5 @@
-//! Proves that shards from backups of different moments work together after they are reconciled. Sessions do not change, no conversation has two
-//! agents, no seat is lost, and nobody waits for ever.
+//! Proves that shards that were backed up at different times work together after reconciliation. Sessions do not
+//! change, no conversation has two agents, no seat is lost, and no visitor waits forever.
 
 use super::mails::{Cluster, check_everyone_is_served, check_everyone_is_served_by_the_rules};
 use super::steps::*;
@@ -14,23 +14,24 @@ use proto::ids::{AgentId, SessionId, ShardId};
 use proto::log::command::{Command, Mail, Party};
 use std::collections::BTreeMap;
 
-/// A backup of one shard, and the last sends that its sessions had answered.
-struct Cut {
+/// A backup of one shard, and the last sends that its sessions had acknowledged.
+struct Backup {
     rows: TestRows,
-    said: BTreeMap<(SessionId, Party), u64>,
+    last_sent: BTreeMap<(SessionId, Party), u64>,
 }
 
-fn cut(cluster: &mut Cluster, shard: u32) -> Cut {
+fn backup(cluster: &mut Cluster, shard: u32) -> Backup {
     let world = cluster.worlds.get_mut(&ShardId(shard)).unwrap();
     world.checkpoint();
     let rows = TestRows { map: world.rows.map.clone(), ..TestRows::default() };
     let home = |session: &SessionId| proto::log::command::Target::Session(*session).shard(SHARDS) == ShardId(shard);
-    let said = cluster.said.iter().filter(|((session, _), _)| home(session)).map(|(key, n)| (*key, *n)).collect();
-    Cut { rows, said }
+    let last_sent =
+        cluster.last_sent.iter().filter(|((session, _), _)| home(session)).map(|(key, n)| (*key, *n)).collect();
+    Backup { rows, last_sent }
 }
 
 /// All rows of sessions.
-fn of_sessions(rows: &TestRows) -> BTreeMap<Vec<u8>, Vec<u8>> {
+fn session_rows(rows: &TestRows) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let kinds = b"SEDPC";
     rows.map
         .iter()
@@ -39,28 +40,28 @@ fn of_sessions(rows: &TestRows) -> BTreeMap<Vec<u8>, Vec<u8>> {
         .collect()
 }
 
-fn restore(mut cuts: BTreeMap<ShardId, Cut>) -> Cluster {
+fn restore(mut backups: BTreeMap<ShardId, Backup>) -> Cluster {
     let mut all = Reconciliation::new(SHARDS);
-    cuts.values().for_each(|cut| all.read(&cut.rows).unwrap());
+    backups.values().for_each(|backup| all.read(&backup.rows).unwrap());
     let mut restored = Cluster::default();
-    for (shard, cut) in &mut cuts {
-        let before = of_sessions(&cut.rows);
-        let (changes, _) = all.changes(*shard, &cut.rows, &|id| Some(format!("agent {id}"))).unwrap();
-        cut.rows.write(changes);
-        assert_eq!(of_sessions(&cut.rows), before, "a session was touched");
-        assert_eq!(cut.rows.count(b'O'), 0);
+    for (shard, backup) in &mut backups {
+        let before = session_rows(&backup.rows);
+        let (changes, _) = all.changes(*shard, &backup.rows, &|id| Some(format!("agent {id}"))).unwrap();
+        backup.rows.write(changes);
+        assert_eq!(session_rows(&backup.rows), before, "a session row changed");
+        assert_eq!(backup.rows.count(b'O'), 0);
     }
-    for (id, Cut { rows, said }) in cuts {
+    for (id, Backup { rows, last_sent }) in backups {
         let shard = Shard::open(id, SHARDS, &rows).unwrap();
-        restored.said.extend(said);
+        restored.last_sent.extend(last_sent);
         restored.worlds.insert(id, World { shard, rows, now_ms: 100_000_000 });
     }
     restored
 }
 
-/// Checks that every send that was acknowledged before its shard's backup is still recognised by its number.
+/// Checks that every send that was acknowledged before its shard's backup is still recognized by its number.
 fn check_repeats(cluster: &mut Cluster) {
-    for ((session, party), last) in cluster.said.clone() {
+    for ((session, party), last) in cluster.last_sent.clone() {
         let shard = proto::log::command::Target::Session(session).shard(SHARDS);
         let world = cluster.worlds.get_mut(&shard).unwrap();
         for n in 1..=last {
@@ -70,9 +71,9 @@ fn check_repeats(cluster: &mut Cluster) {
     }
 }
 
-/// Found by the fuzz target `chat_state`: a restore overflowed when it counted on from a backup's numbers.
+/// The fuzz target `chat_state` found that a restore overflowed when it incremented a backup's counters.
 #[test]
-fn counters_of_a_backup_that_nobody_counted_are_corrupt_and_no_panic() {
+fn implausible_backup_counters_are_corrupt_and_do_not_panic() {
     let desk = DeskRow { next_ticket: u64::MAX, ..Desk::empty_row() };
     let open = vec![(session(1), 1)];
     let agent = AgentRow { version: u64::MAX, open, ..crate::agent::new(SITE, "Ada".into()) };
@@ -92,13 +93,13 @@ proptest! {
     fn shards_cut_at_any_moments_go_on_together_once_reconciled(
         before in steps(), after in steps_without_operator(), moments in prop::collection::vec(any::<prop::sample::Index>(), SHARDS as usize),
     ) {
-        let mut restored = restore(cuts_of(before, &moments));
+        let mut restored = restore(run_and_back_up(before, &moments));
         restored.check_settled();
         restored.check_histories();
         check_repeats(&mut restored);
         for step in after {
             restored.step(step);
-            restored.believed();
+            restored.assignments_by_agents();
         }
         restored.settle();
         restored.check_histories();
@@ -106,11 +107,11 @@ proptest! {
     }
 
     #[test]
-    fn teams_offers_and_transfers_go_on_after_a_restore(
+    fn teams_offers_and_transfers_work_after_a_restore(
         before in steps_with_rules(), after in steps_with_rules(), moments in prop::collection::vec(any::<prop::sample::Index>(), SHARDS as usize),
     ) {
-        let mut restored = restore(cuts_of(before, &moments));
-        // A desk that is older than its sessions may have a lower count than an agent has conversations.
+        let mut restored = restore(run_and_back_up(before, &moments));
+        // A desk that is older than its sessions may have a capacity below an agent's number of conversations.
         restored.lowered = (0..AGENTS).map(AgentId).collect();
         restored.check_settled();
         for step in after {
@@ -124,23 +125,23 @@ proptest! {
 }
 
 /// Runs the steps, and backs up each shard at its moment.
-fn cuts_of(before: Vec<Step>, moments: &[prop::sample::Index]) -> BTreeMap<ShardId, Cut> {
+fn run_and_back_up(before: Vec<Step>, moments: &[prop::sample::Index]) -> BTreeMap<ShardId, Backup> {
     let mut cluster = Cluster::new();
     let moments: Vec<usize> = moments.iter().map(|moment| moment.index(before.len() + 1)).collect();
-    let mut cuts = BTreeMap::new();
+    let mut backups = BTreeMap::new();
     for (at, step) in before.into_iter().map(Some).chain([None]).enumerate() {
         for shard in (1..=SHARDS).filter(|shard| moments[*shard as usize - 1] == at) {
-            cuts.insert(ShardId(shard), cut(&mut cluster, shard));
+            backups.insert(ShardId(shard), backup(&mut cluster, shard));
         }
         if let Some(step) = step {
             cluster.step(step);
         }
     }
-    cuts
+    backups
 }
 
 /// A session whose desk is on another shard.
-fn session_far_from_its_desk(cluster: &Cluster) -> (u128, u32, u32) {
+fn session_with_remote_desk(cluster: &Cluster) -> (u128, u32, u32) {
     let home = |id: u128| proto::log::command::Target::Session(SessionId(id)).shard(SHARDS).0;
     let desk = |id: u128| {
         let shard = proto::log::command::Target::Session(SessionId(id)).shard(SHARDS);
@@ -148,47 +149,49 @@ fn session_far_from_its_desk(cluster: &Cluster) -> (u128, u32, u32) {
         let site = world.shard.session(&world.rows, SessionId(id)).unwrap().unwrap().site;
         proto::log::command::Target::Desk(site).shard(SHARDS).0
     };
-    let id = (0..SESSIONS).find(|id| home(*id) != desk(*id)).expect("nine sessions do not all live beside their desks");
+    let id = (0..SESSIONS)
+        .find(|id| home(*id) != desk(*id))
+        .expect("one of nine sessions is on another shard than its desk");
     (id, home(id), desk(id))
 }
 
 #[test]
-fn a_mail_that_its_source_forgot_and_its_target_never_saw_is_told_by_the_rows() {
+fn mail_missing_from_both_backups_is_recovered_from_the_rows() {
     let mut cluster = Cluster::new();
-    let (id, home, desk) = session_far_from_its_desk(&cluster);
-    let mut cuts = BTreeMap::from([(ShardId(desk), cut(&mut cluster, desk))]);
+    let (id, home, desk) = session_with_remote_desk(&cluster);
+    let mut backups = BTreeMap::from([(ShardId(desk), backup(&mut cluster, desk))]);
     cluster.say(id, Party::Visitor);
     cluster.settle();
     cluster.step(Step::Acknowledge { from: home, to: desk });
     for shard in (1..=SHARDS).filter(|shard| *shard != desk) {
-        cuts.insert(ShardId(shard), cut(&mut cluster, shard));
+        backups.insert(ShardId(shard), backup(&mut cluster, shard));
     }
-    let mails = &cuts[&ShardId(home)].rows;
+    let mails = &backups[&ShardId(home)].rows;
     let waiting = Shard::open(ShardId(home), SHARDS, mails).unwrap().outbox_targets();
-    assert!(waiting.iter().all(|(to, _, _)| to.0 != desk), "the mail is in neither cut: {waiting:?}");
-    let mut restored = restore(cuts);
+    assert!(waiting.iter().all(|(to, _, _)| to.0 != desk), "the mail must be in neither backup: {waiting:?}");
+    let mut restored = restore(backups);
     (0..AGENTS).for_each(|agent| restored.step(Step::Presence(agent, true)));
     restored.settle();
     restored.check_settled();
-    assert!(restored.open()[&(SessionId(id), 1)].1.is_some(), "the visitor would wait for ever");
+    assert!(restored.open()[&(SessionId(id), 1)].1.is_some(), "the visitor would wait forever");
 }
 
 #[test]
-fn a_source_that_is_older_than_its_target_is_heard_again() {
+fn mail_is_accepted_from_a_sender_with_an_older_backup() {
     let mut cluster = Cluster::new();
-    let (id, home, desk) = session_far_from_its_desk(&cluster);
-    let mut cuts = BTreeMap::new();
+    let (id, home, desk) = session_with_remote_desk(&cluster);
+    let mut backups = BTreeMap::new();
     for shard in (1..=SHARDS).filter(|shard| *shard != desk) {
-        cuts.insert(ShardId(shard), cut(&mut cluster, shard));
+        backups.insert(ShardId(shard), backup(&mut cluster, shard));
     }
     cluster.say(id, Party::Visitor);
     cluster.settle();
-    cuts.insert(ShardId(desk), cut(&mut cluster, desk));
-    let mut restored = restore(cuts);
+    backups.insert(ShardId(desk), backup(&mut cluster, desk));
+    let mut restored = restore(backups);
     restored.say(id, Party::Visitor);
     let site = restored.open()[&(SessionId(id), 1)].0;
     let mail = Mail::Want { site, session: SessionId(id), conversation: 1, ask: Box::default() };
-    assert_eq!(restored.mails(home, desk, 0), [(1, mail.clone())], "its seqs begin anew");
+    assert_eq!(restored.mails(home, desk, 0), [(1, mail.clone())], "mail seqs restart at 1");
     let world = restored.worlds.get_mut(&ShardId(desk)).unwrap();
     assert_eq!(world.reply(Command::Inbox { from: ShardId(home), seq: 1, message: mail }), Reply::Done);
     (0..AGENTS).for_each(|agent| restored.step(Step::Presence(agent, true)));
@@ -198,11 +201,11 @@ fn a_source_that_is_older_than_its_target_is_heard_again() {
 }
 
 #[test]
-fn an_agent_who_came_after_its_shard_was_cut_keeps_the_conversation() {
+fn agent_missing_from_their_shards_backup_keeps_conversations() {
     let mut cluster = Cluster::new();
     let (agent, site) = (AgentId(77), proto::ids::SiteId(1));
     let home = proto::log::command::Target::Agent(agent).shard(SHARDS);
-    let mut cuts = BTreeMap::from([(home, cut(&mut cluster, home.0))]);
+    let mut backups = BTreeMap::from([(home, backup(&mut cluster, home.0))]);
     let world = cluster.worlds.get_mut(&home).unwrap();
     world.apply(Command::AgentLogin { agent, site, name: "late".into(), token: [1; 32] });
     world.apply(presence(agent.0, true));
@@ -212,12 +215,12 @@ fn an_agent_who_came_after_its_shard_was_cut_keeps_the_conversation() {
     }
     cluster.settle();
     for shard in (1..=SHARDS).filter(|shard| ShardId(*shard) != home) {
-        cuts.insert(ShardId(shard), cut(&mut cluster, shard));
+        backups.insert(ShardId(shard), backup(&mut cluster, shard));
     }
-    let restored = restore(cuts);
+    let restored = restore(backups);
     let world = &restored.worlds[&home];
     let held = restored.open().values().filter(|(_, of)| *of == Some(agent)).count();
-    assert!(held > 0, "no session far from the agent's shard was given: the test proved nothing");
+    assert!(held > 0, "the test needs a session on another shard that is assigned to the agent");
     let view = world.shard.agent(&world.rows, agent).unwrap().unwrap();
     assert_eq!((view.open.len(), view.name.as_str(), view.online), (held, "agent a77", false));
 }

@@ -1,4 +1,5 @@
-//! Tests of roll-ups with scripted days: exact figures, hours, limits and retention. See `reports_by_hand` for random days.
+//! Tests of rollups with scripted days: exact statistics, hours, limits and retention. See `reports_by_hand` for random
+//! days.
 
 use super::world::*;
 use crate::limits::{AGENT_TIME_MS_MAX, ROLLUP_HOURS_KEPT, ROLLUP_LABELS_MAX, ROLLUP_SWEEP_MAX};
@@ -31,7 +32,7 @@ fn rate(score: u8) -> Act {
     Act::Rate { conversation: 1, score, comment: String::new() }
 }
 
-/// The figures of every hour, as one page.
+/// The statistics of every hour, as one page.
 pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
     let end = hour_of(world.now_ms) + 1;
     let starts: Vec<u32> = (0..end).collect();
@@ -39,7 +40,7 @@ pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
     world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums
 }
 
-/// The figures of a range of hours.
+/// The statistics of a range of hours.
 pub(super) fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Figures {
     let (starts, from, end) = (vec![hours.start], hours.start, hours.end);
     let (id, now_ms) = (Some(id), world.now_ms);
@@ -67,8 +68,8 @@ fn of_label(world: &World, label: &str) -> Figures {
     world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums.pop().map(|sum| sum.figures).unwrap_or_default()
 }
 
-/// Number, sum and maximum.
-fn facts(times: &Times) -> (u64, u64, u64) {
+/// Returns the count, sum and maximum.
+fn summary(times: &Times) -> (u64, u64, u64) {
     (times.count, times.sum_ms, times.max_ms)
 }
 
@@ -87,7 +88,7 @@ impl World {
     }
 }
 
-/// A morning from 9:10 on; times are in minutes after 9:00. One visitor is served, one is transferred, and one gives up.
+/// A scripted morning, with times in minutes after 9:00. One visitor is served and transferred, and another one leaves.
 fn morning(cold: bool) -> World {
     let mut world = World::alone();
     let nine = 9 * HOUR_MS;
@@ -116,7 +117,7 @@ fn morning(cold: bool) -> World {
         (51, act(1, VISITOR, "3", rate(5))),
         (55, Command::AgentState { agent: AgentId(ANN), state: SeatState::Busy }),
         (55, presence(BOB, false)),
-        // The second visitor gives up after twenty minutes, in the next hour.
+        // The second visitor leaves after twenty minutes, in the next hour.
         (56, say(2, VISITOR, 1, "hello")),
         (76, close(2, VISITOR)),
     ];
@@ -125,14 +126,14 @@ fn morning(cold: bool) -> World {
         let reply = world.at(nine + minute * MINUTE_MS, command);
         assert!(!matches!(reply, Reply::Rejected(_)), "{minute}: {reply:?}");
         if cold {
-            world.chill();
+            world.checkpoint_and_evict();
         }
     }
     world
 }
 
 #[test]
-fn a_scripted_morning_has_exactly_its_figures() {
+fn scripted_morning_yields_exact_statistics() {
     for cold in [false, true] {
         let world = morning(cold);
         let site = all(&world, ReportKind::Site, 0);
@@ -140,7 +141,7 @@ fn a_scripted_morning_has_exactly_its_figures() {
         assert_eq!((site.assigned, site.transferred, site.requeued, site.reopened), (2, 1, 0, 0));
         assert_eq!((site.from_visitors, site.from_agents, site.from_system, site.labelled), (4, 3, 1, 1));
         let minutes = |times: &Times| {
-            let (count, sum_ms, max_ms) = facts(times);
+            let (count, sum_ms, max_ms) = summary(times);
             (count, sum_ms / MINUTE_MS, max_ms / MINUTE_MS)
         };
         assert_eq!(minutes(&site.wait), (1, 5, 5));
@@ -164,7 +165,7 @@ fn a_scripted_morning_has_exactly_its_figures() {
 }
 
 #[test]
-fn agents_time_is_split_at_the_hours_and_counts_while_it_goes_on() {
+fn agent_time_is_split_by_hour_and_includes_ongoing_time() {
     for cold in [false, true] {
         let world = morning(cold);
         let ann = |hour| between(&world, ReportKind::Agent, hour..hour + 1, ANN);
@@ -182,7 +183,7 @@ fn agents_time_is_split_at_the_hours_and_counts_while_it_goes_on() {
         let mut world = world;
         world.at(20 * HOUR_MS + 1, presence(BOB, true));
         if cold {
-            world.chill();
+            world.checkpoint_and_evict();
         }
         world.now_ms = 22 * HOUR_MS;
         assert_eq!(between(&world, ReportKind::Agent, 20..30, BOB).online_ms, 2 * HOUR_MS - 1);
@@ -191,7 +192,7 @@ fn agents_time_is_split_at_the_hours_and_counts_while_it_goes_on() {
 }
 
 #[test]
-fn a_team_has_what_waited_for_it_and_what_its_agents_did() {
+fn team_report_counts_its_queue_and_its_agents_work() {
     let mut world = World::alone();
     let about = proto::model::desk::About { team: Some(TeamId(7)), ..Default::default() };
     let rules = Some(TeamRules { name: "sales".into(), ..TeamRules::default() });
@@ -220,7 +221,7 @@ fn a_team_has_what_waited_for_it_and_what_its_agents_did() {
 }
 
 #[test]
-fn a_conversation_that_comes_back_waits_again_and_is_resolved_again() {
+fn reopened_conversation_counts_a_new_wait_and_resolution() {
     let mut world = World::alone();
     let steps = [
         (0, open(1)),
@@ -241,12 +242,12 @@ fn a_conversation_that_comes_back_waits_again_and_is_resolved_again() {
     assert_eq!((site.opened, site.reopened, site.closed, site.abandoned, site.unanswered), (1, 1, 2, 0, 1));
     assert_eq!((site.assigned, site.requeued, site.wait.count), (3, 1, 3));
     // The conversation took two minutes, and eleven after it was reopened. No response time was counted.
-    assert_eq!(facts(&site.resolution), (2, 13 * MINUTE_MS, 11 * MINUTE_MS));
+    assert_eq!(summary(&site.resolution), (2, 13 * MINUTE_MS, 11 * MINUTE_MS));
     assert_eq!((site.first_response.count, site.response.count), (0, 0));
 }
 
 #[test]
-fn a_visitor_to_whom_an_agent_writes_first_has_not_waited() {
+fn agent_initiated_conversation_counts_no_wait() {
     let mut world = World::alone();
     let steps = [
         (0, Command::SetShardVersion { version: 3 }),
@@ -265,8 +266,8 @@ fn a_visitor_to_whom_an_agent_writes_first_has_not_waited() {
     let site = all(&world, ReportKind::Site, 0);
     assert_eq!((site.opened, site.reopened, site.closed, site.abandoned, site.unanswered), (1, 0, 1, 0, 0));
     assert_eq!((site.assigned, site.wait.count, site.first_response.count), (1, 0, 0));
-    assert_eq!(facts(&site.response), (1, 2 * MINUTE_MS, 2 * MINUTE_MS));
-    assert_eq!(facts(&site.resolution), (1, 19 * MINUTE_MS, 19 * MINUTE_MS));
+    assert_eq!(summary(&site.response), (1, 2 * MINUTE_MS, 2 * MINUTE_MS));
+    assert_eq!(summary(&site.resolution), (1, 19 * MINUTE_MS, 19 * MINUTE_MS));
     assert_eq!(all(&world, ReportKind::Team, 0).opened, 1);
 }
 
@@ -278,14 +279,14 @@ fn a_repeated_command_counts_once() {
         world.apply(say(1, VISITOR, 1, "hello"));
         world.apply(act(1, Party::System, "label", label("vip", true)));
     }
-    world.chill();
+    world.checkpoint_and_evict();
     (0..5).for_each(|_| drop(world.apply(close(1, VISITOR))));
     let site = all(&world, ReportKind::Site, 0);
     assert_eq!((site.opened, site.closed, site.from_visitors, site.labelled), (1, 1, 1, 1));
 }
 
 #[test]
-fn a_day_begins_at_any_quarter_of_an_hour_since_version_3() {
+fn day_can_start_at_any_quarter_hour_from_version_3() {
     for cold in [false, true] {
         let evening = |version: u16| {
             let mut world = World::alone();
@@ -303,7 +304,7 @@ fn a_day_begins_at_any_quarter_of_an_hour_since_version_3() {
             for (minute, command) in steps {
                 world.at(minute * MINUTE_MS, command);
                 if cold {
-                    world.chill();
+                    world.checkpoint_and_evict();
                 }
             }
             world
@@ -326,7 +327,7 @@ fn a_day_begins_at_any_quarter_of_an_hour_since_version_3() {
 }
 
 #[test]
-fn many_messages_of_an_hour_are_one_row_at_the_next_checkpoint() {
+fn messages_of_one_hour_share_one_rollup_row() {
     let mut world = World::alone();
     world.apply(open(1));
     world.apply(say(1, VISITOR, 1, "hello"));
@@ -350,7 +351,7 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
             world.apply(act(id, Party::System, "l", label(&format!("label {id}"), true)));
             world.apply(close(id, VISITOR));
             if cold {
-                world.chill();
+                world.checkpoint_and_evict();
             }
         }
         let sums = of_hours(&world, ReportKind::Label);
@@ -362,7 +363,7 @@ fn labels_beyond_the_limit_of_an_hour_are_counted_together() {
 }
 
 #[test]
-fn what_is_older_than_four_hundred_days_is_swept_in_bounded_steps() {
+fn rollups_older_than_400_days_are_deleted_in_batches() {
     for cold in [false, true] {
         let mut world = World::alone();
         let many = ROLLUP_SWEEP_MAX as u64 + 100;
@@ -374,7 +375,7 @@ fn what_is_older_than_four_hundred_days_is_swept_in_bounded_steps() {
             world.apply(presence(id, true));
             world.apply(presence(id, false));
             if cold && id % 100 == 0 {
-                world.chill();
+                world.checkpoint_and_evict();
             }
         }
         world.settle();
@@ -383,11 +384,11 @@ fn what_is_older_than_four_hundred_days_is_swept_in_bounded_steps() {
         world.now_ms = u64::from(ROLLUP_HOURS_KEPT) * HOUR_MS;
         // Other timers are due by then, too.
         (0..5).for_each(|_| drop(world.apply(Command::Tick)));
-        assert_eq!(rows(&world), many, "it is as old as may be");
+        assert_eq!(rows(&world), many, "rollups at the retention limit are kept");
         world.now_ms += HOUR_MS;
         world.apply(say(1, VISITOR, 2, "there again"));
         if cold {
-            world.chill();
+            world.checkpoint_and_evict();
         }
         world.now_ms += 2 * HOUR_MS;
         let mut left = Vec::new();
@@ -396,33 +397,33 @@ fn what_is_older_than_four_hundred_days_is_swept_in_bounded_steps() {
             left.push(rows(&world));
             assert!(left.len() < 5, "{left:?}");
             if cold {
-                world.chill();
+                world.checkpoint_and_evict();
             }
         }
         // The rows of the site and its team are deleted first.
         assert_eq!(left, [many + 2 - ROLLUP_SWEEP_MAX as u64, 0]);
         let from_now_on = all(&world, ReportKind::Site, 0);
         assert_eq!((from_now_on.from_visitors, from_now_on.opened), (1, 1));
-        world.chill();
+        world.checkpoint_and_evict();
         assert_eq!(world.rows.count(b'a'), 1);
     }
 }
 
 #[test]
-fn an_agent_who_never_goes_is_counted_in_bounded_steps() {
+fn always_online_agent_is_counted_in_bounded_steps() {
     let mut world = World::alone();
     world.apply(login(ANN));
     world.at(HOUR_MS, presence(ANN, true));
     for week in 1..=3 {
         world.at(HOUR_MS + week * AGENT_TIME_MS_MAX, Command::Tick);
-        world.chill();
+        world.checkpoint_and_evict();
     }
     let weeks = (AGENT_TIME_MS_MAX / HOUR_MS) as usize;
     assert_eq!((world.rows.count(b'b'), world.rows.count(b'a')), (1, 2 * 3 * weeks));
     assert_eq!(all(&world, ReportKind::Agent, ANN).online_ms, 3 * AGENT_TIME_MS_MAX);
     world.at(HOUR_MS + 3 * AGENT_TIME_MS_MAX + 5, presence(ANN, false));
     assert_eq!(all(&world, ReportKind::Agent, ANN).online_ms, 3 * AGENT_TIME_MS_MAX + 5);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.rows.count(b'b'), 0);
 }
 

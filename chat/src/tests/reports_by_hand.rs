@@ -1,4 +1,5 @@
-//! Proves that roll-ups are correct: counts random days a second time, from the events and from the state of agents after every command.
+//! Proves that rollups are correct by recounting random days independently, from the events and from the agents' state
+//! after every command.
 
 use super::reports::{act, agent, label, of_hours};
 use super::world::*;
@@ -27,7 +28,7 @@ enum Step {
     Deliver,
     Settle,
     Tick,
-    Chill,
+    Evict,
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -52,27 +53,27 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         5 => Just(Step::Deliver),
         5 => Just(Step::Settle),
         2 => Just(Step::Tick),
-        3 => Just(Step::Chill),
+        3 => Just(Step::Evict),
     ];
     prop::collection::vec(step, 1..90)
 }
 
-/// The figures by kind, hour, and number or label.
-type Sheet = BTreeMap<(ReportKind, u32, String), Figures>;
+/// The statistics by kind, hour, and number or label.
+type Totals = BTreeMap<(ReportKind, u32, String), Figures>;
 
 #[derive(Default)]
-struct ByHand {
-    sheet: Sheet,
+struct Model {
+    totals: Totals,
     /// The state of each agent, and since when.
     seen: BTreeMap<AgentId, (u64, SeatState, u64)>,
 }
 
-impl ByHand {
+impl Model {
     fn figures(&mut self, kind: ReportKind, ms: u64, of: String) -> &mut Figures {
-        self.sheet.entry((kind, hour_of(ms), of)).or_default()
+        self.totals.entry((kind, hour_of(ms), of)).or_default()
     }
 
-    /// Adds to the figures of the site and of the agent.
+    /// Adds to the statistics of the site and of the agent.
     fn add(&mut self, ms: u64, agent: Option<AgentId>, add: impl Fn(&mut Figures)) {
         add(self.figures(ReportKind::Site, ms, String::new()));
         if let Some(agent) = agent {
@@ -80,12 +81,12 @@ impl ByHand {
         }
     }
 
-    fn under(&mut self, ms: u64, labels: &BTreeSet<String>, add: impl Fn(&mut Figures)) {
+    fn add_to_labels(&mut self, ms: u64, labels: &BTreeSet<String>, add: impl Fn(&mut Figures)) {
         labels.iter().for_each(|label| add(self.figures(ReportKind::Label, ms, label.clone())));
     }
 
-    /// Counts the time hour by hour, because going minute by minute would be too slow.
-    fn look(&mut self, world: &World, id: AgentId) {
+    /// Counts an agent's time hour by hour, because going minute by minute would be too slow.
+    fn observe_agent(&mut self, world: &World, id: AgentId) {
         let now_ms = world.now_ms;
         let Some(view) = world.shard.agent(&world.rows, id).unwrap() else { return };
         let state = if view.online { view.state } else { SeatState::Offline };
@@ -114,7 +115,7 @@ impl ByHand {
 
 /// The state of a conversation, derived from its events.
 #[derive(Default)]
-struct Told {
+struct Conversation {
     is_open: bool,
     opened_ms: u64,
     /// When it was opened, as long as no agent has written.
@@ -132,18 +133,18 @@ struct Told {
     for_labels: Figures,
 }
 
-impl Told {
-    fn hear(&mut self, hand: &mut ByHand, event: &Event) {
+impl Conversation {
+    fn replay(&mut self, model: &mut Model, event: &Event) {
         let now = event.ts_ms;
         match &event.body {
-            EventBody::Message { from, .. } => self.message(hand, now, *from),
+            EventBody::Message { from, .. } => self.message(model, now, *from),
             EventBody::Assigned { agent, .. } => {
                 if let Some(before) = self.holder {
-                    hand.add(now, Some(before), |figures| figures.transferred += 1);
+                    model.add(now, Some(before), |figures| figures.transferred += 1);
                 }
                 let waited = self.waits_ms.take().map(|since| now - since);
                 (self.holder, self.last, self.is_served, self.snoozed) = (Some(*agent), Some(*agent), true, None);
-                hand.add(now, Some(*agent), |figures| {
+                model.add(now, Some(*agent), |figures| {
                     figures.assigned += 1;
                     waited.into_iter().for_each(|ms| figures.wait.add(ms));
                 });
@@ -151,12 +152,12 @@ impl Told {
             }
             EventBody::Queued { .. } => {
                 if let Some(before) = self.holder.take() {
-                    hand.add(now, Some(before), |figures| figures.requeued += 1);
+                    model.add(now, Some(before), |figures| figures.requeued += 1);
                 }
                 (self.snoozed, self.waits_ms) = (None, Some(now));
             }
-            EventBody::Closed { .. } => self.closed(hand, now),
-            EventBody::Act { from, act, .. } => self.act(hand, now, *from, act),
+            EventBody::Closed { .. } => self.closed(model, now),
+            EventBody::Act { from, act, .. } => self.act(model, now, *from, act),
             EventBody::Gone
             | EventBody::Erased { .. }
             | EventBody::BotRecord { .. }
@@ -166,23 +167,24 @@ impl Told {
         }
     }
 
-    fn message(&mut self, hand: &mut ByHand, now: u64, from: Party) {
+    fn message(&mut self, model: &mut Model, now: u64, from: Party) {
         match from {
-            Party::System | Party::Bot(_) => hand.add(now, None, |figures| figures.from_system += 1),
+            Party::System | Party::Bot(_) => model.add(now, None, |figures| figures.from_system += 1),
             Party::Visitor => {
                 if !self.is_open {
                     let (first_ms, waits_ms) = (Some(now), Some(now));
-                    *self = Told { is_open: true, opened_ms: now, first_ms, waits_ms, ..Told::default() };
-                    hand.add(now, None, |figures| figures.opened += 1);
+                    *self =
+                        Conversation { is_open: true, opened_ms: now, first_ms, waits_ms, ..Conversation::default() };
+                    model.add(now, None, |figures| figures.opened += 1);
                 }
-                hand.add(now, self.holder, |figures| figures.from_visitors += 1);
+                model.add(now, self.holder, |figures| figures.from_visitors += 1);
                 self.for_labels.from_visitors += 1;
                 self.asked_ms.get_or_insert(now);
             }
             Party::Agent(_) => {
                 let (first, asked) = (self.first_ms.take(), self.asked_ms.take());
                 let (first, asked) = (first.map(|since| now - since), asked.map(|since| now - since));
-                hand.add(now, self.holder, |figures| {
+                model.add(now, self.holder, |figures| {
                     figures.from_agents += 1;
                     first.into_iter().for_each(|ms| figures.first_response.add(ms));
                     asked.into_iter().for_each(|ms| figures.response.add(ms));
@@ -194,8 +196,8 @@ impl Told {
         }
     }
 
-    fn closed(&mut self, hand: &mut ByHand, now: u64) {
-        let had = self.holder.take().or(self.snoozed.take());
+    fn closed(&mut self, model: &mut Model, now: u64) {
+        let assignee = self.holder.take().or(self.snoozed.take());
         let (lasted, is_abandoned) = (now - self.opened_ms, !self.is_served);
         let is_unanswered = !is_abandoned && self.first_ms.is_some();
         let add = |figures: &mut Figures| {
@@ -208,8 +210,8 @@ impl Told {
                 figures.resolution.add(lasted);
             }
         };
-        hand.add(now, had, add);
-        hand.under(now, &self.labels, |figures| {
+        model.add(now, assignee, add);
+        model.add_to_labels(now, &self.labels, |figures| {
             add(figures);
             figures.merge(&self.for_labels);
         });
@@ -220,24 +222,24 @@ impl Told {
         }
     }
 
-    fn act(&mut self, hand: &mut ByHand, now: u64, from: Party, act: &Act) {
+    fn act(&mut self, model: &mut Model, now: u64, from: Party, act: &Act) {
         match act {
             Act::Label { label, on: true } if self.labels.insert(label.clone()) => {
-                hand.add(now, None, |figures| figures.labelled += 1);
-                hand.under(now, &BTreeSet::from([label.clone()]), |figures| figures.labelled += 1);
+                model.add(now, None, |figures| figures.labelled += 1);
+                model.add_to_labels(now, &BTreeSet::from([label.clone()]), |figures| figures.labelled += 1);
             }
             Act::Label { label, on: false } => drop(self.labels.remove(label)),
             Act::Snooze { .. } => self.snoozed = self.holder.take(),
             Act::Reopen { conversation: 0 } => {
-                *self = Told { is_open: true, opened_ms: now, ..Told::default() };
-                hand.add(now, None, |figures| figures.opened += 1);
+                *self = Conversation { is_open: true, opened_ms: now, ..Conversation::default() };
+                model.add(now, None, |figures| figures.opened += 1);
             }
-            // The agent goes on with what they snoozed. The next event says that it waits.
+            // The agent wakes their snoozed conversation. The next event records that it is queued.
             Act::Reopen { .. } if self.snoozed.is_some() => {}
             Act::Reopen { .. } => {
                 let Party::Agent(agent) = from else { return };
                 (self.is_open, self.opened_ms, self.waits_ms, self.is_served) = (true, now, Some(now), true);
-                hand.add(now, Some(agent), |figures| figures.reopened += 1);
+                model.add(now, Some(agent), |figures| figures.reopened += 1);
             }
             Act::Rate { score, .. } => {
                 let before = self.rated;
@@ -246,8 +248,8 @@ impl Told {
                     before.into_iter().for_each(|(score, _)| figures.scores[usize::from(score) - 1] -= 1);
                     figures.scores[usize::from(*score) - 1] += 1;
                 };
-                hand.add(now, whose, add);
-                hand.under(now, &self.labels, add);
+                model.add(now, whose, add);
+                model.add_to_labels(now, &self.labels, add);
                 self.rated = Some((*score, whose));
             }
             _ => {}
@@ -257,14 +259,14 @@ impl Told {
 
 struct Day {
     world: World,
-    hand: ByHand,
+    model: Model,
     count: u64,
 }
 
 impl Day {
     fn apply(&mut self, command: Command) {
         self.world.apply(command);
-        (0..AGENTS).for_each(|id| self.hand.look(&self.world, AgentId(id)));
+        (0..AGENTS).for_each(|id| self.model.observe_agent(&self.world, AgentId(id)));
     }
 
     fn deliver(&mut self) -> bool {
@@ -288,11 +290,11 @@ impl Day {
             Step::Release(of, by) => {
                 self.apply(Command::Release { session: session(of), by, seen: u64::MAX / 4, team: None });
             }
-            Step::Act(of, from, mut what) => {
-                if let Act::Snooze { until_ms, .. } = &mut what {
+            Step::Act(of, from, mut action) => {
+                if let Act::Snooze { until_ms, .. } = &mut action {
                     *until_ms += self.world.now_ms;
                 }
-                self.apply(act(of, from, &cid, what));
+                self.apply(act(of, from, &cid, action));
             }
             Step::Presence(id, on) => self.apply(presence(id, on)),
             Step::State(id, state) => self.apply(Command::AgentState { agent: AgentId(id), state }),
@@ -300,24 +302,24 @@ impl Day {
             Step::Deliver => drop(self.deliver()),
             Step::Settle => while self.deliver() {},
             Step::Tick => self.apply(Command::Tick),
-            Step::Chill => self.world.chill(),
+            Step::Evict => self.world.checkpoint_and_evict(),
         }
     }
 
-    /// The figures from the roll-ups.
-    fn kept(&self) -> Sheet {
-        let mut sheet = Sheet::new();
+    /// The statistics from the rollups.
+    fn reported(&self) -> Totals {
+        let mut totals = Totals::new();
         for kind in [ReportKind::Site, ReportKind::Agent, ReportKind::Label] {
             for sum in of_hours(&self.world, kind) {
                 let of = match kind {
                     ReportKind::Agent => AgentId(sum.id as u64).to_string(),
                     _ => sum.label,
                 };
-                sheet.insert((kind, sum.stretch, of), sum.figures);
+                totals.insert((kind, sum.stretch, of), sum.figures);
             }
         }
-        sheet.retain(|_, figures| *figures != Figures::default());
-        sheet
+        totals.retain(|_, figures| *figures != Figures::default());
+        totals
     }
 }
 
@@ -325,30 +327,30 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn roll_ups_have_what_anybody_would_count_out_of_the_events(
+    fn rollups_match_an_independent_count_of_the_events(
         steps in steps(), version in prop_oneof![Just(1_u16), Just(3)],
     ) {
-        let mut day = Day { world: World::alone(), hand: ByHand::default(), count: 0 };
+        let mut day = Day { world: World::alone(), model: Model::default(), count: 0 };
         day.apply(Command::SetShardVersion { version });
         (0..SESSIONS).for_each(|id| day.apply(open(id)));
         (0..AGENTS).for_each(|id| day.apply(login(id)));
         for step in steps {
             day.step(step);
         }
-        (0..AGENTS).for_each(|id| day.hand.look(&day.world, AgentId(id)));
+        (0..AGENTS).for_each(|id| day.model.observe_agent(&day.world, AgentId(id)));
         for id in (0..SESSIONS).map(SessionId) {
             let page = day.world.shard.history(&day.world.rows, id, HistoryRange::After(0), usize::MAX, usize::MAX);
-            let mut told = Told::default();
-            page.unwrap().unwrap().events.iter().for_each(|event| told.hear(&mut day.hand, event));
+            let mut replayed = Conversation::default();
+            page.unwrap().unwrap().events.iter().for_each(|event| replayed.replay(&mut day.model, event));
         }
-        let mut sheet = std::mem::take(&mut day.hand.sheet);
-        sheet.retain(|_, figures| *figures != Figures::default());
-        let kept = day.kept();
-        for (place, figures) in &sheet {
-            prop_assert_eq!(kept.get(place), Some(figures), "{:?}", place);
+        let mut totals = std::mem::take(&mut day.model.totals);
+        totals.retain(|_, figures| *figures != Figures::default());
+        let reported = day.reported();
+        for (key, figures) in &totals {
+            prop_assert_eq!(reported.get(key), Some(figures), "{:?}", key);
         }
-        prop_assert_eq!(kept.len(), sheet.len());
-        day.world.chill();
-        prop_assert_eq!(day.kept(), kept);
+        prop_assert_eq!(reported.len(), totals.len());
+        day.world.checkpoint_and_evict();
+        prop_assert_eq!(day.reported(), reported);
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of SLA deadlines and figures, of visitors who left, and of reports by channel.
+//! Tests of SLA deadlines and statistics, of visitors who left, and of reports by channel.
 
 use super::reports::{act, agent, all, between};
 use super::world::*;
@@ -21,7 +21,8 @@ pub(super) const ANN: u64 = 4;
 pub(super) const MINUTE_MS: u64 = 60_000;
 const VIP: TeamId = TeamId(7);
 
-/// Ten minutes to the first response, or two for the team `VIP`, and twenty to each later one. The warning comes after half of that.
+/// The first response is due in ten minutes, or two for the team `VIP`, and each later one in twenty. The warning comes
+/// at half of that time.
 fn schedule(open: Option<Vec<(u64, u64)>>) -> SlaSchedule {
     let targets = SlaTargets { first_response_s: Some(600), next_response_s: Some(1_200) };
     let teams = vec![(VIP, SlaTargets { first_response_s: Some(120), next_response_s: None })];
@@ -73,7 +74,7 @@ impl World {
     }
 }
 
-/// First responses met and breached, and next responses met and breached.
+/// Returns the counts of first responses met and breached, and of next responses met and breached.
 pub(super) fn outcomes(world: &World, kind: ReportKind, id: u64) -> [u64; 4] {
     let mut figures = all(world, kind, id);
     let (&mut first_met, &mut first_breached) = figures.sla_mut(SlaTarget::FirstResponse);
@@ -158,17 +159,28 @@ fn sla_list_has_late_conversations_including_snoozed_ones() {
         world.play(restarts, steps);
         let now_ms = 12 * MINUTE_MS;
         assert_eq!(world.shard.sla_counts(&world.rows, SITE, now_ms).unwrap(), SlaCounts { at_risk: 2, breached: 1 });
-        let (site, standings, who) = (SITE, Vec::new(), Vec::new());
+        let (site, standings, search_terms) = (SITE, Vec::new(), Vec::new());
         let (agent, team, label, channel, rating, from_ms, to_ms, contacts) = Default::default();
-        let filter =
-            InboxFilter { site, standings, agent, team, label, channel, rating, from_ms, to_ms, who, contacts };
+        let filter = InboxFilter {
+            site,
+            standings,
+            agent,
+            team,
+            label,
+            channel,
+            rating,
+            from_ms,
+            to_ms,
+            search_terms,
+            contacts,
+        };
         let list = |state| {
             let (mut found, mut after) = (Vec::new(), None);
             loop {
                 let page =
                     world.shard.inbox_by_sla(&world.rows, (&filter, (state, now_ms)), InboxOrder::Activity, after, 1);
                 let page = page.unwrap();
-                found.extend(page.places.iter().map(|place| place.session.0));
+                found.extend(page.positions.iter().map(|position| position.session.0));
                 after = page.next;
                 if after.is_none() {
                     return found;

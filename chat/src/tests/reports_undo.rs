@@ -20,7 +20,7 @@ fn unanswered(version: u16) -> World {
     world
 }
 
-/// All figures, except the time for which agents had conversations.
+/// All statistics, except the time for which agents had conversations.
 fn all_figures(world: &World) -> Vec<(ReportKind, u32, u128, Figures)> {
     let of_kind = |kind| {
         of_hours(world, kind)
@@ -51,7 +51,7 @@ fn undone_close_leaves_figures_and_waiting_time_unchanged() {
 }
 
 #[test]
-fn reopen_is_no_undo_when_late_by_a_colleague_or_before_version_4() {
+fn reopen_is_not_an_undo_if_late_by_a_colleague_or_before_version_4() {
     for (version, by, minute) in [(4, ANN, 12), (4, ANN + 1, 10), (3, ANN, 10)] {
         let mut world = unanswered(version);
         world.play(true, [(10, close(1, agent(ANN))), (minute, reopen(by)), (13, say(1, agent(ANN), 1, "sorry"))]);

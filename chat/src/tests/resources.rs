@@ -16,7 +16,7 @@ fn names(world: &World, site: SiteId, kind: ItemKind) -> Vec<String> {
 }
 
 #[test]
-fn a_site_keeps_what_it_was_given_by_kind_and_name_whatever_is_in_memory() {
+fn resources_are_stored_by_site_kind_and_name_across_evictions() {
     let mut world = World::alone();
     let kept = [("b", "1"), ("a", "2"), ("ü", "3")];
     for (name, text) in kept {
@@ -24,9 +24,9 @@ fn a_site_keeps_what_it_was_given_by_kind_and_name_whatever_is_in_memory() {
     }
     world.apply(put_resource(SITE, ItemKind::Macro, "a", Some("m")));
     world.apply(put_resource(SiteId(9), ItemKind::Canned, "theirs", Some("t")));
-    for chilled in [false, true] {
-        if chilled {
-            world.chill();
+    for evicted in [false, true] {
+        if evicted {
+            world.checkpoint_and_evict();
         }
         assert_eq!(names(&world, SITE, ItemKind::Canned), ["a", "b", "ü"]);
         assert_eq!(names(&world, SITE, ItemKind::Macro), ["a"]);
@@ -37,12 +37,12 @@ fn a_site_keeps_what_it_was_given_by_kind_and_name_whatever_is_in_memory() {
     world.apply(put_resource(SITE, ItemKind::Canned, "a", None));
     let changed = Item { name: "b".into(), text: "changed".into() };
     assert_eq!(world.shard.items(&world.rows, SITE, ItemKind::Canned).unwrap()[0], changed);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(names(&world, SITE, ItemKind::Canned), ["b", "ü"]);
 }
 
 #[test]
-fn resources_are_bounded_in_every_way_and_removing_one_makes_room() {
+fn resource_limits_are_enforced_and_deleting_frees_space() {
     let mut world = World::alone();
     let invalid = Reply::Rejected(Rejection::RulesInvalid("a resource of the site"));
     let long = "x".repeat(RESOURCE_ITEM_BYTES_MAX + 1);
@@ -53,7 +53,7 @@ fn resources_are_bounded_in_every_way_and_removing_one_makes_room() {
     for n in 0..RESOURCE_ITEMS_MAX {
         assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, &format!("{n}"), Some("x"))), Reply::Done);
     }
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, "more", Some("x"))), full);
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Canned, "7", Some("changed"))), Reply::Done);
     world.apply(put_resource(SITE, ItemKind::Canned, "8", None));
@@ -70,16 +70,16 @@ fn resources_are_bounded_in_every_way_and_removing_one_makes_room() {
 }
 
 #[test]
-fn pictures_are_larger_than_texts_and_one_is_read_by_its_name() {
+fn pictures_have_a_larger_size_limit_and_are_read_by_name() {
     let mut world = World::alone();
     let picture = "x".repeat(crate::limits::RESOURCE_PICTURE_BYTES_MAX);
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Picture, "a4", Some(&picture))), Reply::Done);
     let longer = format!("{picture}x");
     let invalid = Reply::Rejected(Rejection::RulesInvalid("a resource of the site"));
     assert_eq!(world.reply(put_resource(SITE, ItemKind::Picture, "a5", Some(&longer))), invalid);
-    for chilled in [false, true] {
-        if chilled {
-            world.chill();
+    for evicted in [false, true] {
+        if evicted {
+            world.checkpoint_and_evict();
         }
         let item = |name| world.shard.item_of(&world.rows, SITE, ItemKind::Picture, name).unwrap();
         assert_eq!(item("a4").unwrap().text.len(), picture.len());

@@ -1,4 +1,5 @@
-//! Tests of routing: teams, routes, skills, channels, priorities, helping teams, sticky agents and offers. One shard gets all mails from the test.
+//! Tests of routing: teams, routes, skills, channels, priorities, overflow teams, sticky agents and offers. The test
+//! sends all mail to one shard.
 
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;
@@ -9,7 +10,7 @@ use proto::log::command::{Command, Mail};
 use proto::model::desk::{Ask, Channel, Condition, Route, SeatRules, SeatState, SiteRules, TeamRules, Test};
 use std::collections::BTreeMap;
 
-const ELSEWHERE: ShardId = ShardId(77);
+const OTHER_SHARD: ShardId = ShardId(77);
 pub(super) const SALES: TeamId = TeamId(1);
 const CARE: TeamId = TeamId(2);
 
@@ -25,21 +26,21 @@ impl Desk {
         Desk { world: World::alone(), read: 0, offers: BTreeMap::new() }
     }
 
-    fn tell(&mut self, message: Mail) {
-        let seq = self.world.shard.inbox_seen(ELSEWHERE) + 1;
-        self.world.apply(Command::Inbox { from: ELSEWHERE, seq, message });
+    fn send_mail(&mut self, message: Mail) {
+        let seq = self.world.shard.inbox_seen(OTHER_SHARD) + 1;
+        self.world.apply(Command::Inbox { from: OTHER_SHARD, seq, message });
     }
 
     pub(super) fn want(&mut self, id: u128, ask: Ask) {
-        self.tell(Mail::Want { site: SITE, session: session(id), conversation: 1, ask: Box::new(ask) });
+        self.send_mail(Mail::Want { site: SITE, session: session(id), conversation: 1, ask: Box::new(ask) });
     }
 
     pub(super) fn done(&mut self, id: u128) {
-        self.tell(Mail::Done { site: SITE, session: session(id), conversation: 1, agent: None });
+        self.send_mail(Mail::Done { site: SITE, session: session(id), conversation: 1, agent: None });
     }
 
     pub(super) fn state(&mut self, agent: u64, state: SeatState) {
-        self.tell(Mail::AgentState { site: SITE, agent: AgentId(agent), state });
+        self.send_mail(Mail::AgentState { site: SITE, agent: AgentId(agent), state });
     }
 
     pub(super) fn team(&mut self, team: TeamId, rules: TeamRules) {
@@ -69,11 +70,11 @@ impl Desk {
         self.world.apply(Command::Tick);
     }
 
-    /// What was assigned (`true`) or offered since the last call.
-    pub(super) fn given(&mut self) -> Vec<(u128, u64, bool)> {
+    /// Returns the assignments (`true`) and offers (`false`) since the last call.
+    pub(super) fn assignments(&mut self) -> Vec<(u128, u64, bool)> {
         let mails = self.world.shard.outbox(&self.world.rows, ONE, self.read, usize::MAX).unwrap();
         self.read += mails.len() as u64;
-        let given = |(_, mail)| match mail {
+        let parse = |(_, mail)| match mail {
             Mail::Assign { session, agent, .. } => Some((session.0, agent.0, true)),
             Mail::Offered { session, agent, offer, .. } => {
                 self.offers.insert(session.0, offer);
@@ -81,7 +82,7 @@ impl Desk {
             }
             _ => None,
         };
-        mails.into_iter().filter_map(given).collect()
+        mails.into_iter().filter_map(parse).collect()
     }
 
     pub(super) fn queued(&self) -> u64 {
@@ -106,7 +107,7 @@ fn take(agent: AgentId, session: SessionId, _: u64) -> Command {
 }
 
 #[test]
-fn a_conversation_goes_to_its_team_and_to_the_least_loaded_there() {
+fn conversation_goes_to_the_least_loaded_agent_of_its_team() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules::default());
@@ -114,34 +115,34 @@ fn a_conversation_goes_to_its_team_and_to_the_least_loaded_there() {
     desk.seat(2, 8, &[SALES, CARE], &[]);
     desk.seat(3, 2, &[CARE], &[]);
     (1..=6).for_each(|id| desk.want(id, of(SALES)));
-    // The load counts, and not the number: one of two conversations is as much as four of eight.
-    assert_eq!(desk.given().iter().map(|given| given.1).collect::<Vec<_>>(), [2, 2, 1, 2, 2, 2]);
+    // The relative load counts, not the number: one of two conversations equals four of eight.
+    assert_eq!(desk.assignments().iter().map(|entry| entry.1).collect::<Vec<_>>(), [2, 2, 1, 2, 2, 2]);
     (7..=12).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!(desk.given().len(), 4, "agent 3 is of another team that helps nobody");
+    assert_eq!(desk.assignments().len(), 4, "agent 3 is in another team, which takes no overflow");
     assert_eq!(desk.queued(), 2);
     // After the team is removed, everybody serves its conversations, and those that wait are assigned at once.
     assert_eq!(desk.world.reply(Command::PutTeam { site: SITE, team: SALES, rules: None }), Reply::Done);
-    assert_eq!(desk.given(), [(11, 3, true), (12, 3, true)]);
+    assert_eq!(desk.assignments(), [(11, 3, true), (12, 3, true)]);
 }
 
 #[test]
-fn who_helps_out_takes_what_another_team_cannot() {
+fn overflow_team_takes_what_another_team_cannot() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules { helps: true, ..TeamRules::default() });
     desk.seat(1, 1, &[SALES], &[]);
     desk.seat(2, 1, &[CARE], &[]);
     (1..=3).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!(desk.given(), [(1, 1, true), (2, 2, true)]);
+    assert_eq!(desk.assignments(), [(1, 1, true), (2, 2, true)]);
     desk.want(4, of(CARE));
     desk.done(2);
-    assert_eq!(desk.given(), [(4, 2, true)], "one's own team comes first, however long others wait");
+    assert_eq!(desk.assignments(), [(4, 2, true)], "the agent's own team comes first, however long others have waited");
     desk.done(4);
-    assert_eq!(desk.given(), [(3, 2, true)]);
+    assert_eq!(desk.assignments(), [(3, 2, true)]);
 }
 
 #[test]
-fn routes_look_at_facts_and_the_rest_is_spread_by_hash() {
+fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
     let mut desk = Desk::new();
     let hashed = TeamRules { hashed: true, ..TeamRules::default() };
     desk.team(SALES, hashed.clone());
@@ -156,8 +157,8 @@ fn routes_look_at_facts_and_the_rest_is_spread_by_hash() {
         skills: vec!["shoes".into()],
         priority: 3,
     };
-    let gone = Route { team: Some(TeamId(9)), ..Route::default() };
-    let rules = SiteRules { routes: vec![gone, route], ..SiteRules::default() };
+    let removed_team = Route { team: Some(TeamId(9)), ..Route::default() };
+    let rules = SiteRules { routes: vec![removed_team, route], ..SiteRules::default() };
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
     desk.seat(1, 500, &[SALES], &["shoes"]);
     desk.seat(2, 500, &[CARE], &[]);
@@ -166,21 +167,21 @@ fn routes_look_at_facts_and_the_rest_is_spread_by_hash() {
         ..Ask::default()
     };
     (1..=20).for_each(|id| desk.want(id, facts("/shop/shoes", "fr")));
-    assert!(desk.given().iter().all(|given| given.1 == 1));
+    assert!(desk.assignments().iter().all(|entry| entry.1 == 1));
     (21..=220).for_each(|id| desk.want(id, facts("/help", "fr")));
-    let first = desk.given();
-    let sales = first.iter().filter(|given| given.1 == 1).count();
+    let first = desk.assignments();
+    let sales = first.iter().filter(|entry| entry.1 == 1).count();
     assert!((70..130).contains(&sales), "{sales} of 200");
     // A visitor who returns gets the same team.
     (21..=220).for_each(|id| desk.done(id));
     for id in 21..=220 {
-        desk.tell(Mail::Want { site: SITE, session: session(id), conversation: 2, ask: Box::default() });
+        desk.send_mail(Mail::Want { site: SITE, session: session(id), conversation: 2, ask: Box::default() });
     }
-    assert_eq!(desk.given(), first);
+    assert_eq!(desk.assignments(), first);
 }
 
 #[test]
-fn routes_know_an_address_however_it_is_written_since_version_3() {
+fn routes_match_encoded_urls_from_version_3() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules::default());
@@ -197,15 +198,15 @@ fn routes_know_an_address_however_it_is_written_since_version_3() {
     desk.want(2, of_page(encoded));
     desk.world.apply(Command::SetShardVersion { version: 2 });
     desk.want(3, of_page(encoded));
-    assert_eq!(desk.given(), [(1, 1, true), (2, 2, true), (3, 2, true)]);
+    assert_eq!(desk.assignments(), [(1, 1, true), (2, 2, true), (3, 2, true)]);
     desk.world.apply(Command::SetShardVersion { version: 3 });
     desk.want(4, of_page(encoded));
     desk.want(5, of_page("https://shop.example/%E5%B8%BD"));
-    assert_eq!(desk.given(), [(4, 1, true), (5, 2, true)]);
+    assert_eq!(desk.assignments(), [(4, 1, true), (5, 2, true)]);
 }
 
 #[test]
-fn routes_look_at_the_channel_and_not_at_what_a_page_calls_so() {
+fn channel_condition_ignores_a_page_fact_of_the_same_name() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.team(CARE, TeamRules::default());
@@ -216,11 +217,15 @@ fn routes_look_at_the_channel_and_not_at_what_a_page_calls_so() {
     desk.seat(1, 500, &[CARE], &[]);
     desk.want(1, Ask { channel: Channel::APP, ..Ask::default() });
     desk.want(2, Ask { facts: vec![("channel".into(), "app".into())], ..Ask::default() });
-    assert_eq!(desk.given().iter().map(|given| given.0).collect::<Vec<_>>(), [2], "1 waits for the other team");
+    assert_eq!(
+        desk.assignments().iter().map(|entry| entry.0).collect::<Vec<_>>(),
+        [2],
+        "conversation 1 waits for the other team"
+    );
 }
 
 #[test]
-fn skills_and_channels_are_asked_for_and_nobody_waits_behind_who_needs_more() {
+fn skill_and_channel_requirements_do_not_block_the_queue() {
     let mut desk = Desk::new();
     let skilled =
         |skills: &[&str]| Ask { skills: skills.iter().map(|skill| (*skill).to_owned()).collect(), ..Ask::default() };
@@ -229,24 +234,24 @@ fn skills_and_channels_are_asked_for_and_nobody_waits_behind_who_needs_more() {
     desk.want(1, skilled(&["zh"]));
     desk.want(2, skilled(&["en"]));
     desk.want(3, Ask::default());
-    assert_eq!(desk.given(), [(2, 1, true), (3, 1, true)]);
+    assert_eq!(desk.assignments(), [(2, 1, true), (3, 1, true)]);
     desk.seat(2, 1, &[], &["en", "zh"]);
-    assert_eq!(desk.given(), [(1, 2, true)]);
+    assert_eq!(desk.assignments(), [(1, 2, true)]);
     let rules = SeatRules { capacity: 3, channels: vec![(Channel(5), 1)], ..SEAT_DEFAULT };
     desk.rules(3, rules);
     desk.state(3, SeatState::Online);
     desk.state(1, SeatState::Busy);
     (4..=5).for_each(|id| desk.want(id, channel(5)));
     (6..=8).for_each(|id| desk.want(id, channel(0)));
-    assert_eq!(desk.given(), [(4, 3, true), (6, 3, true), (7, 3, true)]);
+    assert_eq!(desk.assignments(), [(4, 3, true), (6, 3, true), (7, 3, true)]);
     desk.done(6);
-    assert_eq!(desk.given(), [(8, 3, true)], "not 5: of its channel there is one already");
+    assert_eq!(desk.assignments(), [(8, 3, true)], "conversation 5 must wait, because its channel is at its limit");
     desk.done(4);
-    assert_eq!(desk.given(), [(5, 3, true)]);
+    assert_eq!(desk.assignments(), [(5, 3, true)]);
 }
 
 #[test]
-fn a_channel_that_nobody_gave_a_name_is_the_web() {
+fn unknown_channel_counts_as_web() {
     let mut desk = Desk::new();
     desk.world.apply(Command::SetShardVersion { version: Channel(CHANNEL_MAX).version() });
     let channel = |channel| Ask { channel: Channel(channel), ..Ask::default() };
@@ -254,26 +259,22 @@ fn a_channel_that_nobody_gave_a_name_is_the_web() {
     desk.rules(3, rules);
     desk.state(3, SeatState::Online);
     (1..=2).for_each(|id| desk.want(id, channel(CHANNEL_MAX + 1)));
-    assert_eq!(
-        desk.given(),
-        [(1, 3, true), (2, 3, true)],
-        "not of the last channel, of which the seat has one at a time"
-    );
+    assert_eq!(desk.assignments(), [(1, 3, true), (2, 3, true)], "the last channel's limit of one must not apply");
 }
 
 #[test]
-fn the_urgent_are_served_first_then_who_waits_longest() {
+fn queue_is_served_by_priority_then_by_age() {
     let mut desk = Desk::new();
     let urgent = |priority| Ask { priority, ..Ask::default() };
     for (id, priority) in [(1, 0), (2, 1), (3, 0), (4, 2), (5, 1)] {
         desk.want(id, urgent(priority));
     }
     desk.seat(1, 5, &[], &[]);
-    assert_eq!(desk.given().iter().map(|given| given.0).collect::<Vec<_>>(), [4, 2, 5, 1, 3]);
+    assert_eq!(desk.assignments().iter().map(|entry| entry.0).collect::<Vec<_>>(), [4, 2, 5, 1, 3]);
 }
 
 #[test]
-fn a_visitor_comes_back_to_the_agent_for_a_while_unless_they_are_away_or_full() {
+fn returning_visitor_gets_the_same_agent_if_available() {
     let mut desk = Desk::new();
     let rules = SiteRules { sticky_ms: 60_000, ..SiteRules::default() };
     assert_eq!(desk.world.reply(Command::PutSite { site: SITE, rules }), Reply::Done);
@@ -282,84 +283,90 @@ fn a_visitor_comes_back_to_the_agent_for_a_while_unless_they_are_away_or_full() 
     let back = |closed_ms| Ask { last: Some((AgentId(3), closed_ms)), ..Ask::default() };
     desk.want(1, back(now));
     desk.want(2, back(now));
-    assert_eq!(desk.given(), [(1, 3, true), (2, 3, true)]);
+    assert_eq!(desk.assignments(), [(1, 3, true), (2, 3, true)]);
     desk.want(3, back(now));
-    assert_eq!(desk.given(), [(3, 1, true)], "full");
+    assert_eq!(desk.assignments(), [(3, 1, true)], "full");
     desk.done(1);
     desk.state(3, SeatState::Offline);
     desk.want(4, back(now));
-    assert_eq!(desk.given(), [(4, 2, true)], "offline");
+    assert_eq!(desk.assignments(), [(4, 2, true)], "offline");
     desk.state(3, SeatState::Online);
     desk.done(3);
     desk.world.now_ms += 60_000;
     desk.want(5, back(now));
-    assert_eq!(desk.given(), [(5, 3, true)].map(|(id, _, given)| (id, 1, given)), "too long ago: the idlest");
+    assert_eq!(
+        desk.assignments(),
+        [(5, 3, true)].map(|(id, _, is_assigned)| (id, 1, is_assigned)),
+        "stickiness has expired, so the least loaded agent is chosen"
+    );
 }
 
 #[test]
-fn one_agent_is_asked_at_a_time_and_the_first_answer_counts() {
+fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     desk.seat(1, 1, &[SALES], &[]);
     desk.seat(2, 1, &[SALES], &[]);
     desk.want(1, of(SALES));
-    assert_eq!(desk.given(), [(1, 1, false)]);
+    assert_eq!(desk.assignments(), [(1, 1, false)]);
     assert_eq!(desk.answer(accept, 2, 1), Reply::Rejected(Rejection::OfferGone));
     assert_eq!(desk.answer(take, 2, 1), Reply::Rejected(Rejection::OfferGone));
     assert_eq!(desk.answer(accept, 1, 1), Reply::Done);
-    assert_eq!(desk.answer(accept, 1, 1), Reply::Done, "said again");
-    assert_eq!(desk.given(), [(1, 1, true)]);
-    // A declined conversation goes to another agent. If there is none, it is set aside for a while, and those behind it are served.
+    assert_eq!(desk.answer(accept, 1, 1), Reply::Done, "a retry succeeds");
+    assert_eq!(desk.assignments(), [(1, 1, true)]);
+    // A declined conversation goes to another agent. If there is none, it is set aside for a while, and those behind it
+    // are served.
     (2..=3).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!((desk.given(), desk.queued()), (vec![(2, 2, false)], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![(2, 2, false)], 1));
     assert_eq!(desk.answer(decline, 2, 2), Reply::Done);
-    assert_eq!((desk.given(), desk.queued()), (vec![(3, 2, false)], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![(3, 2, false)], 1));
     desk.answer(accept, 2, 3);
     desk.done(3);
     desk.wait(ASIDE_MS_MAX - 100);
-    assert_eq!(desk.given(), [(3, 2, true)]);
+    assert_eq!(desk.assignments(), [(3, 2, true)]);
     desk.wait(100);
-    assert_eq!(desk.given(), [(2, 2, false)]);
+    assert_eq!(desk.assignments(), [(2, 2, false)]);
     let stale = desk.offers[&2];
     desk.done(1);
     desk.answer(decline, 2, 2);
-    assert_eq!(desk.given(), [(2, 1, false)]);
-    // An offer that is not answered in time goes to the next agent. The one who missed it is away until they choose another state.
+    assert_eq!(desk.assignments(), [(2, 1, false)]);
+    // An offer that is not answered in time goes to the next agent. The one who missed it is away until they choose
+    // another state.
     desk.wait(29_000);
-    assert_eq!(desk.given(), []);
+    assert_eq!(desk.assignments(), []);
     desk.wait(1_000);
-    assert_eq!(desk.given(), [(2, 2, false)]);
+    assert_eq!(desk.assignments(), [(2, 2, false)]);
     let late = |how: fn(AgentId, SessionId, u64) -> Command| how(AgentId(2), session(2), stale);
     assert_eq!(desk.world.reply(late(accept)), Reply::Rejected(Rejection::OfferGone), "an earlier offer");
-    assert_eq!((desk.world.reply(late(decline)), desk.given()), (Reply::Done, vec![]));
+    assert_eq!((desk.world.reply(late(decline)), desk.assignments()), (Reply::Done, vec![]));
     desk.want(4, of(SALES));
-    assert_eq!((desk.given(), desk.queued()), (vec![], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![], 1));
     desk.state(1, SeatState::Online);
-    assert_eq!(desk.given(), [(4, 1, false)]);
+    assert_eq!(desk.assignments(), [(4, 1, false)]);
     // An agent who goes offline loses offers, but keeps conversations.
     assert_eq!(desk.answer(accept, 2, 2), Reply::Done);
     desk.state(1, SeatState::Offline);
     desk.state(2, SeatState::Offline);
-    assert_eq!((desk.given(), desk.queued()), (vec![(2, 2, true)], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![(2, 2, true)], 1));
     assert_eq!(desk.answer(accept, 1, 4), Reply::Rejected(Rejection::OfferGone));
 }
 
 #[test]
-fn an_agent_takes_who_waits_as_long_as_there_is_room() {
+fn agent_can_take_queued_conversations_up_to_capacity() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.seat(1, 1, &[CARE], &[]);
     (1..=2).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!((desk.given(), desk.queued()), (vec![], 2));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![], 2));
     assert_eq!(desk.answer(take, 1, 2), Reply::Done);
-    assert_eq!(desk.answer(take, 1, 2), Reply::Done, "said again");
+    assert_eq!(desk.answer(take, 1, 2), Reply::Done, "a retry succeeds");
     assert_eq!(desk.answer(take, 1, 1), Reply::Rejected(Rejection::SeatFull));
     assert_eq!(desk.answer(take, 9, 1), Reply::Rejected(Rejection::NotThere));
-    assert_eq!((desk.given(), desk.queued()), (vec![(2, 1, true)], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![(2, 1, true)], 1));
 }
 
 #[test]
-fn rules_that_make_no_sense_are_refused_and_change_nothing() {
+fn invalid_rules_are_rejected_and_change_nothing() {
     let mut desk = Desk::new();
     let team = |team, name: &str| Command::PutTeam {
         site: SITE,
@@ -400,18 +407,18 @@ fn rules_that_make_no_sense_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn who_accepts_is_asked_for_more_at_once() {
+fn accepting_an_offer_immediately_brings_the_next_one() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     desk.seat(1, 100, &[SALES], &[]);
     (1..=18).for_each(|id| desk.want(id, of(SALES)));
-    assert_eq!((desk.given().len(), desk.queued()), (OFFERS_PER_SEAT_MAX, 2));
+    assert_eq!((desk.assignments().len(), desk.queued()), (OFFERS_PER_SEAT_MAX, 2));
     assert_eq!(desk.answer(accept, 1, 5), Reply::Done);
-    assert_eq!((desk.given(), desk.queued()), (vec![(5, 1, true), (17, 1, false)], 1));
+    assert_eq!((desk.assignments(), desk.queued()), (vec![(5, 1, true), (17, 1, false)], 1));
 }
 
 #[test]
-fn who_comes_while_the_desk_is_busy_with_a_long_queue_is_not_left_behind() {
+fn conversations_that_arrive_during_a_long_drain_are_served() {
     let mut desk = Desk::new();
     (1..=700).for_each(|id| desk.want(id, Ask::default()));
     desk.seat(1, 2_000, &[], &[]);

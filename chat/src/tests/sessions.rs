@@ -14,7 +14,7 @@ fn cursor(party: Party, received: u64, read: u64) -> Command {
     Command::Cursor { session: session(1), party, received, read }
 }
 
-fn with_talk() -> World {
+fn with_conversation() -> World {
     let mut world = World::alone();
     for command in [open(1), login(4), presence(4, true), say(1, Party::Visitor, 1, "a")] {
         world.apply(command);
@@ -24,7 +24,7 @@ fn with_talk() -> World {
 }
 
 #[test]
-fn opening_again_changes_nothing_and_new_tokens_push_out_the_oldest() {
+fn opening_is_idempotent_and_new_tokens_evict_the_oldest() {
     let mut world = World::alone();
     world.apply(open(1));
     world.apply(open(1));
@@ -42,7 +42,7 @@ fn opening_again_changes_nothing_and_new_tokens_push_out_the_oldest() {
 
 #[test]
 fn cursors_stop_at_the_head_and_never_go_back() {
-    let mut world = with_talk();
+    let mut world = with_conversation();
     let outcome = world.apply(cursor(Party::Visitor, 99, 1));
     assert_eq!(outcome.reply, Reply::Cursor { received: 2, read: 1 });
     let moved = Effect::Cursor { session: session(1), party: Party::Visitor, received: 2, read: 1 };
@@ -51,21 +51,21 @@ fn cursors_stop_at_the_head_and_never_go_back() {
     assert_eq!((outcome.reply, outcome.effects), (Reply::Cursor { received: 2, read: 1 }, Vec::new()));
     assert_eq!(world.reply(cursor(Party::Agent(AgentId(4)), 0, 2)), Reply::Cursor { received: 2, read: 2 });
     assert_eq!(world.reply(cursor(Party::Agent(AgentId(5)), 1, 1)), Reply::Rejected(Rejection::NotYours));
-    world.chill();
+    world.checkpoint_and_evict();
     let view = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     assert_eq!((view.visitor_cursor.read, view.agent_cursor.read), (1, 2));
 }
 
 #[test]
 fn the_last_agent_may_still_read_a_closed_conversation_to_its_end() {
-    let mut world = with_talk();
+    let mut world = with_conversation();
     assert_eq!(world.reply(close(1, Party::Visitor)), Reply::Closed { seq: Some(3) });
     assert_eq!(world.reply(cursor(Party::Agent(AgentId(4)), 3, 3)), Reply::Cursor { received: 3, read: 3 });
 }
 
 #[test]
-fn closing_is_for_those_inside_and_harmless_twice() {
-    let mut world = with_talk();
+fn only_participants_can_close_and_closing_twice_is_harmless() {
+    let mut world = with_conversation();
     assert_eq!(world.reply(close(1, Party::Agent(AgentId(5)))), Reply::Rejected(Rejection::NotYours));
     assert_eq!(world.reply(close(1, Party::Agent(AgentId(4)))), Reply::Closed { seq: Some(3) });
     let done = Mail::Done { site: SITE, session: session(1), conversation: 1, agent: Some(AgentId(4)) };
@@ -80,17 +80,17 @@ fn closing_is_for_those_inside_and_harmless_twice() {
 
 #[test]
 fn an_agents_open_set_follows_the_sessions() {
-    let mut world = with_talk();
+    let mut world = with_conversation();
     let view = |world: &World| world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap();
     assert_eq!((view(&world).open, view(&world).version, view(&world).online), (vec![(session(1), 1)], 1, true));
     world.apply(close(1, Party::System));
-    world.chill();
+    world.checkpoint_and_evict();
     world.settle();
     assert_eq!((view(&world).open, view(&world).version), (vec![], 2));
 }
 
 #[test]
-fn presence_tells_the_desk_only_what_changed() {
+fn presence_notifies_the_desk_only_on_a_change() {
     let mut world = World::alone();
     assert_eq!(world.reply(presence(4, true)), Reply::Rejected(Rejection::UnknownAgent));
     assert_eq!(world.reply(login(4)), Reply::LoggedIn);
@@ -102,7 +102,7 @@ fn presence_tells_the_desk_only_what_changed() {
 }
 
 #[test]
-fn who_is_online_is_known_from_rows_and_from_memory() {
+fn online_agents_are_read_from_rows_and_memory() {
     let mut world = World::alone();
     for id in [300, 2, 7, 40] {
         world.apply(login(id));
@@ -112,20 +112,20 @@ fn who_is_online_is_known_from_rows_and_from_memory() {
         world.shard.online_agents(&world.rows).unwrap().iter().map(|agent| agent.0).collect()
     };
     assert_eq!(online(&world), [2, 7, 300]);
-    world.chill();
+    world.checkpoint_and_evict();
     assert_eq!(online(&world), [2, 7, 300]);
-    // Agents in memory are newer than their rows, in both directions.
+    // Cached agents override their rows, whether they went online or offline.
     world.apply(presence(7, false));
     world.apply(presence(40, true));
     assert_eq!(online(&world), [2, 40, 300]);
 }
 
 #[test]
-fn a_login_keeps_presence_and_takes_a_new_name() {
-    let mut world = with_talk();
+fn login_keeps_presence_and_updates_the_name() {
+    let mut world = with_conversation();
     let again = Command::AgentLogin { agent: AgentId(4), site: SITE, name: "Ada".into(), token: [1; 32] };
     world.apply(again);
-    world.chill();
+    world.checkpoint_and_evict();
     let view = world.shard.agent(&world.rows, AgentId(4)).unwrap().unwrap();
     assert_eq!((view.name.as_str(), view.online, view.tokens.len()), ("Ada", true, 2));
     let foreign = Command::AgentLogin { agent: AgentId(4), site: SiteId(2), name: "Ada".into(), token: [2; 32] };
@@ -169,17 +169,17 @@ fn a_command_for_another_shard_stops_the_replica() {
 
 #[test]
 fn a_corrupt_row_stops_the_replica() {
-    let mut world = with_talk();
-    world.chill();
+    let mut world = with_conversation();
+    world.checkpoint_and_evict();
     let rows: Vec<Vec<u8>> = world.rows.map.keys().filter(|key| key[0] == b'S').cloned().collect();
     world.rows.map.insert(rows[0].clone(), vec![21, 1, 2]);
     let found = world.try_apply(say(1, Party::Visitor, 2, "a"));
     assert!(matches!(found, Err(ApplyError::Corrupt { row: "session", .. })));
 }
 
-/// Found by the fuzz target `chat_state`: adding one to such counters overflowed.
+/// The fuzz target `chat_state` found that incrementing such counters overflowed.
 #[test]
-fn counters_that_nobody_counted_are_corrupt_and_no_panic() {
+fn implausible_counters_are_corrupt_and_do_not_panic() {
     let max = u64::MAX;
     let event = |seq| {
         Arc::new(Event {
@@ -241,14 +241,14 @@ fn counters_that_nobody_counted_are_corrupt_and_no_panic() {
 }
 
 #[test]
-fn every_session_is_found_once_page_by_page_wherever_it_is() {
+fn paging_finds_each_cached_or_stored_session_once() {
     let mut world = World::alone();
     for id in 1..=10 {
         world.apply(open(id));
         if id == 6 {
             // The first six sessions have rows, and are not in memory.
             world.checkpoint();
-            world.chill();
+            world.checkpoint_and_evict();
         }
     }
     world.apply(say(3, Party::Visitor, 1, "hello"));
@@ -268,7 +268,7 @@ fn every_session_is_found_once_page_by_page_wherever_it_is() {
 }
 
 #[test]
-fn an_operator_gives_an_open_conversation_to_another_agent_who_begins_at_that_event() {
+fn reassigned_agent_sees_the_conversation_from_the_transfer() {
     let mut world = World::alone();
     let reassign = |id, agent| Command::Reassign { session: session(id), agent: AgentId(agent) };
     assert_eq!(world.reply(reassign(1, 5)), Reply::Rejected(Rejection::UnknownSession));
@@ -289,16 +289,16 @@ fn an_operator_gives_an_open_conversation_to_another_agent_who_begins_at_that_ev
 }
 
 #[test]
-fn a_close_that_comes_again_never_ends_the_next_conversation() {
+fn retried_close_never_ends_the_next_conversation() {
     for cold in [false, true] {
-        let mut world = with_talk();
+        let mut world = with_conversation();
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
         let close = || Command::CloseSeen { session: session(1), by: Party::Visitor, seen, reason: String::new() };
         assert_eq!(world.reply(close()), Reply::Closed { seq: Some(seen + 1) });
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
         if cold {
             world.checkpoint();
-            world.chill();
+            world.checkpoint_and_evict();
         }
         let again = world.apply(close());
         assert_eq!((again.reply, again.effects), (Reply::Closed { seq: None }, Vec::new()));
@@ -310,11 +310,12 @@ fn a_close_that_comes_again_never_ends_the_next_conversation() {
     }
 }
 
-/// Found by a chaos test: a close that had found no open conversation was repeated two seconds later, and ended the next one.
+/// A chaos test found that a close without an open conversation was retried two seconds later and ended the next
+/// conversation.
 #[test]
-fn a_close_of_who_saw_nothing_open_never_ends_the_next_conversation() {
+fn close_that_saw_no_open_conversation_never_ends_the_next_one() {
     for cold in [false, true] {
-        let mut world = with_talk();
+        let mut world = with_conversation();
         world.apply(close(1, Party::Visitor));
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
         let late = |seen| Command::CloseSeen { session: session(1), by: Party::Visitor, seen, reason: String::new() };
@@ -322,7 +323,7 @@ fn a_close_of_who_saw_nothing_open_never_ends_the_next_conversation() {
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
         if cold {
             world.checkpoint();
-            world.chill();
+            world.checkpoint_and_evict();
         }
         for seen in [0, seen] {
             let again = world.apply(late(seen));
@@ -330,38 +331,42 @@ fn a_close_of_who_saw_nothing_open_never_ends_the_next_conversation() {
         }
         let by_agent =
             Command::CloseSeen { session: session(1), by: Party::Agent(AgentId(7)), seen, reason: String::new() };
-        assert_eq!(world.reply(by_agent), Reply::Rejected(Rejection::NotYours), "an agent who has nothing to close");
+        assert_eq!(
+            world.reply(by_agent),
+            Reply::Rejected(Rejection::NotYours),
+            "the agent has no conversation to close"
+        );
         let to = Command::ReassignSeen { session: session(1), agent: AgentId(9), seen };
-        assert!(matches!(world.reply(to), Reply::Rejected(_)), "nor is it moved");
+        assert!(matches!(world.reply(to), Reply::Rejected(_)), "a stale reassignment is rejected too");
         assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_some());
         assert_eq!(world.reply(late(seen + 1)), Reply::Closed { seq: Some(seen + 2) });
     }
 }
 
 #[test]
-fn an_agents_close_that_was_refused_stays_so_when_it_comes_again() {
-    let mut world = with_talk();
+fn rejected_agent_close_stays_rejected_on_retry() {
+    let mut world = with_conversation();
     let head = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
     let seen = head(&world);
     let close =
         |seen| Command::CloseSeen { session: session(1), by: Party::Agent(AgentId(7)), seen, reason: String::new() };
     assert_eq!(world.reply(close(seen)), Reply::Rejected(Rejection::NotYours));
     world.apply(Command::Reassign { session: session(1), agent: AgentId(7) });
-    // The same request arrives on another way, after the agent got the conversation.
+    // The same request arrives by another path, after the agent got the conversation.
     assert_eq!(world.reply(close(seen)), Reply::Rejected(Rejection::NotYours));
     let given = head(&world);
     assert_eq!(world.reply(close(given)), Reply::Closed { seq: Some(given + 1) });
 }
 
 #[test]
-fn a_move_that_comes_again_does_not_undo_a_later_one() {
-    let mut world = with_talk();
+fn retried_reassignment_does_not_undo_a_later_one() {
+    let mut world = with_conversation();
     let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
     let to = |agent, seen| Command::ReassignSeen { session: session(1), agent: AgentId(agent), seen };
     assert_eq!(world.reply(to(7, seen)), Reply::Done);
-    assert_eq!(world.apply(to(7, seen)).effects, Vec::new(), "it is done");
+    assert_eq!(world.apply(to(7, seen)).effects, Vec::new(), "the retry has no effect");
     assert_eq!(world.reply(to(8, seen + 1)), Reply::Done);
-    assert_eq!(world.apply(to(7, seen)).effects, Vec::new(), "it was done, before the other one");
+    assert_eq!(world.apply(to(7, seen)).effects, Vec::new(), "the retry has no effect after a later reassignment");
     assert_eq!(world.reply(to(9, seen)), Reply::Rejected(Rejection::Changed));
     world.apply(close(1, Party::Visitor));
     assert_eq!(world.apply(to(7, seen)).effects, Vec::new());

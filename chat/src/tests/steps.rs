@@ -1,5 +1,5 @@
-//! The steps of random histories.
-//! Invariant: a step contains nothing that only its outcome knows.
+//! The steps of randomized histories.
+//! Invariant: a step does not depend on the outcome of earlier steps.
 
 use crate::desk::SEAT_DEFAULT;
 use proptest::prelude::*;
@@ -19,17 +19,17 @@ pub(super) enum Step {
     Reassign(u128, u64),
     Presence(u64, bool),
     /// The agent chooses their state.
-    Says(u64, SeatState),
-    /// An agent accepts, declines or takes the open conversation of a session, as far as it is known.
+    SetState(u64, SeatState),
+    /// An agent accepts, declines or takes a session's open conversation.
     Answer(u128, u64, u8),
     Team(u32, Option<TeamRules>),
-    /// After how long an absent agent loses their conversations.
+    /// Sets how long an agent may be absent before they lose their conversations.
     Site(u64),
-    /// An agent or the system returns the conversation to the queue, for this team or for the one that it had.
+    /// An agent or the system returns the conversation to the queue, for the given team or for its current one.
     Release(u128, Option<u64>, u32),
-    /// Its agent transfers the conversation.
-    Hand(u128, u64),
-    /// Its agent snoozes the conversation for this time.
+    /// The conversation's agent transfers it.
+    Transfer(u128, u64),
+    /// The conversation's agent snoozes it for this many milliseconds.
     Snooze(u128, u64),
     /// An agent reopens the last conversation.
     Reopen(u128, u64),
@@ -38,7 +38,7 @@ pub(super) enum Step {
     Seat(u64, SeatRules),
     /// Time passes, and timers run.
     Wait(u64),
-    /// Delivers up to this many waiting mails of a pair of shards, and repeats some that were already delivered.
+    /// Delivers up to `count` pending mails between two shards, and redelivers `again` earlier ones.
     Deliver {
         from: u32,
         to: u32,
@@ -54,14 +54,14 @@ pub(super) enum Step {
         to: u32,
     },
     Checkpoint(u32),
-    Chill(u32),
+    Evict(u32),
 }
 
-/// Rules of two teams, some of which need offers to be accepted, and seats with little room.
-fn ruled_step() -> impl Strategy<Value = Step> {
+/// Generates steps for two teams, which may require offers to be accepted, and for seats with low capacity.
+fn rule_step() -> impl Strategy<Value = Step> {
     let team = (any::<bool>(), prop_oneof![Just(0_u32), Just(20_000)], any::<bool>(), any::<bool>());
-    let team = team.prop_map(|(is_there, accept_ms, helps, hashed)| {
-        is_there.then(|| TeamRules { name: "team".into(), accept_ms, helps, hashed })
+    let team = team.prop_map(|(exists, accept_ms, helps, hashed)| {
+        exists.then(|| TeamRules { name: "team".into(), accept_ms, helps, hashed })
     });
     let teams =
         prop_oneof![Just(vec![]), Just(vec![TeamId(1)]), Just(vec![TeamId(2)]), Just(vec![TeamId(1), TeamId(2)])];
@@ -70,12 +70,12 @@ fn ruled_step() -> impl Strategy<Value = Step> {
     prop_oneof![
         1 => (1..3_u32, team).prop_map(|(team, rules)| Step::Team(team, rules)),
         2 => (0..AGENTS, seat).prop_map(|(agent, rules)| Step::Seat(agent, rules)),
-        3 => (0..AGENTS, states).prop_map(|(agent, state)| Step::Says(agent, state)),
+        3 => (0..AGENTS, states).prop_map(|(agent, state)| Step::SetState(agent, state)),
         6 => (0..SESSIONS, 0..AGENTS, 0..4_u8).prop_map(|(session, agent, how)| Step::Answer(session, agent, how)),
         3 => prop_oneof![Just(10), Just(900), Just(21_000)].prop_map(Step::Wait),
         1 => prop_oneof![Just(0), Just(5_000)].prop_map(Step::Site),
         3 => (0..SESSIONS, prop::option::of(0..AGENTS), 0..4_u32).prop_map(|(id, by, team)| Step::Release(id, by, team)),
-        3 => (0..SESSIONS, 0..AGENTS).prop_map(|(id, to)| Step::Hand(id, to)),
+        3 => (0..SESSIONS, 0..AGENTS).prop_map(|(id, to)| Step::Transfer(id, to)),
         3 => (0..SESSIONS, 1..30_000_u64).prop_map(|(id, ms)| Step::Snooze(id, ms)),
         2 => (0..SESSIONS, 0..AGENTS).prop_map(|(id, agent)| Step::Reopen(id, agent)),
         1 => any::<bool>().prop_map(Step::Hours),
@@ -84,7 +84,7 @@ fn ruled_step() -> impl Strategy<Value = Step> {
 
 /// Steps with teams, offers, breaks and timeouts.
 pub(super) fn steps_with_rules() -> impl Strategy<Value = Vec<Step>> {
-    prop::collection::vec(prop_oneof![3 => step(), 1 => ruled_step()], 1..300)
+    prop::collection::vec(prop_oneof![3 => step(), 1 => rule_step()], 1..300)
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -99,7 +99,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (shard(), shard()).prop_map(|(from, to)| Step::Skip { from, to }),
         4 => (shard(), shard()).prop_map(|(from, to)| Step::Acknowledge { from, to }),
         2 => shard().prop_map(Step::Checkpoint),
-        2 => shard().prop_map(Step::Chill),
+        2 => shard().prop_map(Step::Evict),
     ]
 }
 

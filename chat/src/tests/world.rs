@@ -1,4 +1,4 @@
-//! Shared by the tests: rows in memory, short functions for commands, and a shard with a clock.
+//! Shared test helpers: in-memory rows, command builders, and a shard with a clock.
 //! Invariant: `TestRows` behaves like the real store.
 
 use crate::fuzzing::RowMap;
@@ -10,7 +10,7 @@ use std::cell::Cell;
 pub(crate) const SITE: SiteId = SiteId(1);
 pub(crate) const ONE: ShardId = ShardId(1);
 
-/// Rows in memory that can count and refuse reads.
+/// In-memory rows that count their reads.
 #[derive(Default, Clone)]
 pub(crate) struct TestRows {
     pub map: RowMap,
@@ -31,7 +31,7 @@ impl Rows for TestRows {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> bool,
     ) -> Result<(), RowsError> {
         self.reads.set(self.reads.get() + 1);
-        assert!(from.is_some() || !reverse, "no caller scans downwards from nowhere");
+        assert!(from.is_some() || !reverse, "a reverse scan needs a start key");
         self.map.scan(prefix, from, reverse, visit)
     }
 }
@@ -84,13 +84,13 @@ impl World {
         self.shard.end_checkpoint(true);
     }
 
-    /// Writes everything to rows, and drops it from memory.
-    pub(crate) fn chill(&mut self) {
+    /// Writes all changes to rows, and evicts everything from memory.
+    pub(crate) fn checkpoint_and_evict(&mut self) {
         self.checkpoint();
         self.shard.evict(0);
     }
 
-    /// Delivers one mail to the shard itself. Returns false if none waits.
+    /// Delivers one of the shard's mails to itself. Returns false if none is pending.
     pub(crate) fn deliver_one(&mut self) -> bool {
         let me = self.shard.me;
         let after = self.shard.inbox_seen(me);
@@ -100,7 +100,7 @@ impl World {
         true
     }
 
-    /// Delivers mails until none waits.
+    /// Delivers mail until none is pending.
     pub(crate) fn settle(&mut self) {
         while self.deliver_one() {}
     }
