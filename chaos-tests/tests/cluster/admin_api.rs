@@ -1,6 +1,6 @@
-//! Tests of the admin API: every route with every role, idempotency keys, and changes that must hold at every node.
+//! Tests of the admin API: every route with every role, idempotency keys, and changes that must apply on every node.
 
-use crate::asks::{ask, ask_with_key, json_of};
+use crate::requests::{call, call_with_key, json_of};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -14,16 +14,16 @@ use proto::client::Party;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-const SOON: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const PASSWORD: &str = "correct horse battery staple";
 
-/// Returns the status of an answer whose body may never end.
+/// Returns the status of a response whose body may never end.
 async fn status_of_stream(addr: &str, token: &str, path: &str) -> anyhow::Result<u16> {
     let mut stream = tokio::net::TcpStream::connect(addr).await?;
     let bearer = if token.is_empty() { String::new() } else { format!("Authorization: Bearer {token}\r\n") };
     stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: x\r\n{bearer}\r\n").as_bytes()).await?;
     let mut bytes = vec![0; 512];
-    let count = tokio::time::timeout(SOON, stream.read(&mut bytes)).await??;
+    let count = tokio::time::timeout(TIMEOUT, stream.read(&mut bytes)).await??;
     let head = String::from_utf8_lossy(&bytes[..count]).into_owned();
     head.split(' ').nth(1).and_then(|status| status.parse().ok()).with_context(|| head.clone())
 }
@@ -51,16 +51,16 @@ async fn status_of(addr: &str, token: &str, route: &Route) -> anyhow::Result<u16
     if route.words == "settings watch" {
         return status_of_stream(addr, token, route.path).await;
     }
-    // A body without its fields passes the authorization, and the route itself refuses it.
+    // A body without the required fields passes authorization and is then rejected by the handler.
     let body = route.body.as_ref().map(|_| json!({}));
-    let answer = ask(addr, token, route.method.name(), &path_of(route), body.as_ref()).await?;
-    if answer.status >= 400 {
-        let problem = json_of(&answer)?;
-        let kind = plain::header(&answer.head, "content-type");
-        ensure!(kind == Some("application/problem+json"), "{} is a {kind:?}", route.words);
-        ensure!(problem["status"] == answer.status && problem["detail"].is_string(), "{} {problem}", route.words);
+    let response = call(addr, token, route.method.name(), &path_of(route), body.as_ref()).await?;
+    if response.status >= 400 {
+        let problem = json_of(&response)?;
+        let kind = plain::header(&response.head, "content-type");
+        ensure!(kind == Some("application/problem+json"), "{} has the content type {kind:?}", route.words);
+        ensure!(problem["status"] == response.status && problem["detail"].is_string(), "{} {problem}", route.words);
     }
-    Ok(answer.status)
+    Ok(response.status)
 }
 
 #[tokio::test]
@@ -72,22 +72,22 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
     let roles = ["monitor", "viewer", "operator", "admin"];
     for role in roles {
         let body = json!({ "name": format!("test-{role}"), "role": role });
-        let made = json_of(&ask(addr, &founder, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
-        tokens.insert(role, made["token"].as_str().context("no token")?.to_owned());
+        let created = json_of(&call(addr, &founder, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
+        tokens.insert(role, created["token"].as_str().context("no token")?.to_owned());
     }
     let mut wrong = Vec::new();
     let mut checked = 0;
     for route in table() {
         let rank = |name: &str| roles.iter().position(|role| *role == name);
         let allowed = |role: &str| rank(role) >= rank(role_name(route.access));
-        for who in ["nobody", "a wrong token", "monitor", "viewer", "operator", "admin"] {
-            let token = match who {
+        for caller in ["nobody", "a wrong token", "monitor", "viewer", "operator", "admin"] {
+            let token = match caller {
                 "nobody" => "",
                 "a wrong token" => "admin.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
                 role => &tokens[role],
             };
             let status = status_of(addr, token, &route).await?;
-            let is_right = match who {
+            let is_expected = match caller {
                 "nobody" | "a wrong token" => status == 401,
                 role if !allowed(role) => status == 403,
                 _ => {
@@ -95,27 +95,27 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
                 }
             };
             checked += 1;
-            if !is_right {
-                wrong.push(format!("{} as {who}: {status}", route.words));
+            if !is_expected {
+                wrong.push(format!("{} as {caller}: {status}", route.words));
             }
         }
     }
     println!("{checked} pairs of route and role");
     ensure!(wrong.is_empty(), "{wrong:#?}");
-    ask(addr, &founder, "DELETE", "/admin/v1/api-tokens/test-admin", None).await?;
-    let revoked = ask(addr, &tokens["admin"], "GET", "/admin/v1/cluster", None).await?;
+    call(addr, &founder, "DELETE", "/admin/v1/api-tokens/test-admin", None).await?;
+    let revoked = call(addr, &tokens["admin"], "GET", "/admin/v1/cluster", None).await?;
     ensure!(revoked.status == 401, "a revoked token gets {}", revoked.status);
     Ok(())
 }
 
 #[tokio::test]
-async fn a_write_with_a_key_is_done_once_whichever_node_is_asked() -> anyhow::Result<()> {
+async fn idempotent_write_is_applied_once_on_any_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let token = cluster.admin_token()?;
     let node = |number: u64| cluster.node(number).admin.as_str();
     let create = |name: &str| json!({ "name": name, "role": "viewer" });
     let post = async |number, path: &str, body: &Value, key| {
-        ask_with_key(node(number), &token, "POST", path, Some(body), Some(key)).await
+        call_with_key(node(number), &token, "POST", path, Some(body), Some(key)).await
     };
     let first = post(1, "/admin/v1/sites", &json!({ "name": "shop" }), "k1").await?;
     ensure!(first.status == 200, "{}", first.text());
@@ -127,29 +127,29 @@ async fn a_write_with_a_key_is_done_once_whichever_node_is_asked() -> anyhow::Re
         ensure!(other.status == 422, "n{number}: {}", other.text());
         ensure!(json_of(&other)?["type"] == "urn:everdesk:problem:key-reused", "{}", other.text());
     }
-    // A refusal is repeated like any answer. A secret is shown only once.
+    // An error response is replayed like any other. A secret is shown only once.
     let refused = post(2, "/admin/v1/sites", &json!({ "name": "a b" }), "k2").await?;
     let again = post(3, "/admin/v1/sites", &json!({ "name": "a b" }), "k2").await?;
     ensure!((refused.status, again.status) == (422, 422) && refused.body == again.body, "{}", again.text());
-    let made = post(2, "/admin/v1/api-tokens", &create("ci"), "k3").await?;
-    ensure!(made.status == 201, "{}", made.text());
+    let created = post(2, "/admin/v1/api-tokens", &create("ci"), "k3").await?;
+    ensure!(created.status == 201, "{}", created.text());
     let again = post(3, "/admin/v1/api-tokens", &create("ci"), "k3").await?;
     ensure!(again.status == 409 && !again.text().contains("admin."), "{}", again.text());
     // The site exists once, and the sites that were refused do not exist.
-    let secret = json_of(&made)?["token"].as_str().context("no token")?.to_owned();
-    let sites = ask(node(1), &secret, "GET", "/admin/v1/sites", None).await?;
+    let secret = json_of(&created)?["token"].as_str().context("no token")?.to_owned();
+    let sites = call(node(1), &secret, "GET", "/admin/v1/sites", None).await?;
     ensure!(
         sites.text().matches("\"name\":\"shop\"").count() == 1 && !sites.text().contains("other"),
         "{}",
         sites.text()
     );
-    let tokens = ask(node(1), &token, "GET", "/admin/v1/api-tokens", None).await?;
+    let tokens = call(node(1), &token, "GET", "/admin/v1/api-tokens", None).await?;
     ensure!(!tokens.text().contains(&secret) && tokens.text().contains("\"ci\""), "{}", tokens.text());
     Ok(())
 }
 
 #[tokio::test]
-async fn an_operator_finds_a_session_traces_its_message_and_closes_it_from_any_node() -> anyhow::Result<()> {
+async fn operator_can_find_trace_and_close_a_session_on_any_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     cluster.add_agent("ann", PASSWORD).await?;
     let token = cluster.admin_token()?;
@@ -161,19 +161,19 @@ async fn an_operator_finds_a_session_traces_its_message_and_closes_it_from_any_n
     let (visitor, _to_visitor) = ChatClient::start(config);
     let seq = visitor.send(new.session, "is anybody there?").await?.seq;
     let session = new.session.to_string();
-    let get = async |path: String| json_of(&ask(&cluster.node(1).admin, &token, "GET", &path, None).await?);
+    let get = async |path: String| json_of(&call(&cluster.node(1).admin, &token, "GET", &path, None).await?);
 
-    wait::until("the session is ann's", SOON, async || {
+    wait::until("the session is ann's", TIMEOUT, async || {
         let found = get("/admin/v1/sessions?state=open&site=demo&limit=10".into()).await.ok()?;
         let line = &found["sessions"][0];
         (line["session"] == session.as_str() && line["agent"] == login.agent.to_string()).then_some(())
     })
     .await?;
-    // The shard assigned the conversation to ann. Her node may learn of it a moment later.
-    wait::until("the cursor is taken", SOON, async || agent.cursor(new.session, Some(seq), Some(seq)).await.ok())
+    // The shard has assigned the conversation to ann, but her node may learn of it a moment later.
+    wait::until("the cursor is accepted", TIMEOUT, async || agent.cursor(new.session, Some(seq), Some(seq)).await.ok())
         .await?;
     let mut last = Value::Null;
-    let traced = wait::until("every step of the message is traced", SOON, async || {
+    let traced = wait::until("every step of the message is traced", TIMEOUT, async || {
         last = get(format!("/admin/v1/sessions/{session}/messages/{seq}/trace")).await.ok()?;
         let steps: Vec<&str> = last["steps"].as_array()?.iter().filter_map(|step| step["step"].as_str()).collect();
         ["accepted", "committed", "routed", "acked", "delivered", "read"]
@@ -184,14 +184,17 @@ async fn an_operator_finds_a_session_traces_its_message_and_closes_it_from_any_n
     traced.await.with_context(|| last.to_string())?;
     println!("{}", serde_json::to_string_pretty(&last)?);
     let steps = last["steps"].as_array().context("no steps")?;
-    let of = |name: &str| steps.iter().find(|step| step["step"] == name).expect("waited for it");
-    ensure!(of("committed")["index"].as_u64() > Some(0) && of("committed")["term"].as_u64() > Some(0), "{last}");
-    ensure!(of("accepted")["node"] == "n2" && of("delivered")["node"] == "n3", "{last}");
+    let step_named = |name: &str| steps.iter().find(|step| step["step"] == name).expect("waited for it");
+    ensure!(
+        step_named("committed")["index"].as_u64() > Some(0) && step_named("committed")["term"].as_u64() > Some(0),
+        "{last}"
+    );
+    ensure!(step_named("accepted")["node"] == "n2" && step_named("delivered")["node"] == "n3", "{last}");
 
     let sockets = get("/admin/v1/nodes/n2/sockets".into()).await?;
     ensure!(sockets["count"] == 1 && sockets["sockets"][0]["who"] == new.visitor.to_string(), "{sockets}");
     let path = format!("/admin/v1/sessions/{session}/close");
-    let closed = json_of(&ask(&cluster.node(3).admin, &token, "POST", &path, None).await?)?;
+    let closed = json_of(&call(&cluster.node(3).admin, &token, "POST", &path, None).await?)?;
     ensure!(closed["state"] == "closed" && closed["last_agent"] == login.agent.to_string(), "{closed}");
     let found = get("/admin/v1/sessions?state=open".into()).await?;
     ensure!(found["sessions"] == json!([]) && found["missing"] == json!([]), "{found}");
@@ -199,60 +202,79 @@ async fn an_operator_finds_a_session_traces_its_message_and_closes_it_from_any_n
 }
 
 #[tokio::test]
-async fn a_setting_and_a_log_filter_hold_at_once_on_every_node() -> anyhow::Result<()> {
+async fn settings_and_log_filters_apply_on_every_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let token = cluster.admin_token()?;
-    let put = async |path: &str, body: Value| ask(&cluster.node(1).admin, &token, "PUT", path, Some(&body)).await;
+    let put = async |path: &str, body: Value| call(&cluster.node(1).admin, &token, "PUT", path, Some(&body)).await;
     let mut stream = tokio::net::TcpStream::connect(&cluster.node(2).admin).await?;
     let body = json!({ "name": "watcher", "role": "viewer" });
-    let watcher = json_of(&ask(&cluster.node(1).admin, &token, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
+    let watcher = json_of(&call(&cluster.node(1).admin, &token, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
     let watcher = watcher["token"].as_str().context("no token")?;
-    let known = wait::until("node 2 knows the token", SOON, async || {
-        let answer = ask(&cluster.node(2).admin, watcher, "GET", "/admin/v1/settings", None).await.ok()?;
-        (answer.status == 200).then_some(())
+    let known = wait::until("node 2 knows the token", TIMEOUT, async || {
+        let response = call(&cluster.node(2).admin, watcher, "GET", "/admin/v1/settings", None).await.ok()?;
+        (response.status == 200).then_some(())
     });
     known.await?;
     let head = format!(
         "GET /admin/v1/settings/watch HTTP/1.1\r\nHost: x\r\nConnection: close\r\nAuthorization: Bearer {watcher}\r\n\r\n"
     );
     stream.write_all(head.as_bytes()).await?;
-    let mut told = String::new();
-    read_until(&mut stream, &mut told, "event: settings").await?;
-    ensure!(put("/admin/v1/settings/drain_over_s", json!({ "value": "9" })).await?.status == 200, "not set");
-    read_until(&mut stream, &mut told, r#""name":"drain_over_s","value":"9""#).await?;
-    ensure!(put("/admin/v1/settings/drain_over_s", json!({ "value": "many" })).await?.status == 422, "set");
-    ensure!(put("/admin/v1/settings/none", json!({ "value": "9" })).await?.status == 404, "set");
-    ensure!(put("/admin/v1/settings/log_filter", json!({ "value": "warn" })).await?.status == 200, "not set");
-    wait::until("node 3 logs what the setting says", SOON, async || {
-        let answer = ask(&cluster.node(1).admin, &token, "GET", "/admin/v1/nodes/n3/log", None).await.ok()?;
-        answer.text().contains(r#""filter":"warn""#).then_some(())
+    let mut received = String::new();
+    read_until(&mut stream, &mut received, "event: settings").await?;
+    ensure!(
+        put("/admin/v1/settings/drain_over_s", json!({ "value": "9" })).await?.status == 200,
+        "a valid value was rejected"
+    );
+    read_until(&mut stream, &mut received, r#""name":"drain_over_s","value":"9""#).await?;
+    ensure!(
+        put("/admin/v1/settings/drain_over_s", json!({ "value": "many" })).await?.status == 422,
+        "an invalid setting was accepted"
+    );
+    ensure!(
+        put("/admin/v1/settings/none", json!({ "value": "9" })).await?.status == 404,
+        "an invalid setting was accepted"
+    );
+    ensure!(
+        put("/admin/v1/settings/log_filter", json!({ "value": "warn" })).await?.status == 200,
+        "a valid value was rejected"
+    );
+    wait::until("node 3 uses the configured log filter", TIMEOUT, async || {
+        let response = call(&cluster.node(1).admin, &token, "GET", "/admin/v1/nodes/n3/log", None).await.ok()?;
+        response.text().contains(r#""filter":"warn""#).then_some(())
     })
     .await?;
-    let answer = put("/admin/v1/nodes/n2/log", json!({ "filter": "node=debug,info" })).await?;
-    ensure!(answer.status == 200 && answer.text().contains("node=debug"), "{}", answer.text());
-    ensure!(put("/admin/v1/nodes/n2/log", json!({ "filter": "no=such=thing" })).await?.status == 422, "set");
-    ask(&cluster.node(1).admin, &token, "DELETE", "/admin/v1/api-tokens/watcher", None).await?;
+    let response = put("/admin/v1/nodes/n2/log", json!({ "filter": "node=debug,info" })).await?;
+    ensure!(response.status == 200 && response.text().contains("node=debug"), "{}", response.text());
+    ensure!(
+        put("/admin/v1/nodes/n2/log", json!({ "filter": "no=such=thing" })).await?.status == 422,
+        "an invalid setting was accepted"
+    );
+    call(&cluster.node(1).admin, &token, "DELETE", "/admin/v1/api-tokens/watcher", None).await?;
     let mut rest = Vec::new();
-    tokio::time::timeout(SOON, stream.read_to_end(&mut rest)).await.context("a revoked token reads on")??;
+    tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut rest))
+        .await
+        .context("the stream stays open after its token was revoked")??;
     Ok(())
 }
 
-async fn read_until(stream: &mut tokio::net::TcpStream, told: &mut String, what: &str) -> anyhow::Result<()> {
+async fn read_until(stream: &mut tokio::net::TcpStream, received: &mut String, what: &str) -> anyhow::Result<()> {
     let mut bytes = vec![0; 16 << 10];
-    while !told.contains(what) {
-        let count = tokio::time::timeout(SOON, stream.read(&mut bytes)).await.with_context(|| told.clone())??;
-        ensure!(count > 0, "the stream ended: {told}");
-        told.push_str(&String::from_utf8_lossy(&bytes[..count]));
+    while !received.contains(what) {
+        let count =
+            tokio::time::timeout(TIMEOUT, stream.read(&mut bytes)).await.with_context(|| received.clone())??;
+        ensure!(count > 0, "the stream ended: {received}");
+        received.push_str(&String::from_utf8_lossy(&bytes[..count]));
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn a_leadership_goes_where_the_operator_says_and_a_drill_reports_the_fail_over() -> anyhow::Result<()> {
+async fn operator_can_move_a_leader_and_drills_report_the_failover() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(3, &["--allow-drills"]).await?;
     let token = cluster.admin_token()?;
-    let post =
-        async |path: &str, body: Value| json_of(&ask(&cluster.node(1).admin, &token, "POST", path, Some(&body)).await?);
+    let post = async |path: &str, body: Value| {
+        json_of(&call(&cluster.node(1).admin, &token, "POST", path, Some(&body)).await?)
+    };
     let leader = cluster.status(1).await?.data_shards().next().and_then(|shard| shard.leader).context("no leader")?;
     let to = leader % 3 + 1;
     let moved = post("/admin/v1/shards/g1/leader", json!({ "to": format!("n{to}") })).await?;
@@ -278,27 +300,27 @@ async fn a_leadership_goes_where_the_operator_says_and_a_drill_reports_the_fail_
 }
 
 #[tokio::test]
-async fn profiles_are_taken_one_at_a_time_and_the_page_needs_no_token() -> anyhow::Result<()> {
+async fn profiles_run_one_at_a_time_and_docs_need_no_token() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (addr, token) = (&cluster.node(1).admin, cluster.admin_token()?);
-    let cpu = async || ask(addr, &token, "GET", "/admin/v1/profiles/cpu?seconds=2", None).await;
+    let cpu = async || call(addr, &token, "GET", "/admin/v1/profiles/cpu?seconds=2", None).await;
     let (one, other) = futures_util::future::try_join(cpu(), async {
         tokio::time::sleep(Duration::from_millis(500)).await;
-        ask(addr, &token, "GET", "/admin/v1/profiles/heap?seconds=1", None).await
+        call(addr, &token, "GET", "/admin/v1/profiles/heap?seconds=1", None).await
     })
     .await?;
     ensure!(one.status == 200 && one.body.starts_with(&[0x1f, 0x8b]), "{} {}", one.status, one.text());
-    ensure!(other.status == 503, "two at once: {}", other.status);
-    let heap = ask(addr, &token, "GET", "/admin/v1/profiles/heap?seconds=1", None).await?;
+    ensure!(other.status == 503, "a concurrent profile returned {}", other.status);
+    let heap = call(addr, &token, "GET", "/admin/v1/profiles/heap?seconds=1", None).await?;
     ensure!(heap.status == 200 && heap.body.starts_with(&[0x1f, 0x8b]), "{} {}", heap.status, heap.text());
-    let document = json_of(&ask(addr, "", "GET", "/openapi.json", None).await?)?;
+    let document = json_of(&call(addr, "", "GET", "/openapi.json", None).await?)?;
     for route in table() {
         ensure!(document["paths"][route.path][route.method.name().to_lowercase()].is_object(), "{}", route.path);
     }
-    ensure!(table().iter().any(|route| route.method == Method::Delete), "no route deletes");
-    let page = ask(addr, "", "GET", "/docs/", None).await?;
+    ensure!(table().iter().any(|route| route.method == Method::Delete), "no DELETE route");
+    let page = call(addr, "", "GET", "/docs/", None).await?;
     ensure!(page.status == 200 && page.text().contains("/assets/"), "{}", page.text());
-    let old_page = ask(&cluster.node(1).client, "", "GET", "/demo/agent/?nodes=a", None).await?;
+    let old_page = call(&cluster.node(1).client, "", "GET", "/demo/agent/?nodes=a", None).await?;
     ensure!(plain::header(&old_page.head, "location") == Some("../../console/?nodes=a"), "{}", old_page.head);
     ensure!(!page.text().contains("//cdn") && !page.text().contains("https://unpkg"), "{}", page.text());
     Ok(())

@@ -1,9 +1,9 @@
-//! Tests of backups: they are made under load, verified, damaged, and restored into clusters of other sizes.
+//! Tests of backups: they are created under load, verified, damaged, and restored into clusters of other sizes.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::asks::ask;
+use crate::requests::call;
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::replicas;
@@ -12,9 +12,9 @@ use chaos_tests::{oracle, restored, wait};
 use everdesk_client::{ChatClient, Config, http};
 use proto::client::Party;
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
-const WHOLE_WITHIN: Duration = Duration::from_secs(90);
-/// Long messages of one session, so that its shard has more than one chunk: a chunk has at most 2 MiB.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(90);
+/// The number of long messages in one session. They give its shard more than one chunk, as a chunk holds at most 2 MiB.
 const LONG_COUNT: usize = 300;
 const LONG_BYTES: usize = 8_000;
 
@@ -35,7 +35,7 @@ impl Repeater {
         Ok(Repeater { session: new.session, token: new.token, party: Party::Visitor(new.visitor) })
     }
 
-    /// Sends messages 1 to `count`, as if none had ever been acked. Returns their seqs, and how many were repetitions.
+    /// Sends messages 1 to `count`, as if none had ever been acked. Returns their seqs and the number of duplicates.
     async fn send(&self, cluster: &Cluster, count: usize) -> anyhow::Result<(Vec<u64>, usize)> {
         let config = Config {
             device: Some("the-same-device".into()),
@@ -43,16 +43,16 @@ impl Repeater {
         };
         let (client, items) = ChatClient::start(config);
         drop(items);
-        let (mut seqs, mut repeated) = (Vec::new(), 0);
+        let (mut seqs, mut duplicates) = (Vec::new(), 0);
         for number in 1..=count {
             let text =
                 format!("long {number} {}", char::from(b'a' + (number % 26) as u8).to_string().repeat(LONG_BYTES));
-            let ack = tokio::time::timeout(TALK_WITHIN, client.send(self.session, text)).await;
+            let ack = tokio::time::timeout(LOAD_TIMEOUT, client.send(self.session, text)).await;
             let ack = ack.with_context(|| format!("message {number} is not acked"))??;
             seqs.push(ack.seq);
-            repeated += usize::from(ack.dup);
+            duplicates += usize::from(ack.dup);
         }
-        Ok((seqs, repeated))
+        Ok((seqs, duplicates))
     }
 }
 
@@ -62,20 +62,20 @@ impl Repeater {
         let config = Config::new(cluster.clients_from(0), self.token.clone(), self.party);
         let (client, items) = ChatClient::start(config);
         drop(items);
-        tokio::time::timeout(TALK_WITHIN, client.close(self.session)).await.context("not closed")??;
+        tokio::time::timeout(LOAD_TIMEOUT, client.close(self.session)).await.context("not closed")??;
         Ok(())
     }
 }
 
-/// What `backup create` printed: the id, the number of chunks, and how many of them are new.
-struct Made {
+/// The output of `backup create`: the ID, the number of chunks, and how many of them are new.
+struct Backup {
     id: String,
     chunks: usize,
     new: usize,
 }
 
-async fn create(cluster: &Cluster, place: &str, flags: &[&str]) -> anyhow::Result<Made> {
-    let args = [&["backup", "create", place], flags].concat();
+async fn create(cluster: &Cluster, location: &str, flags: &[&str]) -> anyhow::Result<Backup> {
+    let args = [&["backup", "create", location], flags].concat();
     let text = cluster.command(&args, "").await?;
     println!("{}", text.trim());
     let before = |word: &str| -> anyhow::Result<usize> {
@@ -83,13 +83,13 @@ async fn create(cluster: &Cluster, place: &str, flags: &[&str]) -> anyhow::Resul
         Ok(head.trim_end().rsplit(' ').next().unwrap_or_default().parse()?)
     };
     let id = text.split(':').next().unwrap_or_default().to_owned();
-    Ok(Made { id, chunks: before("chunks")?, new: before("of them new")? })
+    Ok(Backup { id, chunks: before("chunks")?, new: before("of them new")? })
 }
 
 /// Changes one byte of the largest chunk, and returns the chunk's name.
-fn damage_a_chunk(place: &Path) -> anyhow::Result<String> {
+fn damage_a_chunk(location: &Path) -> anyhow::Result<String> {
     let mut files = Vec::new();
-    for folder in std::fs::read_dir(place.join("chunks"))? {
+    for folder in std::fs::read_dir(location.join("chunks"))? {
         for file in std::fs::read_dir(folder?.path())? {
             let path = file?.path();
             files.push((path.metadata()?.len(), path));
@@ -99,14 +99,15 @@ fn damage_a_chunk(place: &Path) -> anyhow::Result<String> {
     let mut bytes = std::fs::read(&path)?;
     bytes[len as usize / 2] ^= 1;
     std::fs::write(&path, bytes)?;
-    Ok(path.file_stem().context("a name")?.to_string_lossy().into_owned())
+    Ok(path.file_stem().context("no file name")?.to_string_lossy().into_owned())
 }
 
 /// Restores a backup into a new cluster and grows it to `nodes` nodes.
-async fn restore(place: &str, id: &str, nodes: usize) -> anyhow::Result<Cluster> {
+async fn restore(location: &str, id: &str, nodes: usize) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::empty(&[])?;
     let dir: PathBuf = cluster.dir().join("restored");
-    let text = cluster.offline(&["backup", "restore", place, id, "--data-dir", &dir.display().to_string()], "").await?;
+    let text =
+        cluster.offline(&["backup", "restore", location, id, "--data-dir", &dir.display().to_string()], "").await?;
     println!("{}", text.trim());
     cluster.add_node(Some(dir))?;
     cluster.run(1).await?;
@@ -114,7 +115,7 @@ async fn restore(place: &str, id: &str, nodes: usize) -> anyhow::Result<Cluster>
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(&cluster, WHOLE_WITHIN).await?;
+    restored::wait_whole(&cluster, REPLICATION_TIMEOUT).await?;
     Ok(cluster)
 }
 
@@ -122,37 +123,37 @@ async fn restore(place: &str, id: &str, nodes: usize) -> anyhow::Result<Cluster>
 async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_acked_message_once() -> anyhow::Result<()>
 {
     let cluster = Cluster::start(3).await?;
-    let place = cluster.dir().join("backups").display().to_string();
+    let location = cluster.dir().join("backups").display().to_string();
     let repeater = Repeater::new(&cluster).await?;
-    let (seqs, repeated) = repeater.send(&cluster, LONG_COUNT).await?;
-    ensure!(repeated == 0, "a fresh device repeated something");
+    let (seqs, duplicates) = repeater.send(&cluster, LONG_COUNT).await?;
+    ensure!(duplicates == 0, "a new device got duplicate acks");
     repeater.close(&cluster).await?;
     let mut load = Workload::start(&cluster, &shape()).await?;
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     let before = load.acked();
-    let (made, talked) = tokio::join!(create(&cluster, &place, &[]), load.talk(500, TALK_WITHIN));
-    let (made, ()) = (made?, talked?);
-    load.talk(500, TALK_WITHIN).await?;
+    let (backup, sent) = tokio::join!(create(&cluster, &location, &[]), load.talk(500, LOAD_TIMEOUT));
+    let (backup, ()) = (backup?, sent?);
+    load.talk(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     let records = load.book.lines();
 
     for nodes in [1, 5] {
-        let new = restore(&place, &made.id, nodes).await?;
+        let new = restore(&location, &backup.id, nodes).await?;
         let found = oracle::histories(&new, 1, &load.visitors).await?;
-        let beyond = restored::check_held(&found, &records, &before)?;
-        ensure!(beyond.is_empty(), "{} acks from before the backup are lost, e.g. {:?}", beyond.len(), beyond[0].seq);
+        let lost = restored::check_held(&found, &records, &before)?;
+        ensure!(lost.is_empty(), "{} acks from before the backup are lost, e.g. {:?}", lost.len(), lost[0].seq);
         for number in 2..=nodes as u64 {
             let elsewhere = oracle::histories(&new, number, &load.visitors).await?;
-            ensure!(elsewhere == found, "node {number} has other histories than node 1");
+            ensure!(elsewhere == found, "the histories on node {number} differ from those on node 1");
         }
-        let (again, repeated) = repeater.send(&new, LONG_COUNT).await?;
-        ensure!(again == seqs && repeated == LONG_COUNT, "{repeated} of {LONG_COUNT} repetitions were known as such");
+        let (again, duplicates) = repeater.send(&new, LONG_COUNT).await?;
+        ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
         restored::check_goes_on(&new, &found, &load.visitors, &load.agents, PASSWORD).await?;
-        let mut talk = Workload::start(&new, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
-        talk.talk(500, TALK_WITHIN).await?;
-        talk.stop().await?;
-        oracle::check(&new, &talk).await?;
+        let mut new_load = Workload::start(&new, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
+        new_load.talk(500, LOAD_TIMEOUT).await?;
+        new_load.stop().await?;
+        oracle::check(&new, &new_load).await?;
         replicas::check_same_state(&new).await?;
         let events: usize = found.values().map(Vec::len).sum();
         println!("{nodes} nodes: {events} of {} events, {} acks from before the backup", tally.events, before.len());
@@ -161,125 +162,134 @@ async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_ac
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_backup_stores_little_and_a_damaged_chunk_is_named_refused_and_healed() -> anyhow::Result<()> {
+async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let (dir, place) = (cluster.dir().join("backups"), cluster.dir().join("backups").display().to_string());
+    let (dir, location) = (cluster.dir().join("backups"), cluster.dir().join("backups").display().to_string());
     let repeater = Repeater::new(&cluster).await?;
     repeater.send(&cluster, LONG_COUNT).await?;
-    // Without agents: half a minute after they left, each of their shards would change by itself.
+    // The workload has no agents, because their shards would change half a minute after they disconnect.
     let mut load = Workload::start(&cluster, &Shape { agents: 0, ..shape() }).await?;
-    load.talk(1_000, TALK_WITHIN).await?;
+    load.talk(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
-    let first = create(&cluster, &place, &[]).await?;
+    let first = create(&cluster, &location, &[]).await?;
     // Each group has at least one chunk, and the repeater's shard has two.
     let groups = cluster.status(1).await?.shards.len();
     ensure!(first.chunks > groups && first.new == first.chunks, "{} of {} chunks are new", first.new, first.chunks);
-    // One more message, in one session.
+    // Send one more message in one session.
     repeater.send(&cluster, LONG_COUNT + 1).await?;
-    let second = create(&cluster, &place, &[]).await?;
-    // Where chunks end depends on random ids. If the conversation was closed meanwhile, the message opens another one. That also changes the shards of the desk
-    // and of an agent. The chunks of all other shards stay the same.
-    let most = second.chunks - (groups - 3);
-    ensure!((1..=most).contains(&second.new), "one message made {} of {} chunks new", second.new, second.chunks);
-    let fine = cluster.offline(&["backup", "verify", &place], "").await?;
-    ensure!(fine.contains("2 backups") && fine.contains("no damage"), "{fine}");
+    let second = create(&cluster, &location, &[]).await?;
+    // Chunk boundaries depend on random IDs. If the conversation was closed meanwhile, the message opens another one,
+    // which also changes the shards of the desk and of an agent. The chunks of all other shards stay the same.
+    let new_max = second.chunks - (groups - 3);
+    ensure!((1..=new_max).contains(&second.new), "one message made {} of {} chunks new", second.new, second.chunks);
+    let output = cluster.offline(&["backup", "verify", &location], "").await?;
+    ensure!(output.contains("2 backups") && output.contains("no damage"), "{output}");
 
     let chunk = damage_a_chunk(&dir)?;
-    let told = cluster.offline(&["backup", "verify", &place], "").await.expect_err("a chunk is damaged");
-    let told = format!("{told:#}");
-    ensure!(told.contains(&chunk), "{told}");
-    let hit = [&first.id, &second.id].into_iter().find(|id| told.contains(id.as_str())).context("whose chunk?")?;
+    let error = cluster.offline(&["backup", "verify", &location], "").await.expect_err("a chunk is damaged");
+    let error = format!("{error:#}");
+    ensure!(error.contains(&chunk), "{error}");
+    let damaged_id = [&first.id, &second.id]
+        .into_iter()
+        .find(|id| error.contains(id.as_str()))
+        .context("the error names no backup")?;
     let target = cluster.dir().join("never").display().to_string();
-    let restoring = cluster.offline(&["backup", "restore", &place, hit, "--data-dir", &target], "").await;
-    let told = format!("{:#}", restoring.expect_err("a damaged chunk was restored"));
-    ensure!(told.contains(&chunk), "{told}");
-    ensure!(!Path::new(&target).join("identity").exists(), "a node could start from a restore that failed");
+    let restoring = cluster.offline(&["backup", "restore", &location, damaged_id, "--data-dir", &target], "").await;
+    let error = format!("{:#}", restoring.expect_err("a damaged chunk was restored"));
+    ensure!(error.contains(&chunk), "{error}");
+    ensure!(!Path::new(&target).join("identity").exists(), "a failed restore left an identity file");
     let listen = ["--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"];
     let start = [&["start", "--data-dir", &target], &listen[..]].concat();
-    let told = cluster.offline(&start, "").await.expect_err("a node founded an empty cluster after a failed restore");
-    ensure!(format!("{told:#}").contains("into this data directory did not finish"), "{told:#}");
+    let error = cluster.offline(&start, "").await.expect_err("a node founded an empty cluster after a failed restore");
+    ensure!(format!("{error:#}").contains("into this data directory did not finish"), "{error:#}");
 
-    let third = create(&cluster, &place, &["--full"]).await?;
-    cluster.offline(&["backup", "verify", &place, &third.id], "").await.context("--full did not heal the place")?;
+    let third = create(&cluster, &location, &["--full"]).await?;
+    cluster
+        .offline(&["backup", "verify", &location, &third.id], "")
+        .await
+        .context("--full did not repair the backup location")?;
     // The damaged chunk remains if only an older backup needs it.
-    if let Err(error) = cluster.offline(&["backup", "verify", &place], "").await {
+    if let Err(error) = cluster.offline(&["backup", "verify", &location], "").await {
         ensure!(format!("{error:#}").contains("the newest backup is intact"), "{error:#}");
     }
-    let again = cluster.offline(&["backup", "restore", &place, &third.id, "--data-dir", &target], "").await?;
-    ensure!(again.contains("restored"), "the directory of the failed one is good for the next: {again}");
-    let listed = cluster.offline(&["backup", "list", &place], "").await?;
+    let again = cluster.offline(&["backup", "restore", &location, &third.id, "--data-dir", &target], "").await?;
+    ensure!(again.contains("restored"), "the directory of a failed restore must be reusable: {again}");
+    let listed = cluster.offline(&["backup", "list", &location], "").await?;
     ensure!([&first.id, &second.id, &third.id].iter().all(|id| listed.contains(id.as_str())), "{listed}");
-    cluster.offline(&["backup", "prune", &place, "--keep", "1"], "").await?;
-    let left = cluster.offline(&["backup", "verify", &place], "").await?;
+    cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
+    let left = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(left.contains("1 backups"), "{left}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_goes_to_an_s3_compatible_store_and_back() -> anyhow::Result<()> {
-    let Ok(place) = std::env::var("EVERDESK_TEST_S3") else {
+    let Ok(location) = std::env::var("EVERDESK_TEST_S3") else {
         eprintln!("SKIPPED, proves nothing: `make s3` starts a store and runs this test");
         return Ok(());
     };
     let cluster = Cluster::start(1).await?;
     let repeater = Repeater::new(&cluster).await?;
     let (seqs, _) = repeater.send(&cluster, LONG_COUNT).await?;
-    let first = create(&cluster, &place, &[]).await?;
+    let first = create(&cluster, &location, &[]).await?;
     repeater.send(&cluster, LONG_COUNT + 1).await?;
-    let second = create(&cluster, &place, &[]).await?;
+    let second = create(&cluster, &location, &[]).await?;
     ensure!(first.new == first.chunks && second.new < second.chunks, "{} of {} are new", second.new, second.chunks);
-    let fine = cluster.offline(&["backup", "verify", &place], "").await?;
-    ensure!(fine.contains("2 backups"), "{fine}");
-    let new = restore(&place, &first.id, 1).await?;
-    let (again, repeated) = repeater.send(&new, LONG_COUNT).await?;
-    ensure!(again == seqs && repeated == LONG_COUNT, "{repeated} of {LONG_COUNT} repetitions were known as such");
-    cluster.offline(&["backup", "prune", &place, "--keep", "1"], "").await?;
-    let left = cluster.offline(&["backup", "verify", &place], "").await?;
+    let output = cluster.offline(&["backup", "verify", &location], "").await?;
+    ensure!(output.contains("2 backups"), "{output}");
+    let new = restore(&location, &first.id, 1).await?;
+    let (again, duplicates) = repeater.send(&new, LONG_COUNT).await?;
+    ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
+    cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
+    let left = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(left.contains("1 backups"), "{left}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_ends_credentials_and_brings_back_nobody_who_was_removed() -> anyhow::Result<()> {
+async fn restore_revokes_credentials_and_keeps_removed_people_out() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.add_agent("ann", PASSWORD).await?;
     cluster.add_agent("bob", PASSWORD).await?;
     cluster.command(&["admin", "agents", "set-role", "a1", "--role", "owner"], "").await?;
     let client = cluster.node(1).client.clone();
     let login = http::login(&client, SITE, "ann", PASSWORD).await?;
-    let made =
+    let created =
         cluster.command(&["admin", "api-tokens", "create", "--name", "ci", "--role", "admin", "--json"], "").await?;
-    let token = serde_json::from_str::<serde_json::Value>(&made)?["token"].as_str().context("no token")?.to_owned();
+    let token = serde_json::from_str::<serde_json::Value>(&created)?["token"].as_str().context("no token")?.to_owned();
     let repeater = Repeater::new(&cluster).await?;
     repeater.send(&cluster, 3).await?;
-    let place = cluster.dir().join("backups").display().to_string();
-    let backup = create(&cluster, &place, &[]).await?;
+    let location = cluster.dir().join("backups").display().to_string();
+    let backup = create(&cluster, &location, &[]).await?;
 
-    // Changes that are made after the backup.
+    // These changes are made after the backup.
     cluster.command(&["admin", "api-tokens", "revoke", "ci"], "").await?;
-    let removed = ask(&client, &login.token, "DELETE", "/v1/agents/a2", None).await?;
+    let removed = call(&client, &login.token, "DELETE", "/v1/agents/a2", None).await?;
     ensure!(removed.status == 204, "{}", removed.text());
     let Party::Visitor(visitor) = repeater.party else { anyhow::bail!("not a visitor") };
-    let erased = ask(&client, &login.token, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
+    let erased = call(&client, &login.token, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
     ensure!(erased.status == 200, "{}", erased.text());
-    let noted = wait::until("it stands beside the backup", TALK_WITHIN, async || {
-        let files = std::fs::read_dir(Path::new(&place).join("erasures")).ok()?.flatten();
+    let recorded = wait::until("the erasure is recorded next to the backup", LOAD_TIMEOUT, async || {
+        let files = std::fs::read_dir(Path::new(&location).join("erasures")).ok()?.flatten();
         let holds = |path: PathBuf| {
             std::fs::read_to_string(path).is_ok_and(|text| text.contains(&repeater.session.to_string()))
         };
         files.map(|file| file.path()).any(holds).then_some(())
     });
-    noted.await?;
+    recorded.await?;
 
-    let new = restore(&place, &backup.id, 1).await?;
+    let new = restore(&location, &backup.id, 1).await?;
     let (client, admin) = (&new.node(1).client, &new.node(1).admin);
-    ensure!(ask(admin, &token, "GET", "/admin/v1/cluster", None).await?.status == 401, "a revoked token is good again");
-    let old = ask(client, &login.token, "GET", "/v1/conversations", None).await?;
-    ensure!(old.status == 401, "a login of before is good: {}", old.status);
-    ensure!(http::login(client, SITE, "bob", PASSWORD).await.is_err(), "somebody who was removed is back");
+    ensure!(
+        call(admin, &token, "GET", "/admin/v1/cluster", None).await?.status == 401,
+        "a revoked token is valid again"
+    );
+    let old = call(client, &login.token, "GET", "/v1/conversations", None).await?;
+    ensure!(old.status == 401, "a login from before the restore is still valid: {}", old.status);
+    ensure!(http::login(client, SITE, "bob", PASSWORD).await.is_err(), "a removed agent can log in again");
     let login = http::login(client, SITE, "ann", PASSWORD).await?;
     let found =
-        ask(client, &login.token, "GET", &format!("/v1/conversations/{}/events", repeater.session), None).await?;
+        call(client, &login.token, "GET", &format!("/v1/conversations/{}/events", repeater.session), None).await?;
     ensure!(found.status == 200 && !found.text().contains("long 1"), "{}", found.text());
     Ok(())
 }

@@ -7,18 +7,18 @@ use chaos_tests::cluster::Cluster;
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{oracle, wait};
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
-const SOON: Duration = Duration::from_secs(30);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, TALK_WITHIN).await?;
-    let early = cluster.join_token().await?;
+    load.talk(1_000, LOAD_TIMEOUT).await?;
+    let old_token = cluster.join_token().await?;
     cluster.command(&["admin", "certificates", "renew"], "").await?;
     let mut last = String::new();
-    let renewed = wait::until("every node has a certificate of authority 2", SOON, async || {
+    let renewed = wait::until("every node has a certificate of authority 2", TIMEOUT, async || {
         last = cluster.command(&["admin", "certificates", "status", "--json"], "").await.ok()?;
         let status: serde_json::Value = serde_json::from_str(&last).ok()?;
         let authorities = status["authorities"].as_array()?;
@@ -30,23 +30,23 @@ async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends
         .then_some(())
     });
     renewed.await.with_context(|| last)?;
-    load.talk(1_000, TALK_WITHIN).await?;
+    load.talk(1_000, LOAD_TIMEOUT).await?;
     // New links use the new certificates.
     for node in [2, 1] {
         cluster.kill(node);
-        load.talk(500, TALK_WITHIN).await?;
+        load.talk(500, LOAD_TIMEOUT).await?;
         cluster.restart(&[node]).await?;
     }
     let fourth = cluster.add_node(None)?;
     cluster.run(fourth).await?;
-    // An older join token pins the key of an authority that has ended.
+    // An older join token pins the key of a retired authority.
     let fifth = cluster.add_node(None)?;
-    cluster.spawn_with(fifth, Some(&early))?;
-    let status = cluster.process(fifth).context("not running")?.wait(SOON).await?;
+    cluster.spawn_with(fifth, Some(&old_token))?;
+    let status = cluster.process(fifth).context("not running")?.wait(TIMEOUT).await?;
     let log = cluster.log_tail(fifth);
     assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
     cluster.forget(fifth);
-    load.talk(1_000, TALK_WITHIN).await?;
+    load.talk(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
@@ -60,42 +60,42 @@ async fn a_token_is_shown_only_to_the_cluster_that_made_it() -> anyhow::Result<(
     let (token, foreign) = (cluster.join_token().await?, other.join_token().await?);
     let (secret, _) = token.rsplit_once('.').context("no pin")?;
     let (_, pin) = foreign.rsplit_once('.').context("no pin")?;
-    let joins = cluster.add_node(None)?;
-    cluster.spawn_with(joins, Some(&format!("{secret}.{pin}")))?;
-    let status = cluster.process(joins).context("not running")?.wait(SOON).await?;
-    let log = cluster.log_tail(joins);
+    let joiner = cluster.add_node(None)?;
+    cluster.spawn_with(joiner, Some(&format!("{secret}.{pin}")))?;
+    let status = cluster.process(joiner).context("not running")?.wait(TIMEOUT).await?;
+    let log = cluster.log_tail(joiner);
     assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
     // The token was not used up.
-    cluster.spawn_with(joins, Some(&token))?;
-    cluster.wait_ready(joins).await?;
+    cluster.spawn_with(joiner, Some(&token))?;
+    cluster.wait_ready(joiner).await?;
     println!("refused a foreign pin: {}", log.lines().last().unwrap_or_default());
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn links_change_to_sm4_and_back_while_visitors_talk() -> anyhow::Result<()> {
+async fn links_switch_to_sm4_and_back_under_load() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 12, agents: 2, ..Shape::default() }).await?;
     wait_for_cipher(&cluster, "aes").await?;
     cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "sm4"], "").await?;
     wait_for_cipher(&cluster, "sm4").await?;
-    load.talk(200, TALK_WITHIN).await?;
+    load.talk(200, LOAD_TIMEOUT).await?;
     cluster.kill(2);
     cluster.restart(&[2]).await?;
     wait_for_cipher(&cluster, "sm4").await?;
     cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "aes"], "").await?;
     wait_for_cipher(&cluster, "aes").await?;
-    load.talk(200, TALK_WITHIN).await?;
+    load.talk(200, LOAD_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await.map(drop)
 }
 
-/// Waits until each of three nodes has two links with this cipher, and no others.
+/// Waits until each of the three nodes has exactly two links, both with this cipher.
 async fn wait_for_cipher(cluster: &Cluster, cipher: &str) -> anyhow::Result<()> {
     for node in 1..=3 {
         for metric in [&format!(r#"chat_peer_links{{cipher="{cipher}"}}"#), "chat_peer_links"] {
             let is_two = async || (cluster.figure(node, metric).await.ok()? == 2.0).then_some(());
-            wait::until(&format!("{metric} is 2 on node {node}"), SOON, is_two).await?;
+            wait::until(&format!("{metric} is 2 on node {node}"), TIMEOUT, is_two).await?;
         }
     }
     Ok(())

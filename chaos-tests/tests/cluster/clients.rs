@@ -1,4 +1,5 @@
-//! Tests with difficult clients: they resend everything, hop between nodes, come and go, or keep one socket for long.
+//! Tests with difficult clients: they resend everything, switch nodes, reconnect, or keep one socket open for a long
+//! time.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use chaos_tests::{oracle, wait};
 use everdesk_client::http;
 use serde_json::json;
 
-const TALK_WITHIN: Duration = Duration::from_secs(90);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(90);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_that_resends_everything_twice_and_hops_between_nodes_gets_each_message_once() -> anyhow::Result<()> {
@@ -18,7 +19,7 @@ async fn a_client_that_resends_everything_twice_and_hops_between_nodes_gets_each
     let shape =
         Shape { visitors: 60, send_twice: true, hop_every: Some(Duration::from_millis(700)), ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(6_000, TALK_WITHIN).await?;
+    load.talk(6_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
@@ -38,26 +39,26 @@ async fn a_visitor_is_never_given_to_two_agents() -> anyhow::Result<()> {
         ..Shape::default()
     };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(3_000, TALK_WITHIN).await?;
-    // A leader dies while conversations open and close, perhaps that of the desk's shard.
+    load.talk(3_000, LOAD_TIMEOUT).await?;
+    // Kill a leader while conversations open and close. It may be the leader of the desk's shard.
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     // On a busy machine, agents close fewer conversations per message.
     let is_enough = async || {
         let histories = oracle::histories(&cluster, 1, &load.visitors).await.ok()?;
         (oracle::assignments(&histories) > 200).then_some(())
     };
-    wait::until("more than 200 assignments", TALK_WITHIN, is_enough).await?;
+    wait::until("more than 200 assignments", LOAD_TIMEOUT, is_enough).await?;
     load.stop().await?;
     println!("{:?}", oracle::check(&cluster, &load).await?);
     Ok(())
 }
 
 #[tokio::test]
-async fn a_socket_that_was_sent_thirty_thousand_frames_gets_the_next_one() -> anyhow::Result<()> {
+async fn socket_still_works_after_thirty_thousand_frames() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;

@@ -6,7 +6,7 @@ use chaos_tests::{http, wait};
 use std::process::Command;
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 struct Run {
     status: Option<i32>,
@@ -49,12 +49,12 @@ async fn a_node_starts_from_a_windows_config_file() -> anyhow::Result<()> {
     std::fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>())?;
     let args = ["start".to_owned(), "--config".to_owned(), file.display().to_string()];
     let mut node = NodeProcess::start(&binary()?, &args, &dir.path().join("log"))?;
-    wait::until("the node is ready at the file's address", SOON, async || {
-        http::get(&listen, "/health/ready", &[]).await.ok().filter(|answer| answer.status == 200)
+    wait::until("the node is ready at the file's address", TIMEOUT, async || {
+        http::get(&listen, "/health/ready", &[]).await.ok().filter(|response| response.status == 200)
     })
     .await?;
     ensure!(data.join("identity").exists(), "the node uses another data directory");
-    ensure!(node.terminate(SOON).await?.success());
+    ensure!(node.terminate(TIMEOUT).await?.success());
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use proto::client::{Event, EventKind, HistoryFrom, Party};
 use serde_json::json;
 use tokio::sync::mpsc;
 
-const SOON: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 
 async fn next_event(items: &mut mpsc::Receiver<Item>) -> anyhow::Result<Event<'static>> {
     let next = async {
@@ -26,11 +26,11 @@ async fn next_event(items: &mut mpsc::Receiver<Item>) -> anyhow::Result<Event<'s
         }
         anyhow::bail!("the client ended")
     };
-    tokio::time::timeout(SOON, next).await?
+    tokio::time::timeout(TIMEOUT, next).await?
 }
 
 #[tokio::test]
-async fn a_visitor_and_an_agent_talk_through_different_nodes() -> anyhow::Result<()> {
+async fn visitor_and_agent_chat_through_different_nodes() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     cluster.add_agent("ann", "correct horse battery staple").await?;
     let (second, third) = (cluster.clients_from(1), cluster.clients_from(2));
@@ -38,28 +38,28 @@ async fn a_visitor_and_an_agent_talk_through_different_nodes() -> anyhow::Result
     let me = Party::Agent(login.agent);
     let (agent, mut to_agent) = ChatClient::start(Config::new(third, login.token, me));
     let new = http::create_visitor(&second[0], SITE).await?;
-    let (session, who) = (new.session, Party::Visitor(new.visitor));
-    let (visitor, mut to_visitor) = ChatClient::start(Config::new(second, new.token.clone(), who));
+    let (session, party) = (new.session, Party::Visitor(new.visitor));
+    let (visitor, mut to_visitor) = ChatClient::start(Config::new(second, new.token.clone(), party));
 
     assert_eq!(visitor.send(session, "is anybody there?").await?.seq, 1);
     let first = next_event(&mut to_agent).await?;
     assert_eq!((first.session, first.seq), (session, 1));
     assert!(
-        matches!(&first.kind, EventKind::Message { from, text, .. } if *from == who && text == "is anybody there?")
+        matches!(&first.kind, EventKind::Message { from, text, .. } if *from == party && text == "is anybody there?")
     );
     let assigned = next_event(&mut to_agent).await?;
     assert_eq!((assigned.seq, assigned.kind), (2, EventKind::Assigned { agent: login.agent, name: None }));
     assert_eq!(agent.send(session, "here I am").await?.seq, 3);
     agent.close(session).await?;
 
-    let mut told = Vec::new();
-    while told.len() < 4 {
-        told.push(next_event(&mut to_visitor).await?);
+    let mut received = Vec::new();
+    while received.len() < 4 {
+        received.push(next_event(&mut to_visitor).await?);
     }
-    assert_eq!(told.iter().map(|event| event.seq).collect::<Vec<_>>(), [1, 2, 3, 4]);
-    assert_eq!(told[3].kind, EventKind::Closed { by: me, reason: None });
+    assert_eq!(received.iter().map(|event| event.seq).collect::<Vec<_>>(), [1, 2, 3, 4]);
+    assert_eq!(received[3].kind, EventKind::Closed { by: me, reason: None });
     for node in cluster.nodes() {
-        let config = Config::new(vec![node.client.clone()], new.token.clone(), who);
+        let config = Config::new(vec![node.client.clone()], new.token.clone(), party);
         let (reader, _items) = ChatClient::start(config);
         let page = reader.history(session, HistoryFrom::After(0), None).await?;
         assert_eq!(page.head, 4, "node {}", node.number);
@@ -69,20 +69,21 @@ async fn a_visitor_and_an_agent_talk_through_different_nodes() -> anyhow::Result
 }
 
 #[tokio::test]
-async fn a_close_right_behind_a_message_ends_what_the_message_began() -> anyhow::Result<()> {
+async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let clients = cluster.clients_from(0);
     let new = http::create_visitor(&clients[0], SITE).await?;
-    let (session, who) = (new.session, Party::Visitor(new.visitor));
-    let (visitor, mut told) = ChatClient::start(Config::new(clients, new.token, who));
+    let (session, party) = (new.session, Party::Visitor(new.visitor));
+    let (visitor, mut received) = ChatClient::start(Config::new(clients, new.token, party));
     for seq in [1, 3] {
         let pending = visitor.enqueue(session, "never mind").await?;
         visitor.close(session).await?;
         assert_eq!(pending.acked().await?.seq, seq);
-        assert_eq!(next_event(&mut told).await?.seq, seq);
-        assert_eq!(next_event(&mut told).await?.kind, EventKind::Closed { by: who, reason: None });
+        assert_eq!(next_event(&mut received).await?.seq, seq);
+        assert_eq!(next_event(&mut received).await?.kind, EventKind::Closed { by: party, reason: None });
     }
-    // The same with `close` frames that lack `seen`: the node knows what it told the socket, and which sends are still in progress.
+    // Repeat this with `close` frames that lack `seen`. The node knows what it has sent to the socket, and which sends
+    // are still in progress.
     let addr = &cluster.node(1).client;
     let new = http::create_visitor(addr, SITE).await?;
     let mut socket = Socket::hello(addr, &new.token, None).await?;
@@ -94,45 +95,46 @@ async fn a_close_right_behind_a_message_ends_what_the_message_began() -> anyhow:
         socket.send(&json!({"id": id + 1, "close": {"session": session}})).await?;
         let closed = json!({"kind": "closed", "seq": id});
         loop {
-            match socket.next(SOON).await? {
+            match socket.next(TIMEOUT).await? {
                 Came::Frame(frame)
                     if json!({"kind": frame["event"]["kind"], "seq": frame["event"]["seq"]}) == closed =>
                 {
                     break;
                 }
                 Came::Frame(_) => {}
-                other => anyhow::bail!("{other:?} and no {closed}"),
+                other => anyhow::bail!("expected {closed}, got {other:?}"),
             }
         }
     }
     Ok(())
 }
 
-/// A refused hello once ended the subscriptions of its whole node.
+/// A rejected hello must not end the subscriptions of the node's other sockets.
 #[tokio::test]
-async fn a_hello_with_a_wrong_token_takes_nothing_from_the_other_sockets_of_its_node() -> anyhow::Result<()> {
+async fn rejected_hello_does_not_affect_other_sockets() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (first, second) = (&cluster.node(1).client, &cluster.node(2).client);
     let new = http::create_visitor(first, SITE).await?;
     let mut listener = Socket::hello(first, &new.token, None).await?;
-    // The token keeps its form, but its last character is replaced by another one of the secret.
+    // Keep the token well-formed, but replace its last character with another character of the secret.
     let (kept, last) = new.token.split_at(new.token.len() - 1);
-    let other = kept.chars().rev().find(|sign| !last.contains(*sign)).expect("a secret has many signs");
+    let other =
+        kept.chars().rev().find(|character| !last.contains(*character)).expect("a secret has different characters");
     let wrong = format!("{kept}{other}");
     let refused = Socket::hello(first, &wrong, None).await;
-    assert!(refused.is_err(), "a wrong token is welcome");
-    let mut speaker = Socket::hello(second, &new.token, None).await?;
-    let said = json!({"session": new.session.to_string(), "cid": "1", "text": "do you hear me?"});
-    speaker.send(&json!({"id": 2, "send": said})).await?;
-    match listener.next(SOON).await? {
+    assert!(refused.is_err(), "a wrong token was accepted");
+    let mut sender = Socket::hello(second, &new.token, None).await?;
+    let message = json!({"session": new.session.to_string(), "cid": "1", "text": "do you hear me?"});
+    sender.send(&json!({"id": 2, "send": message})).await?;
+    match listener.next(TIMEOUT).await? {
         Came::Frame(frame) => assert_eq!((&frame["event"]["seq"], &frame["event"]["cid"]), (&json!(1), &json!("1"))),
-        other => anyhow::bail!("{other:?} and no event"),
+        other => anyhow::bail!("expected an event, got {other:?}"),
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_undisturbed_cluster_keeps_every_promise_and_shows_its_figures() -> anyhow::Result<()> {
+async fn healthy_cluster_passes_all_checks_and_exports_metrics() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 50, ..Shape::default() }).await?;
     load.talk(3_000, Duration::from_secs(60)).await?;
@@ -142,9 +144,10 @@ async fn an_undisturbed_cluster_keeps_every_promise_and_shows_its_figures() -> a
     for node in cluster.nodes() {
         let live = plain::get(&node.client, "/health/live", &[]).await?;
         assert_eq!(live.status, 200);
-        let metrics = wait::until("/metrics", SOON, async || {
-            let there = plain::get(&node.admin, "/metrics", &[]).await.ok().filter(|answer| answer.status == 200);
-            if there.is_some() { there } else { plain::get(&node.client, "/metrics", &[]).await.ok() }
+        let metrics = wait::until("/metrics", TIMEOUT, async || {
+            let from_admin =
+                plain::get(&node.admin, "/metrics", &[]).await.ok().filter(|response| response.status == 200);
+            if from_admin.is_some() { from_admin } else { plain::get(&node.client, "/metrics", &[]).await.ok() }
         });
         let text = metrics.await?.text();
         for name in ["chat_active_connections", "chat_message_process_seconds", "chat_storage_fsyncs_total"] {

@@ -1,6 +1,6 @@
-//! Tests the link with which the first owner of a cluster is created in a browser.
+//! Tests the setup link, which creates the first owner of a cluster in a browser.
 
-use crate::asks::{ask, json_of};
+use crate::requests::{call, json_of};
 use std::fs::File;
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -15,24 +15,24 @@ use everdesk_client::http;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::json;
 
-const SOON: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const PASSWORD: &str = "correct horse battery staple";
 
-/// Uses a link at a node.
+/// Redeems a setup link on a node.
 async fn set_up(cluster: &Cluster, node: u64, link: &str, site: &str, name: &str) -> anyhow::Result<Answer> {
     let body = json!({ "link": link, "site": site, "name": name, "password": PASSWORD });
-    ask(&cluster.node(node).client, "", "POST", "/v1/setup", Some(&body)).await
+    call(&cluster.node(node).client, "", "POST", "/v1/setup", Some(&body)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_setup_link_creates_one_owner_at_whichever_node() -> anyhow::Result<()> {
+async fn setup_link_creates_exactly_one_owner_on_any_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let file = cluster.node(1).data_dir.join("setup-link");
     let link = std::fs::read_to_string(&file).context("the first start saved no link")?;
     let wrong = set_up(&cluster, 3, "setup.wrong", "shop", "olga").await?;
     ensure!(wrong.status == 422 && wrong.text().contains("setup-links create"), "{}", wrong.text());
-    let unnamed = set_up(&cluster, 2, &link, "shop", "olga olson").await?;
-    ensure!(unnamed.status == 422 && unnamed.text().contains("name: "), "{}", unnamed.text());
+    let invalid_name = set_up(&cluster, 2, &link, "shop", "olga olson").await?;
+    ensure!(invalid_name.status == 422 && invalid_name.text().contains("name: "), "{}", invalid_name.text());
 
     let both = futures_util::future::try_join(
         set_up(&cluster, 2, &link, "shop", "olga"),
@@ -43,7 +43,7 @@ async fn the_setup_link_creates_one_owner_at_whichever_node() -> anyhow::Result<
     ensure!(done.status == 200, "{} and {}", done.text(), refused.text());
     ensure!([409, 422].contains(&refused.status), "two owners: {}", refused.text());
     let token = json_of(&done)?["token"].as_str().context("no token")?.to_owned();
-    let agents = ask(&cluster.node(2).client, &token, "GET", "/v1/agents", None).await?;
+    let agents = call(&cluster.node(2).client, &token, "GET", "/v1/agents", None).await?;
     let agents = json_of(&agents)?;
     let all = agents["agents"].as_array().context("no agents")?;
     ensure!(all.len() == 1 && all[0]["role"] == "owner", "{agents}");
@@ -55,26 +55,26 @@ async fn the_setup_link_creates_one_owner_at_whichever_node() -> anyhow::Result<
         ensure!(late.status == 422 && late.text().contains("already has an owner"), "n{node}: {}", late.text());
     }
     let admin = cluster.admin_token()?;
-    let another = ask(&cluster.node(2).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
+    let another = call(&cluster.node(2).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
     ensure!(another.status == 422, "{}", another.text());
-    wait::until("the file with the link is removed", SOON, async || (!file.exists()).then_some(())).await
+    wait::until("the file with the link is removed", TIMEOUT, async || (!file.exists()).then_some(())).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_owner_from_the_command_line_ends_the_setup_link() -> anyhow::Result<()> {
+async fn owner_created_by_an_operator_invalidates_the_setup_link() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let admin = cluster.admin_token()?;
     let first = std::fs::read_to_string(cluster.node(1).data_dir.join("setup-link"))?;
-    let made = ask(&cluster.node(1).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
-    let link = json_of(&made)?["link"].as_str().with_context(|| made.text())?.to_owned();
+    let created = call(&cluster.node(1).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
+    let link = json_of(&created)?["link"].as_str().with_context(|| created.text())?.to_owned();
     let replaced = set_up(&cluster, 1, &first, SITE, "olga").await?;
-    ensure!(replaced.status == 422, "a new link ends the first: {}", replaced.text());
+    ensure!(replaced.status == 422, "a new link must invalidate the first: {}", replaced.text());
 
     cluster.add_agent("ann", PASSWORD).await?;
     let set_role = async |role: &str| {
         let body = json!({ "role": role });
-        let answer = ask(&cluster.node(1).admin, &admin, "PUT", "/admin/v1/agents/ann/role", Some(&body)).await?;
-        ensure!(answer.status == 200, "{}", answer.text());
+        let response = call(&cluster.node(1).admin, &admin, "PUT", "/admin/v1/agents/ann/role", Some(&body)).await?;
+        ensure!(response.status == 200, "{}", response.text());
         anyhow::Ok(())
     };
     set_role("owner").await?;
@@ -83,29 +83,29 @@ async fn an_owner_from_the_command_line_ends_the_setup_link() -> anyhow::Result<
     Ok(())
 }
 
-/// What a program has printed to its terminal so far.
+/// The output that a program has written to its terminal so far.
 type Printed = Arc<Mutex<Vec<u8>>>;
 
-/// Opens a terminal. Returns the end for the program, and what the program prints there.
+/// Opens a pseudoterminal. Returns the program's end of it, and the output that the program writes there.
 fn terminal() -> anyhow::Result<(File, Printed)> {
-    let ours = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
-    grantpt(&ours)?;
-    unlockpt(&ours)?;
-    let its = File::options().read(true).write(true).open(ptsname(&ours, Vec::new())?.to_str()?)?;
+    let primary = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
+    grantpt(&primary)?;
+    unlockpt(&primary)?;
+    let secondary = File::options().read(true).write(true).open(ptsname(&primary, Vec::new())?.to_str()?)?;
     let printed = Printed::default();
-    let (mut ours, into) = (File::from(ours), printed.clone());
+    let (mut primary, output) = (File::from(primary), printed.clone());
     std::thread::spawn(move || {
         let mut part = [0; 4096];
         // The kernel returns an error once the program has ended.
-        while let Ok(len @ 1..) = ours.read(&mut part) {
-            into.lock().unwrap_or_else(std::sync::PoisonError::into_inner).extend(&part[..len]);
+        while let Ok(len @ 1..) = primary.read(&mut part) {
+            output.lock().unwrap_or_else(std::sync::PoisonError::into_inner).extend(&part[..len]);
         }
     });
-    Ok((its, printed))
+    Ok((secondary, printed))
 }
 
 #[tokio::test]
-async fn a_first_start_in_a_terminal_ends_with_what_to_do_next() -> anyhow::Result<()> {
+async fn first_start_in_a_terminal_prints_the_next_steps() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let (terminal, printed) = terminal()?;
     let mut node = Command::new(binary()?)
@@ -114,7 +114,7 @@ async fn a_first_start_in_a_terminal_ends_with_what_to_do_next() -> anyhow::Resu
         .stdout(terminal.try_clone()?)
         .stderr(terminal)
         .spawn()?;
-    let text = wait::until("the link is printed", SOON, async || {
+    let text = wait::until("the link is printed", TIMEOUT, async || {
         let text = String::from_utf8_lossy(&printed.lock().ok()?).replace("\r\n", "\n");
         text.contains("#start=").then_some(text)
     });
@@ -122,13 +122,18 @@ async fn a_first_start_in_a_terminal_ends_with_what_to_do_next() -> anyhow::Resu
     node.kill()?;
     node.wait()?;
     let text = text.with_context(|| String::from_utf8_lossy(&printed.lock().unwrap()).into_owned())?;
-    let place = |part: &str| text.find(part).with_context(|| format!("{part} is missing in {text}"));
-    let places = [place("/demo/")?, place("agent add")?, place("admin password: ")?, place("To get started")?];
-    ensure!(places.is_sorted(), "{text}");
-    // Bytes of a certificate.
+    let position_of = |part: &str| text.find(part).with_context(|| format!("{part} is missing in {text}"));
+    let positions = [
+        position_of("/demo/")?,
+        position_of("agent add")?,
+        position_of("admin password: ")?,
+        position_of("To get started")?,
+    ];
+    ensure!(positions.is_sorted(), "{text}");
+    // The output must not contain the raw bytes of a certificate.
     ensure!(!text.contains("[48, 130"), "{text}");
     let rows = |line: &str| 1 + line.chars().count().saturating_sub(1) / 80;
-    let steps: usize = text[place("Everdesk is ready")?..].lines().map(rows).sum();
+    let steps: usize = text[position_of("Everdesk is ready")?..].lines().map(rows).sum();
     ensure!(steps <= 20, "{steps} rows of 80 columns: {text}");
     Ok(())
 }

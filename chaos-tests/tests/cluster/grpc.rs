@@ -1,7 +1,7 @@
 //! Tests of the configuration service over gRPC. `make grpc-test` also uses it with grpcurl and TLS.
 
-use crate::asks::ask;
-use crate::rest_api::{key, operate, person};
+use crate::requests::call;
+use crate::rest_api::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::person::SOON;
@@ -84,7 +84,7 @@ async fn a_stale_put_changes_nothing() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &NODE_ARGS).await?;
     let client = Client::connect(&cluster, 1, &cluster.admin_token()?, Scope::Cluster).await?;
     let stale = client.get().await?;
-    operate(&cluster, "PUT", "/admin/v1/settings/drain_over_s", &json!({ "value": "7" })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/settings/drain_over_s", &json!({ "value": "7" })).await?;
     let seen = client.get().await?;
     ensure!(code(client.put(&stale, &[(SETTING, "8")]).await) == Code::Aborted);
     ensure!(code(client.put(&seen, &[(SETTING, "8"), ("rate_limits", "maybe")]).await) == Code::InvalidArgument);
@@ -120,12 +120,15 @@ async fn a_watch_ends_at_the_newest_revision_after_a_failover() -> anyhow::Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn calls_have_the_rights_and_the_audit_log_of_the_http_api() -> anyhow::Result<()> {
+async fn calls_use_the_permissions_and_audit_log_of_the_http_api() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &NODE_ARGS).await?;
-    let (node, (_, owner)) = (&cluster.node(1).client, person(&cluster, SITE, "olga", "owner").await?);
-    let made = operate(&cluster, "POST", "/admin/v1/api-tokens", &json!({ "name": "m", "role": "monitor" })).await?;
-    let (monitor, key) =
-        (made["token"].as_str().context("no token")?, key(node, &owner, "k", &["desk:read", "settings:write"]).await?);
+    let (node, (_, owner)) = (&cluster.node(1).client, add_account(&cluster, SITE, "olga", "owner").await?);
+    let created =
+        admin_call(&cluster, "POST", "/admin/v1/api-tokens", &json!({ "name": "m", "role": "monitor" })).await?;
+    let (monitor, key) = (
+        created["token"].as_str().context("no token")?,
+        create_key(node, &owner, "k", &["desk:read", "settings:write"]).await?,
+    );
     for (token, scope) in [("x", Scope::Cluster), (&key, Scope::Cluster), (monitor, Scope::Site)] {
         let client = Client::connect(&cluster, 1, token, scope).await?;
         let codes =
@@ -136,7 +139,7 @@ async fn calls_have_the_rights_and_the_audit_log_of_the_http_api() -> anyhow::Re
     let mut watch = client.watch().await?;
     let seen = watch.message().await?.context("no first message")?;
     ensure!(code(client.put(&seen, &[(SETTING, "8")]).await) == Code::PermissionDenied);
-    operate(&cluster, "DELETE", "/admin/v1/api-tokens/m", &json!({})).await?;
+    admin_call(&cluster, "DELETE", "/admin/v1/api-tokens/m", &json!({})).await?;
     ensure!(code(tokio::time::timeout(SOON, watch.message()).await?) == Code::Unauthenticated);
 
     let site = Client::connect(&cluster, 1, &key, Scope::Site).await?;
@@ -147,8 +150,8 @@ async fn calls_have_the_rights_and_the_audit_log_of_the_http_api() -> anyhow::Re
     );
     ensure!(site.get().await? == seen);
     site.put(&seen, &[("identity", "required")]).await?;
-    ensure!(ask(node, &owner, "GET", "/v1/settings", None).await?.text().contains("required"));
-    ensure!(ask(node, &owner, "GET", "/v1/audit", None).await?.text().contains("ConfigService/Put"));
+    ensure!(call(node, &owner, "GET", "/v1/settings", None).await?.text().contains("required"));
+    ensure!(call(node, &owner, "GET", "/v1/audit", None).await?.text().contains("ConfigService/Put"));
     Ok(())
 }
 

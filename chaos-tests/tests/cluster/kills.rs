@@ -7,23 +7,23 @@ use chaos_tests::oracle;
 use chaos_tests::wait;
 use chaos_tests::workload::{Shape, Workload};
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acked_messages_survive_the_kill_of_the_busiest_leader() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_500, TALK_WITHIN).await?;
+    load.talk(1_500, LOAD_TIMEOUT).await?;
     let (victim, shards) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    // The other nodes continue without the victim. Then it comes back while clients still write.
-    load.talk(1_500, TALK_WITHIN).await?;
+    // The other nodes continue without the victim, which then restarts while clients are still writing.
+    load.talk(1_500, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.talk(1_500, TALK_WITHIN).await?;
+    load.talk(1_500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("killed n{victim}, leader of {shards:?}: {tally:?}");
-    assert!(tally.reconnects > 0, "nobody lost a socket: the kill proved nothing");
+    assert!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
     Ok(())
 }
 
@@ -31,14 +31,14 @@ async fn acked_messages_survive_the_kill_of_the_busiest_leader() -> anyhow::Resu
 async fn acked_messages_survive_when_all_three_are_killed_at_once() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_500, TALK_WITHIN).await?;
+    load.talk(1_500, LOAD_TIMEOUT).await?;
     cluster.kill_all();
     wait::pause(Duration::from_millis(500)).await;
     cluster.restart(&[1, 2, 3]).await?;
-    load.talk(1_500, TALK_WITHIN).await?;
+    load.talk(1_500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
-    assert!(tally.reconnects > 0, "nobody lost a socket: the kill proved nothing");
+    assert!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
     Ok(())
 }

@@ -1,10 +1,10 @@
-//! Tests with real processes. They are one binary, because linking RocksDB takes long.
-//! Invariant: after each fault all checks in `oracle` pass, and every process has ended.
+//! Tests with real processes. They share one binary, because linking RocksDB is slow.
+//! Invariant: after each fault, all checks in `oracle` pass, and every process has exited.
 
+mod cluster_page;
 mod config_file;
 mod conversation;
 mod first_start;
-mod history;
 
 mod kills;
 
@@ -14,7 +14,7 @@ mod zones;
 mod presence;
 mod socket_rights;
 
-mod deposed;
+mod deposed_leader;
 
 mod certificates;
 mod clients;
@@ -31,16 +31,16 @@ mod recover;
 
 mod malformed;
 
-mod figures;
+mod dashboard_metrics;
 
 mod limits;
 
 mod https;
 mod listeners;
 
-mod deployed;
+mod deployment;
 
-mod asks;
+mod requests;
 
 mod audit;
 
@@ -48,10 +48,10 @@ mod admin_api;
 mod bots;
 mod desk;
 mod grpc;
-mod moved;
 mod operators;
 mod path_spellings;
 mod protobuf;
 mod rest_api;
+mod session_moves;
 
 mod released;

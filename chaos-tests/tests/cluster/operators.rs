@@ -1,7 +1,7 @@
-//! Tests of what operators run into: a lost majority, a forgotten `--join`, a node that comes back after its removal, and credentials that somebody else has
-//! read.
+//! Tests of problems that operators run into: a lost majority, a forgotten `--join`, a node that restarts after its
+//! removal, and leaked credentials.
 
-use crate::asks::{ask, json_of};
+use crate::requests::{call, json_of};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -10,8 +10,8 @@ use chaos_tests::cluster::Cluster;
 use chaos_tests::{http as plain, wait};
 use serde_json::{Value, json};
 
-const SOON: Duration = Duration::from_secs(20);
-/// Time for moving all replicas of a node elsewhere.
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// The time allowed for moving all replicas off a node.
 const MOVED_WITHIN: Duration = Duration::from_secs(90);
 
 async fn health(cluster: &Cluster, number: u64) -> anyhow::Result<Value> {
@@ -19,30 +19,30 @@ async fn health(cluster: &Cluster, number: u64) -> anyhow::Result<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn status_tells_every_lag_while_healthy_and_a_lost_majority_first() -> anyhow::Result<()> {
+async fn status_shows_lag_when_healthy_and_a_lost_majority_first() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     for number in 1..=3 {
         let mut last = Value::Null;
-        let known = wait::until("every lag is known", SOON, async || {
+        let known = wait::until("every lag is known", TIMEOUT, async || {
             last = health(&cluster, number).await.ok()?;
             let replicas = last["shards"].as_array()?.iter().flat_map(|shard| shard["replicas"].as_array());
             let all = replicas.flatten().all(|replica| replica["lag"].is_u64());
-            // Beside other tests, the disk and the network may be slow.
+            // The disk and the network may be slow while other tests run.
             let is_slow = |warning: &Value| warning.as_str().is_some_and(|text| text.contains("is slow"));
-            let is_well = last["health"]["state"] != "failing" && last["health"]["nodes_down"] == json!([]);
-            (all && is_well && last["health"]["warnings"].as_array()?.iter().all(is_slow)).then_some(())
+            let is_healthy = last["health"]["state"] != "failing" && last["health"]["nodes_down"] == json!([]);
+            (all && is_healthy && last["health"]["warnings"].as_array()?.iter().all(is_slow)).then_some(())
         });
         known.await.with_context(|| format!("n{number}: {last}"))?;
     }
     cluster.kill(1);
     cluster.kill(2);
     let mut last = Value::Null;
-    let told = wait::until("the lost majority is told", SOON, async || {
+    let reported = wait::until("the lost majority is reported", TIMEOUT, async || {
         last = health(&cluster, 3).await.ok()?;
         let lost = last["health"]["shards_without_majority"].as_array()?.len();
         (lost == last["shards"].as_array()?.len()).then_some(())
     });
-    told.await.with_context(|| last.to_string())?;
+    reported.await.with_context(|| last.to_string())?;
     ensure!(last["health"]["nodes_down"] == json!(["n1", "n2"]), "{last}");
     let shards = last["shards"].as_array().context("no shards")?;
     ensure!(shards.iter().all(|shard| shard["leader"].is_null()), "a dead node leads: {last}");
@@ -50,7 +50,7 @@ async fn status_tells_every_lag_while_healthy_and_a_lost_majority_first() -> any
     let shown = cluster.offline(&["status", "--admin", &admin, "--data-dir", &dir], "").await?;
     let first = shown.lines().next().unwrap_or_default();
     ensure!(first.starts_with("FAILING: n1 and n2 are down.") && first.contains("Restart n1 or n2"), "{shown}");
-    // Commands that change the cluster say the same at once. What this node logs can still be changed.
+    // Commands that change the cluster fail at once with the same advice. The node's log filter can still be changed.
     let at = ["--admin", &admin, "--data-dir", &dir];
     let agent = ["agent", "add", "--site", "demo", "--name", "ann", "--password-stdin"];
     for command in [&["token", "create"][..], &agent] {
@@ -65,7 +65,7 @@ async fn status_tells_every_lag_while_healthy_and_a_lost_majority_first() -> any
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forgotten_or_late_join_makes_no_second_cluster() -> anyhow::Result<()> {
+async fn missing_or_late_join_flag_creates_no_second_cluster() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let number = cluster.add_node(None)?;
     let token = cluster.join_token().await?;
@@ -85,7 +85,7 @@ async fn a_forgotten_or_late_join_makes_no_second_cluster() -> anyhow::Result<()
     ensure!(other.log_tail(1).contains("founded cluster") || other.log_lines_with(1, "founded cluster") == 1);
     other.kill(1);
     let late = [&start[..], &join[..], &["--token", &token]].concat();
-    let refused = cluster.offline(&late, "").await.expect_err("the directory is of another cluster");
+    let refused = cluster.offline(&late, "").await.expect_err("the directory belongs to another cluster");
     ensure!(format!("{refused:#}").contains("belong to different clusters"), "{refused:#}");
     Ok(())
 }
@@ -97,10 +97,11 @@ async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Re
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    // All other nodes dial the node with the highest id, and nobody does once it is removed. Node 2 dials some nodes itself.
+    // All other nodes dial the node with the highest ID, and none does once it is removed. Node 2 dials some nodes
+    // itself.
     for gone in [5, 2] {
-        // Otherwise node 1 could say that there is no such node because it has not heard of it yet.
-        let is_known = wait::until("node 1 knows the node", SOON, async || {
+        // Without this wait, node 1 could reject the removal because it does not know the node yet.
+        let is_known = wait::until("node 1 knows the node", TIMEOUT, async || {
             let health = health(&cluster, 1).await.ok()?;
             let name = json!(format!("n{gone}"));
             health["nodes"].as_array()?.iter().any(|node| node["node"] == name).then_some(())
@@ -116,7 +117,7 @@ async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Re
         });
         removed.await.with_context(|| last.to_string())?;
         cluster.spawn(gone).await?;
-        let status = cluster.process(gone).context("not running")?.wait(SOON).await;
+        let status = cluster.process(gone).context("not running")?.wait(TIMEOUT).await;
         let status = status.with_context(|| cluster.log_tail(gone))?;
         ensure!(status.code() == Some(1), "{status}");
         ensure!(
@@ -130,7 +131,7 @@ async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_renewed_credential_is_good_and_the_one_before_void_at_every_node() -> anyhow::Result<()> {
+async fn renewed_credential_replaces_the_old_one_on_every_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let path = "/admin/v1/cluster";
     let with_password = async |number: u64, password: &str| {
@@ -141,30 +142,30 @@ async fn a_renewed_credential_is_good_and_the_one_before_void_at_every_node() ->
     let log = std::fs::read_to_string(&cluster.node(1).log)?;
     let file = log.lines().find_map(|line| line.strip_prefix("admin password: ")).context("no file is named")?;
     let first = std::fs::read_to_string(file)?.trim().to_owned();
-    ensure!(!log.contains(&first), "the password stands in the log");
+    ensure!(!log.contains(&first), "the log contains the password");
     for number in 1..=3 {
         ensure!(with_password(number, &first).await? == 200, "n{number} does not know the first password");
     }
     let renew = async |name: &str, token: &str| {
         let path = format!("/admin/v1/credentials/{name}");
-        let told = json_of(&ask(&cluster.node(2).admin, token, "POST", &path, Some(&json!({}))).await?)?;
-        told["secret"].as_str().map(str::to_owned).with_context(|| told.to_string())
+        let response = json_of(&call(&cluster.node(2).admin, token, "POST", &path, Some(&json!({}))).await?)?;
+        response["secret"].as_str().map(str::to_owned).with_context(|| response.to_string())
     };
     let founder = cluster.admin_token()?;
     let second = renew("password", &founder).await?;
     let token = renew("founder-token", &founder).await?;
     for number in 1..=3 {
-        wait::until("the new password and token are good everywhere", SOON, async || {
-            let told = ask(&cluster.node(number).admin, &token, "GET", path, None).await.ok()?.status;
-            (told == 200 && with_password(number, &second).await.ok()? == 200).then_some(())
+        wait::until("the new password and token work on every node", TIMEOUT, async || {
+            let response = call(&cluster.node(number).admin, &token, "GET", path, None).await.ok()?.status;
+            (response == 200 && with_password(number, &second).await.ok()? == 200).then_some(())
         })
         .await?;
-        ensure!(with_password(number, &first).await? == 401, "n{number} takes the first password");
-        let told = ask(&cluster.node(number).admin, &founder, "GET", path, None).await?;
-        ensure!(told.status == 401, "n{number} takes the first token: {}", told.status);
+        ensure!(with_password(number, &first).await? == 401, "n{number} still accepts the first password");
+        let response = call(&cluster.node(number).admin, &founder, "GET", path, None).await?;
+        ensure!(response.status == 401, "n{number} still accepts the first token: {}", response.status);
     }
     // Commands on the founder's machine still work, because its data directory has a credential of its own.
-    wait::until("the founder has a new credential", SOON, async || {
+    wait::until("the founder has a new credential", TIMEOUT, async || {
         cluster.command(&["admin", "nodes", "list"], "").await.ok()
     })
     .await?;

@@ -1,8 +1,8 @@
 //! Tests every guarded route of both listeners with encoded, doubled and trailing path characters.
 //! Invariant: however a path is spelled, the request is refused or is treated as the route itself.
 
-use crate::asks::{ask, json_of};
-use crate::rest_api::{key, person};
+use crate::requests::{call, json_of};
+use crate::rest_api::{add_account, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::Connection;
@@ -30,17 +30,18 @@ fn spellings(pattern: &str) -> Vec<(String, bool)> {
     all
 }
 
-/// Asks for every spelling of the routes, and returns the answers that are not the `refusal` or an unknown path.
+/// Requests every spelling of the routes, and returns the responses that are neither `refusal` nor an unknown path.
 async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u16) -> anyhow::Result<Vec<String>> {
     ensure!(routes.len() > 20, "only {} routes", routes.len());
     let (bearer, mut wrong) = (format!("Bearer {token}"), Vec::new());
     let mut connection = Connection::open(addr).await?;
     for route in routes {
         for (path, must_match) in spellings(route.path) {
-            let answer = connection.request(route.method.name(), &path, &[("Authorization", &bearer)], b"").await?;
-            let is_unknown = answer.status == 405 || answer.status == 404 && answer.text().contains("no such path");
-            if answer.status != refusal && (must_match || !is_unknown) {
-                wrong.push(format!("{} {path}: {}", route.method.name(), answer.status));
+            let response = connection.request(route.method.name(), &path, &[("Authorization", &bearer)], b"").await?;
+            let is_unknown =
+                response.status == 405 || response.status == 404 && response.text().contains("no such path");
+            if response.status != refusal && (must_match || !is_unknown) {
+                wrong.push(format!("{} {path}: {}", route.method.name(), response.status));
             }
         }
     }
@@ -52,13 +53,13 @@ async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> a
     let cluster = Cluster::start(1).await?;
     let (addr, founder) = (&cluster.node(1).admin, cluster.admin_token()?);
     let body = json!({ "name": "watch", "role": "monitor" });
-    let made = json_of(&ask(addr, &founder, "POST", "/admin/v1/%61pi-tokens", Some(&body)).await?)?;
-    let monitor = made["token"].as_str().context("no token")?;
+    let created = json_of(&call(addr, &founder, "POST", "/admin/v1/%61pi-tokens", Some(&body)).await?)?;
+    let monitor = created["token"].as_str().context("no token")?;
     let escalated = json!({ "name": "x", "role": "admin" });
-    let answer = ask(addr, monitor, "POST", "/admin/v1/api-%74okens", Some(&escalated)).await?;
-    ensure!(answer.status == 403, "{} {}", answer.status, answer.text());
-    let logged = wait::until("the act and the refusal are in the audit log", SOON, async || {
-        let log = ask(addr, &founder, "GET", "/admin/v1/audit", None).await.ok()?.text();
+    let response = call(addr, monitor, "POST", "/admin/v1/api-%74okens", Some(&escalated)).await?;
+    ensure!(response.status == 403, "{} {}", response.status, response.text());
+    let logged = wait::until("the request and the refusal are in the audit log", SOON, async || {
+        let log = call(addr, &founder, "GET", "/admin/v1/audit", None).await.ok()?.text();
         (log.contains("%61pi-tokens") && log.contains("api-%74okens")).then_some(())
     });
     logged.await?;
@@ -74,8 +75,8 @@ async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> a
 async fn no_spelling_of_a_site_s_path_skips_the_scope() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let narrow = key(addr, &owner, "mail", &["mail:receive"]).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let narrow = create_key(addr, &owner, "mail", &["mail:receive"]).await?;
     let who = Who::Key { name: "mail".into(), scopes: vec!["mail:receive".into()] };
     let mut routes = node::api::table();
     let mut wrong = not_refused(addr, "", &routes, 401).await?;

@@ -1,4 +1,4 @@
-//! Tests that visitors see their agent go and come back, and that the agent then learns what ended meanwhile.
+//! Tests that visitors see their agent go offline and return, and that the agent then learns which conversations ended.
 
 use std::time::{Duration, Instant};
 
@@ -11,8 +11,8 @@ use proto::ids::SessionId;
 use tokio::sync::mpsc;
 
 const PASSWORD: &str = "correct horse battery staple";
-const SOON: Duration = Duration::from_secs(15);
-/// Tolerance, as the node and the test do not start to measure at the same moment.
+const TIMEOUT: Duration = Duration::from_secs(15);
+/// A tolerance, because the node and the test do not start their timers at the same moment.
 const MARGIN: Duration = Duration::from_secs(1);
 
 /// Waits for the next item for which `want` returns something.
@@ -33,7 +33,7 @@ async fn next<T>(
         }
         anyhow::bail!("the client ended")
     };
-    tokio::time::timeout(within, found).await.with_context(|| format!("not in time: {what}"))?
+    tokio::time::timeout(within, found).await.with_context(|| format!("timed out: {what}"))?
 }
 
 fn event_of(session: SessionId, seq: u64) -> impl Fn(Item) -> Option<Event<'static>> {
@@ -48,7 +48,7 @@ fn presence(item: Item) -> Option<bool> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn visitors_see_their_agent_go_and_come_and_the_agent_sees_what_ended_meanwhile() -> anyhow::Result<()> {
+async fn visitors_see_agent_presence_and_the_agent_catches_up() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     cluster.add_agent("ann", PASSWORD).await?;
     let login = http::login(&cluster.node(3).client, SITE, "ann", PASSWORD).await?;
@@ -60,27 +60,28 @@ async fn visitors_see_their_agent_go_and_come_and_the_agent_sees_what_ended_mean
         let config = Config::new(cluster.clients_from(1), new.token, Party::Visitor(new.visitor));
         let (client, mut items) = ChatClient::start(config);
         client.send(new.session, "hello").await?;
-        next("the agent is assigned", &mut items, SOON, event_of(new.session, 2)).await?;
-        next("the agent learns of it", &mut to_agent, SOON, event_of(new.session, 2)).await?;
+        next("the agent is assigned", &mut items, TIMEOUT, event_of(new.session, 2)).await?;
+        next("the agent learns of it", &mut to_agent, TIMEOUT, event_of(new.session, 2)).await?;
         visitors.push((new.session, client, items));
     }
     drop((agent, to_agent));
     let left = Instant::now();
 
-    // While the agent is away, one conversation ends. The other visitor is told that the agent is offline.
+    // While the agent is away, one conversation ends. The other visitor is notified that the agent is offline.
     let (ended, client, _items) = visitors.pop().context("the second visitor")?;
     client.close(ended).await?;
     let (open, _client, mut items) = visitors.pop().context("the first visitor")?;
-    let gone = next("the visitor hears that the agent went", &mut items, PRESENCE_GRACE + SOON, presence).await?;
-    assert!(!gone, "told of an agent who is online, but the agent has gone");
-    // An agent who only reloads a page or changes networks does not count as gone.
-    assert!(left.elapsed() + MARGIN >= PRESENCE_GRACE, "gone after {:?}", left.elapsed());
+    let is_online =
+        next("the visitor sees the agent go offline", &mut items, PRESENCE_GRACE + TIMEOUT, presence).await?;
+    assert!(!is_online, "the agent is reported online after disconnecting");
+    // An agent who only reloads the page or changes networks does not count as offline.
+    assert!(left.elapsed() + MARGIN >= PRESENCE_GRACE, "offline after only {:?}", left.elapsed());
 
     let resume = [open, ended].map(|session| ResumePoint { session, seq: 2, last_n: 0 }).to_vec();
     let config = Config { resume, ..Config::new(cluster.clients_from(0), login.token, me) };
     let (_agent, mut to_agent) = ChatClient::start(config);
-    let closed = next("the agent hears what ended", &mut to_agent, SOON, event_of(ended, 3)).await?;
+    let closed = next("the agent receives the close event", &mut to_agent, TIMEOUT, event_of(ended, 3)).await?;
     assert!(matches!(closed.kind, EventKind::Closed { by: Party::Visitor(_), .. }), "{closed:?}");
-    assert!(next("the visitor hears that the agent came", &mut items, SOON, presence).await?);
+    assert!(next("the visitor sees the agent come online", &mut items, TIMEOUT, presence).await?);
     Ok(())
 }

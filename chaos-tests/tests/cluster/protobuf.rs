@@ -20,11 +20,11 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 
-use crate::asks::json_of;
+use crate::requests::json_of;
 
 const PASSWORD: &str = "correct horse battery staple";
 
-/// A WebSocket that shows messages as they are.
+/// A WebSocket that returns messages without decoding them.
 struct RawSocket {
     stream: WebSocketStream<TcpStream>,
     subprotocol: String,
@@ -133,7 +133,7 @@ async fn agents_get_the_same_inbox_in_both_formats() -> Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "你好").await?;
     for tab in &tabs {
-        tab.wait("the inbox line", |told| (told.lines.get(&new.session)?.text == "你好").then_some(())).await?;
+        tab.wait("the inbox line", |received| (received.lines.get(&new.session)?.text == "你好").then_some(())).await?;
     }
     Ok(())
 }
@@ -149,7 +149,7 @@ async fn protobuf_conversations_survive_a_killed_leader() -> Result<()> {
     load.talk(60, 3 * SOON).await?;
     cluster.restart(&[victim]).await?;
     load.stop().await?;
-    ensure!(oracle::check(&cluster, &load).await?.reconnects > 0, "nobody lost a connection");
+    ensure!(oracle::check(&cluster, &load).await?.reconnects > 0, "no client reconnected");
     Ok(())
 }
 
@@ -190,11 +190,11 @@ async fn history_and_transcripts_are_compressed_unless_they_hold_signed_urls() -
     let visitor = Person::start(Config { via: Via::Protobuf, ..config });
     let [events, transcript] = ["events", "transcript"].map(|part| format!("/v1/conversations/{session}/{part}"));
     let fetch = async |path: &str, bearer: &str, accepted: &str| {
-        let answer = get(addr, path, &[("Authorization", bearer), ("Accept-Encoding", accepted)]).await?;
-        ensure!(answer.status == 200, "{path}: {}", answer.text());
-        let coding = header(&answer.head, "content-encoding");
-        ensure!(coding.is_none() || answer.head.contains("vary: accept-encoding"), "{}", answer.head);
-        Ok((coding.map(str::to_owned), decompress(coding, &answer.body)?))
+        let response = get(addr, path, &[("Authorization", bearer), ("Accept-Encoding", accepted)]).await?;
+        ensure!(response.status == 200, "{path}: {}", response.text());
+        let coding = header(&response.head, "content-encoding");
+        ensure!(coding.is_none() || response.head.contains("vary: accept-encoding"), "{}", response.head);
+        Ok((coding.map(str::to_owned), decompress(coding, &response.body)?))
     };
 
     // The history grows with each case, beyond the size that is compressed inline.
@@ -216,7 +216,7 @@ async fn history_and_transcripts_are_compressed_unless_they_hold_signed_urls() -
         }
     }
     assert_eq!(visitor.client.history(session, HistoryFrom::Latest, None).await?.events.len(), 5);
-    visitor.wait("the queue position", |told| told.places.first().copied()).await?;
+    visitor.wait("the queue position", |received| received.places.first().copied()).await?;
 
     let mut connection = Connection::open(addr).await?;
     let file =

@@ -1,6 +1,7 @@
-//! Tests of `everdesk recover`: all nodes die, and the data directories that are left become a cluster again.
+//! Tests of `everdesk recover`: all nodes are killed, and the remaining data directories become a cluster again.
 //!
-//! An acked message is on a majority, so the surviving directories may lack the newest ones. Each test therefore checks:
+//! An acked message is on a majority, so the surviving directories may lack the newest ones. Each test therefore
+//! checks:
 //! - Messages that were acked before every replica had caught up are there once, at their seqs.
 //! - Later messages are there too, or lie beyond the head of their session, so that histories have no holes.
 //! - Nothing is there that the old cluster did not have.
@@ -16,17 +17,17 @@ use chaos_tests::{oracle, restored, wait};
 use proto::ids::AgentId;
 use proto::log::command::Target;
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
-const WHOLE_WITHIN: Duration = Duration::from_secs(90);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(90);
 const REFUSED_WITHIN: Duration = Duration::from_secs(30);
 
-/// A cluster whose nodes were all killed, and what is known of it.
-struct Dead {
+/// A cluster whose nodes were all killed, with the last known state.
+struct DeadCluster {
     cluster: Cluster,
     name: String,
     visitors: Vec<Visitor>,
     agents: Vec<AgentId>,
-    /// What the clients did and were told.
+    /// The recorded requests and responses of the clients.
     records: Vec<Record>,
     /// Messages that were acked and are on every replica.
     safe: Vec<Acked>,
@@ -41,7 +42,7 @@ async fn wait_caught_up(cluster: &Cluster) -> anyhow::Result<()> {
         let status = cluster.status(node.number).await?;
         goal.extend(status.shards.iter().filter_map(|shard| Some((shard.shard, shard.applied?))));
     }
-    let caught_up = wait::until("every replica has caught up", TALK_WITHIN, async || {
+    let caught_up = wait::until("every replica has caught up", LOAD_TIMEOUT, async || {
         for node in cluster.members() {
             let status = cluster.status(node.number).await.ok()?;
             let behind = |(shard, index): &(u64, u64)| {
@@ -59,38 +60,38 @@ async fn wait_caught_up(cluster: &Cluster) -> anyhow::Result<()> {
     caught_up.await
 }
 
-async fn die_under_load(nodes: usize) -> anyhow::Result<Dead> {
+async fn kill_under_load(nodes: usize) -> anyhow::Result<DeadCluster> {
     let mut cluster = Cluster::start(nodes.min(3)).await?;
     for _ in 3..nodes {
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(&cluster, WHOLE_WITHIN).await?;
+    restored::wait_whole(&cluster, REPLICATION_TIMEOUT).await?;
     let shape = Shape { visitors: 40, agents: 4, answer_every: 3, close_after: 25, ..Shape::default() };
     let load = Workload::start(&cluster, &shape).await?;
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     let safe = load.acked();
     wait_caught_up(&cluster).await?;
-    load.talk(300, TALK_WITHIN).await?;
+    load.talk(300, LOAD_TIMEOUT).await?;
     let last = cluster.overview().await?;
     let name = last.raw["name"].as_str().context("the status names no cluster")?.to_owned();
     cluster.kill_all();
     let (all, records) = (load.acked(), load.book.lines());
     let (visitors, agents) = (load.visitors.clone(), load.agents.clone());
-    Ok(Dead { cluster, name, visitors, agents, records, safe, all, last })
+    Ok(DeadCluster { cluster, name, visitors, agents, records, safe, all, last })
 }
 
-fn dir_of(dead: &Dead, number: u64) -> String {
+fn dir_of(dead: &DeadCluster, number: u64) -> String {
     dead.cluster.node(number).data_dir.display().to_string()
 }
 
 /// Returns every file of a directory with its bytes.
-fn image(dir: &std::path::Path) -> anyhow::Result<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
+fn read_files(dir: &std::path::Path) -> anyhow::Result<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
     let mut found = std::collections::BTreeMap::new();
     for entry in std::fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
-            found.extend(image(&path)?);
+            found.extend(read_files(&path)?);
         } else {
             found.insert(path.clone(), std::fs::read(&path)?);
         }
@@ -98,59 +99,63 @@ fn image(dir: &std::path::Path) -> anyhow::Result<std::collections::BTreeMap<Pat
     Ok(found)
 }
 
-/// Recovers from the directories of `survivors` into a new node, which listens at the addresses of the old node `place`.
-async fn recover(dead: &Dead, survivors: &[u64], place: u64) -> anyhow::Result<Cluster> {
+/// Recovers the directories of `survivors` into a new node, which listens at the addresses of the old node `replaced`.
+async fn recover(dead: &DeadCluster, survivors: &[u64], replaced: u64) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::empty(&[])?;
     let into = cluster.dir().join("recovered");
     let dirs: Vec<String> = survivors.iter().map(|number| dir_of(dead, *number)).collect();
     let into_text = into.display().to_string();
     let mut args = vec!["recover", "--into", into_text.as_str()];
     dirs.iter().for_each(|dir| args.extend(["--data-dir", dir.as_str()]));
-    let before = survivors.iter().map(|number| image(&dead.cluster.node(*number).data_dir));
+    let before = survivors.iter().map(|number| read_files(&dead.cluster.node(*number).data_dir));
     let before = before.collect::<anyhow::Result<Vec<_>>>()?;
-    let refused = cluster.offline(&args, "some other name\n").await.expect_err("another name was given");
+    let refused = cluster.offline(&args, "some other name\n").await.expect_err("the confirmation was wrong");
     ensure!(format!("{refused:#}").contains("nothing was changed") && !into.exists(), "{refused:#}");
     let text = cluster.offline(&args, &format!("{}\n", dead.name)).await?;
     println!("{}", text.trim());
     for (number, before) in survivors.iter().zip(before) {
-        ensure!(image(&dead.cluster.node(*number).data_dir)? == before, "the directory of node {number} was changed");
+        ensure!(
+            read_files(&dead.cluster.node(*number).data_dir)? == before,
+            "the directory of node {number} was changed"
+        );
     }
-    // The operator's own copy of the founder's token, which must still be valid at every node.
+    // This is the operator's own copy of the founder's token, which must still be valid on every node.
     std::fs::copy(dead.cluster.node(1).data_dir.join("admin.json"), into.join("admin.json"))?;
-    cluster.add_in_place_of(into, &dead.cluster, place)?;
+    cluster.add_in_place_of(into, &dead.cluster, replaced)?;
     cluster.run(1).await?;
     Ok(cluster)
 }
 
 /// Checks the recovered cluster, first alone and then with three nodes. Returns how many acked messages were lost.
-async fn check_recovered(dead: &Dead, cluster: &mut Cluster) -> anyhow::Result<usize> {
+async fn check_recovered(dead: &DeadCluster, cluster: &mut Cluster) -> anyhow::Result<usize> {
     let status = cluster.status(1).await?;
-    ensure!(status.raw["name"] == dead.name.as_str(), "it has another name: {}", status.raw["name"]);
-    ensure!(status.raw["cluster"] != dead.last.raw["cluster"], "it has the old id");
+    ensure!(status.raw["name"] == dead.name.as_str(), "the cluster name changed: {}", status.raw["name"]);
+    ensure!(status.raw["cluster"] != dead.last.raw["cluster"], "the cluster kept its old ID");
     let found = oracle::histories(cluster, 1, &dead.visitors).await?;
-    let beyond = restored::check_held(&found, &dead.records, &dead.safe)?;
-    ensure!(beyond.is_empty(), "{} acks that every replica had are lost", beyond.len());
+    let missing_acks = restored::check_held(&found, &dead.records, &dead.safe)?;
+    ensure!(missing_acks.is_empty(), "{} acks that every replica had are lost", missing_acks.len());
     let lost = restored::check_held(&found, &dead.records, &dead.all)?.len();
     restored::check_goes_on(cluster, &found, &dead.visitors, &dead.agents, PASSWORD).await?;
     for _ in 0..2 {
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(cluster, WHOLE_WITHIN).await?;
+    restored::wait_whole(cluster, REPLICATION_TIMEOUT).await?;
     let shape = Shape { agents: 0, visitors: 20, ..Shape::default() };
-    let mut talk = Workload::start(cluster, &shape).await?;
-    talk.talk(500, TALK_WITHIN).await?;
-    talk.stop().await?;
-    oracle::check(cluster, &talk).await?;
+    let mut load = Workload::start(cluster, &shape).await?;
+    load.talk(500, LOAD_TIMEOUT).await?;
+    load.stop().await?;
+    oracle::check(cluster, &load).await?;
     Ok(lost)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_directory_of_three_becomes_a_cluster_again_and_the_dead_are_refused() -> anyhow::Result<()> {
-    let mut dead = die_under_load(3).await?;
-    // All others dial the node with the highest id. The recovered node takes its addresses, so that the old nodes log its refusal.
+    let mut dead = kill_under_load(3).await?;
+    // All other nodes dial the node with the highest ID. The recovered node takes over its addresses, so that the old
+    // nodes log its refusal.
     let mut cluster = recover(&dead, &[3], 3).await?;
-    // An old node comes back. Alone it is no majority, and the recovered node must not help it to become one.
+    // Restart an old node. It is not a majority on its own, and the recovered node must not help it form one.
     dead.cluster.spawn(1).await?;
     let refused = wait::until("the old node is refused", REFUSED_WITHIN, async || {
         dead.cluster.log_tail(1).contains("recreated without this node").then_some(())
@@ -163,8 +168,8 @@ async fn one_directory_of_three_becomes_a_cluster_again_and_the_dead_are_refused
     Ok(())
 }
 
-/// Recovers without the shards in `gone`: they begin empty, and every other conversation is there.
-async fn check_emptied(dead: &Dead, args: &[&str], into: &str, gone: &[u64]) -> anyhow::Result<()> {
+/// Recovers without the shards in `gone`, and checks that they start empty and that all other conversations survive.
+async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, gone: &[u64]) -> anyhow::Result<()> {
     let flags: Vec<String> = gone.iter().map(|shard| format!("--accept-empty=g{shard}")).collect();
     let args: Vec<&str> = args.iter().copied().chain(flags.iter().map(String::as_str)).collect();
     dead.cluster.offline(&args, "").await?;
@@ -179,21 +184,21 @@ async fn check_emptied(dead: &Dead, args: &[&str], into: &str, gone: &[u64]) -> 
     ensure!(!lost.is_empty() && !kept.is_empty(), "{} sessions are gone, {} kept", lost.len(), kept.len());
     let found = oracle::histories(&cluster, 1, &kept).await?;
     let safe: Vec<Acked> = dead.safe.iter().filter(|acked| !is_gone(acked.session)).cloned().collect();
-    let beyond = restored::check_held(&found, &dead.records, &safe)?;
-    ensure!(beyond.is_empty(), "{} acks of shards that are not gone are lost", beyond.len());
-    let told = oracle::histories(&cluster, 1, &lost[..1]).await;
-    ensure!(told.is_err(), "a conversation of a shard that began empty is there: {told:?}");
-    let mut talk = Workload::start(&cluster, &Shape { agents: 0, visitors: 20, ..Shape::default() }).await?;
-    talk.talk(500, TALK_WITHIN).await?;
-    talk.stop().await?;
-    oracle::check(&cluster, &talk).await?;
+    let missing_acks = restored::check_held(&found, &dead.records, &safe)?;
+    ensure!(missing_acks.is_empty(), "{} acks of shards that are not gone are lost", missing_acks.len());
+    let result = oracle::histories(&cluster, 1, &lost[..1]).await;
+    ensure!(result.is_err(), "an emptied shard still has a conversation: {result:?}");
+    let mut load = Workload::start(&cluster, &Shape { agents: 0, visitors: 20, ..Shape::default() }).await?;
+    load.talk(500, LOAD_TIMEOUT).await?;
+    load.stop().await?;
+    oracle::check(&cluster, &load).await?;
     println!("{gone:?} began empty: {} sessions are gone, {} kept", lost.len(), kept.len());
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_directories_of_five_become_a_cluster_again_and_a_missing_shard_is_told() -> anyhow::Result<()> {
-    let dead = die_under_load(5).await?;
+    let dead = kill_under_load(5).await?;
     let holds = |number: u64, shard: &chaos_tests::cluster::ShardStatus| {
         shard.shard == 0 || shard.replicas.iter().any(|replica| replica.node == number)
     };
@@ -201,15 +206,15 @@ async fn two_directories_of_five_become_a_cluster_again_and_a_missing_shard_is_t
     let missing = |(a, b): (u64, u64)| {
         dead.last.shards.iter().find(|shard| !holds(a, shard) && !holds(b, shard)).map(|shard| shard.shard)
     };
-    let (whole, broken): (Vec<_>, Vec<_>) = pairs.partition(|pair| missing(*pair).is_none());
-    let (a, b) = *whole.first().context("no two nodes hold every shard")?;
-    if let Some(pair) = broken.first() {
+    let (complete, incomplete): (Vec<_>, Vec<_>) = pairs.partition(|pair| missing(*pair).is_none());
+    let (a, b) = *complete.first().context("no two nodes hold every shard")?;
+    if let Some(pair) = incomplete.first() {
         let into = dead.cluster.dir().join("never").display().to_string();
         let (x, y) = (dir_of(&dead, pair.0), dir_of(&dead, pair.1));
         let args = ["recover", "--data-dir", &x, "--data-dir", &y, "--into", &into, "--confirm", &dead.name];
-        let told = dead.cluster.offline(&args, "").await.expect_err("a shard is missing");
+        let result = dead.cluster.offline(&args, "").await.expect_err("a shard is missing");
         let flag = format!("--accept-empty g{}", missing(*pair).context("a missing shard")?);
-        ensure!(format!("{told:#}").contains(&flag), "{told:#}");
+        ensure!(format!("{result:#}").contains(&flag), "{result:#}");
         let gone = dead.last.data_shards().filter(|shard| !holds(pair.0, shard) && !holds(pair.1, shard));
         check_emptied(&dead, &args, &into, &gone.map(|shard| shard.shard).collect::<Vec<_>>()).await?;
     }

@@ -13,11 +13,11 @@ use everdesk_client::{ChatClient, Config, http};
 use proto::client::Party;
 use proto::version::{VERSION_MAX, Versions};
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const BACK_WITHIN: Duration = Duration::from_secs(60);
 const VICTIM: u64 = 3;
 
-/// Returns the replicas of a node, each as shard, replica id and whether it votes.
+/// Returns the replicas of a node, each as its shard, its replica ID and whether it votes.
 fn replicas_of(status: &Status, node: u64) -> Vec<(u64, u64, bool)> {
     let all = status.shards.iter().flat_map(|shard| shard.replicas.iter().map(move |replica| (shard.shard, replica)));
     all.filter(|(_, replica)| replica.node == node)
@@ -29,41 +29,41 @@ fn replicas_of(status: &Status, node: u64) -> Vec<(u64, u64, bool)> {
 async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 40, ..Shape::default() }).await?;
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     let before = replicas_of(&cluster.status(1).await?, VICTIM);
     cluster.kill(VICTIM);
     let lost = cluster.wipe_wal(VICTIM)?;
     ensure!(lost > 10_000, "only {lost} bytes of log were lost: the test proved nothing");
-    load.talk(500, TALK_WITHIN).await?;
+    load.talk(500, LOAD_TIMEOUT).await?;
     cluster.spawn(VICTIM).await?;
-    let mut learned = false;
+    let mut was_learner = false;
     let mut last = Vec::new();
     let back = wait::until("node 3 votes again in every group", BACK_WITHIN, async || {
         let now = replicas_of(&cluster.status(1).await.ok()?, VICTIM);
-        learned |= now.iter().any(|replica| !before.contains(replica) && !replica.2);
+        was_learner |= now.iter().any(|replica| !before.contains(replica) && !replica.2);
         last = now;
-        let anew = |&(shard, id, voter): &(u64, u64, bool)| {
+        let is_new_voter = |&(shard, id, voter): &(u64, u64, bool)| {
             voter && before.iter().all(|&(old_shard, old, _)| old_shard != shard || old < id)
         };
-        (last.len() == before.len() && last.iter().all(anew)).then_some(())
+        (last.len() == before.len() && last.iter().all(is_new_voter)).then_some(())
     });
     back.await.with_context(|| format!("before {before:?}, now {last:?}\n{}", cluster.log_tail(VICTIM)))?;
-    load.talk(500, TALK_WITHIN).await?;
+    load.talk(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
-    println!("{lost} bytes lost; was seen as a learner: {learned}; {before:?} -> {last:?}; {tally:?}");
+    println!("{lost} bytes lost; was seen as a learner: {was_learner}; {before:?} -> {last:?}; {tally:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_log_disk_ends_the_process_with_75_and_one_clear_line() -> anyhow::Result<()> {
-    let place = directory()?;
-    let Some(disk) = SmallDisk::mount(place.path().join("small"), 256)? else {
+    let dir = directory()?;
+    let Some(disk) = SmallDisk::mount(dir.path().join("small"), 256)? else {
         eprintln!("SKIPPED, proves nothing: mounting a small file system needs root");
         return Ok(());
     };
     let mut cluster = Cluster::empty(&[])?;
-    let node = cluster.add_node(Some(place.path().join("small/data")))?;
+    let node = cluster.add_node(Some(dir.path().join("small/data")))?;
     cluster.run(node).await?;
     let addr = cluster.node(node).client.clone();
     let new = http::create_visitor(&addr, SITE).await?;
@@ -71,14 +71,17 @@ async fn a_full_log_disk_ends_the_process_with_75_and_one_clear_line() -> anyhow
     drop(items);
     client.send(new.session, "there is room").await?;
     disk.fill_but(4 << 20)?;
-    let mut talk = tokio::task::JoinSet::new();
-    talk.spawn(async move { while client.send(new.session, "x".repeat(16_000)).await.is_ok() {} });
-    let process = cluster.process(node).context("it was started")?;
-    let status = process.wait(TALK_WITHIN).await?;
+    let mut writer = tokio::task::JoinSet::new();
+    writer.spawn(async move { while client.send(new.session, "x".repeat(16_000)).await.is_ok() {} });
+    let process = cluster.process(node).context("the node is not running")?;
+    let status = process.wait(LOAD_TIMEOUT).await?;
     let log = cluster.log_tail(node);
-    ensure!(status.code() == Some(75), "ended with {status}; its log:\n{log}");
+    ensure!(status.code() == Some(75), "exited with {status}; log:\n{log}");
     let last = log.lines().last().unwrap_or_default().to_lowercase();
-    ensure!(last.contains("fatal") && last.contains("space"), "the last line does not say why it ended:\n{log}");
+    ensure!(
+        last.contains("fatal") && last.contains("space"),
+        "the last log line does not give the reason for the exit:\n{log}"
+    );
     println!("last line: {last}");
     drop(cluster);
     drop(disk);
@@ -86,7 +89,7 @@ async fn a_full_log_disk_ends_the_process_with_75_and_one_clear_line() -> anyhow
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_build_that_is_too_old_or_too_new_for_its_directory_ends_and_says_which_would_do() -> anyhow::Result<()> {
+async fn incompatible_build_exits_and_names_the_required_version() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let addr = cluster.node(1).client.clone();
     let new = http::create_visitor(&addr, SITE).await?;
@@ -94,28 +97,31 @@ async fn a_build_that_is_too_old_or_too_new_for_its_directory_ends_and_says_whic
     drop(items);
     client.send(new.session, "still here afterwards").await?;
     cluster.kill(1);
-    let mark = cluster.node(1).data_dir.join("version");
-    let right = std::fs::read_to_string(&mark)?;
+    let version_file = cluster.node(1).data_dir.join("version");
+    let original = std::fs::read_to_string(&version_file)?;
     // This build is too new for a directory of version 0, and too old for one of the next version.
     for wrong in [0, VERSION_MAX + 1] {
-        std::fs::write(&mark, right.replace(&format!("version {VERSION_MAX}"), &format!("version {wrong}")))?;
+        std::fs::write(
+            &version_file,
+            original.replace(&format!("version {VERSION_MAX}"), &format!("version {wrong}")),
+        )?;
         cluster.spawn(1).await?;
-        let status = cluster.process(1).context("it was started")?.wait(BACK_WITHIN).await?;
+        let status = cluster.process(1).context("the node is not running")?.wait(BACK_WITHIN).await?;
         let log = cluster.log_tail(1);
-        let speaks = Versions::MINE;
-        let told = format!(
-            "the data directory is at version {wrong}, but this build supports {speaks}: use a build that supports version {wrong}"
+        let supported = Versions::MINE;
+        let expected = format!(
+            "the data directory is at version {wrong}, but this build supports {supported}: use a build that supports version {wrong}"
         );
-        ensure!(!status.success() && log.contains(&told), "{status}: {log}");
+        ensure!(!status.success() && log.contains(&expected), "{status}: {log}");
     }
-    std::fs::write(&mark, right)?;
+    std::fs::write(&version_file, original)?;
     cluster.restart(&[1]).await?;
-    ensure!(client.send(new.session, "and goes on").await?.seq == 2, "what was acked is gone");
+    ensure!(client.send(new.session, "and goes on").await?.seq == 2, "an acked message was lost");
     Ok(())
 }
 
 #[tokio::test]
-async fn a_node_names_the_log_with_a_damaged_record_type_and_starts() -> anyhow::Result<()> {
+async fn node_reports_a_damaged_wal_record_type_and_starts() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "before").await?;

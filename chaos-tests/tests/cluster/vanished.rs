@@ -1,4 +1,4 @@
-//! Tests of sockets whose packets are dropped without any error: in both directions, and in one only.
+//! Tests of sockets whose packets are silently dropped, in one direction or both.
 //! Invariant: a cut that dropped no packet fails the test.
 
 use std::collections::BTreeSet;
@@ -18,8 +18,8 @@ use proto::client::{EventKind, Party};
 use tokio::task::JoinSet;
 
 const PASSWORD: &str = "correct horse battery staple";
-/// A node closes a socket within this time after it last heard from it. It checks whenever a ping is due.
-const PATIENCE: Duration = Duration::from_secs(PING_EVERY.as_secs() * (SILENT_PINGS_MAX as u64 + 1));
+/// A node closes a socket within this time after it last received data on it. It checks whenever a ping is due.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(PING_EVERY.as_secs() * (SILENT_PINGS_MAX as u64 + 1));
 /// Additional time for everything but the timeouts, as test machines are slow.
 const SLACK: Duration = Duration::from_secs(10);
 
@@ -33,21 +33,21 @@ fn tab(cluster: &Cluster, nodes: &[u64], visitor: &VisitorCreated) -> Person {
     client(cluster, nodes, &visitor.token, Party::Visitor(visitor.visitor))
 }
 
-/// Returns how often a text was told. Fails if any event was repeated, missing or out of order.
-fn count_of(told: &Told, visitor: &VisitorCreated, text: &str) -> anyhow::Result<usize> {
-    let events: Vec<_> = told.events.iter().filter(|event| event.session == visitor.session).collect();
+/// Returns how often a text was received. Fails if any event was repeated, missing or out of order.
+fn count_of(received: &Told, visitor: &VisitorCreated, text: &str) -> anyhow::Result<usize> {
+    let events: Vec<_> = received.events.iter().filter(|event| event.session == visitor.session).collect();
     let mut seqs = events.iter().map(|event| event.seq);
     let first = seqs.next().unwrap_or(0);
-    ensure!(seqs.clone().eq(first + 1..=first + seqs.len() as u64), "told {:?}", events);
-    let is_it = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text: said, .. } if said == text);
-    Ok(events.iter().filter(|event| is_it(&event.kind)).count())
+    ensure!(seqs.clone().eq(first + 1..=first + seqs.len() as u64), "received {:?}", events);
+    let is_match = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text: stored, .. } if stored == text);
+    Ok(events.iter().filter(|event| is_match(&event.kind)).count())
 }
 
-async fn hears(person: &Person, visitor: &VisitorCreated, text: &str, within: Duration) -> anyhow::Result<()> {
-    let found = |told: &Told| count_of(told, visitor, text).ok().filter(|count| *count > 0);
-    person.wait_for(&format!("`{text}` is told"), within, found).await?;
+async fn expect_once(person: &Person, visitor: &VisitorCreated, text: &str, within: Duration) -> anyhow::Result<()> {
+    let found = |received: &Told| count_of(received, visitor, text).ok().filter(|count| *count > 0);
+    person.wait_for(&format!("`{text}` is received"), within, found).await?;
     let count = count_of(&person.told.lock(), visitor, text)?;
-    ensure!(count == 1, "`{text}` was told {count} times");
+    ensure!(count == 1, "`{text}` was received {count} times");
     Ok(())
 }
 
@@ -57,9 +57,9 @@ async fn sockets(cluster: &Cluster, number: u64) -> anyhow::Result<u64> {
     listed["count"].as_u64().with_context(|| listed.to_string())
 }
 
-async fn has_sockets(cluster: &Cluster, number: u64, count: u64, within: Duration) -> anyhow::Result<()> {
-    let have = async || (sockets(cluster, number).await.ok()? == count).then_some(());
-    let waited = wait::until(&format!("n{number} has {count} sockets"), within, have).await;
+async fn wait_for_sockets(cluster: &Cluster, number: u64, count: u64, within: Duration) -> anyhow::Result<()> {
+    let has_count = async || (sockets(cluster, number).await.ok()? == count).then_some(());
+    let waited = wait::until(&format!("n{number} has {count} sockets"), within, has_count).await;
     let now = sockets(cluster, number).await?;
     waited.with_context(|| format!("it has {now}"))
 }
@@ -72,137 +72,138 @@ async fn dropped(cluster: &Cluster, before: u64) -> anyhow::Result<u64> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_socket_whose_packets_vanish_is_replaced_without_a_restart() -> anyhow::Result<()> {
-    if let Err(why) = Network::available() {
-        chaos_tests::lab::skipped(&why);
+    if let Err(reason) = Network::available() {
+        chaos_tests::lab::skipped(&reason);
         return Ok(());
     }
     let mut cluster = Cluster::start_in(Network::new(3)?).await?;
-    both_ways(&mut cluster).await?;
+    drop_both_directions(&mut cluster).await?;
     let before = cluster.network()?.dropped()?.by_cuts;
-    the_nodes_words(&cluster).await?;
+    drop_from_node(&cluster).await?;
     let before = dropped(&cluster, before).await?;
-    the_clients_words(&cluster).await?;
+    drop_from_client(&cluster).await?;
     dropped(&cluster, before).await?;
-    // TCP cannot deliver the end of a connection behind bytes that are not acknowledged. So each node must time out by itself.
+    // TCP cannot deliver a FIN that follows unacknowledged bytes, so each node must time out on its own.
     let cut_at = Instant::now();
     for number in [3, 2] {
-        has_sockets(&cluster, number, 0, PATIENCE.saturating_sub(cut_at.elapsed()) + SLACK).await?;
-        println!("one way: n{number} has let go {:?} after that", cut_at.elapsed());
+        wait_for_sockets(&cluster, number, 0, IDLE_TIMEOUT.saturating_sub(cut_at.elapsed()) + SLACK).await?;
+        println!("one way: n{number} closed the socket after {:?}", cut_at.elapsed());
     }
     cluster.network()?.heal_all()
 }
 
-/// Drops everything between n1 and its clients, for longer than the node's timeout. The clients are an agent who knows no other node, a visitor who does, and a
-/// visitor who sends nothing.
-async fn both_ways(cluster: &mut Cluster) -> anyhow::Result<()> {
+/// Drops all packets between n1 and its clients for longer than the node's timeout. The clients are an agent who knows
+/// no other node, a visitor who does, and a visitor who sends nothing.
+async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.add_agent("ann", PASSWORD).await?;
     let login = http::login(&cluster.node(2).client, SITE, "ann", PASSWORD).await?;
     let ann = client(cluster, &[1], &login.token, Party::Agent(login.agent));
-    ann.wait("the agent has a seat", |told| told.seat.clone()).await?;
+    ann.wait("the agent has a seat", |received| received.seat.clone()).await?;
     let visitor = http::create_visitor(&cluster.node(2).client, SITE).await?;
     let quiet = http::create_visitor(&cluster.node(2).client, SITE).await?;
-    let (walker, other) = (tab(cluster, &[1, 2, 3], &visitor), tab(cluster, &[2], &visitor));
-    walker.client.send(visitor.session, "hello").await?;
-    for person in [&walker, &other, &ann] {
-        person.wait("the agent has it", |told| told.holder(visitor.session)).await?;
+    let (roaming, other) = (tab(cluster, &[1, 2, 3], &visitor), tab(cluster, &[2], &visitor));
+    roaming.client.send(visitor.session, "hello").await?;
+    for person in [&roaming, &other, &ann] {
+        person.wait("the agent is assigned", |received| received.holder(visitor.session)).await?;
     }
     let idle = tab(cluster, &[1, 3], &quiet);
-    has_sockets(cluster, 1, 3, SLACK).await?;
+    wait_for_sockets(cluster, 1, 3, SLACK).await?;
 
     cluster.network()?.set_cuts(&shapes::clients_of(1))?;
     let cut_at = Instant::now();
     let left = |within: Duration| within.saturating_sub(cut_at.elapsed());
     let (from_ann, session) = (ann.client.clone(), visitor.session);
-    let mut from_the_dark = JoinSet::new();
-    from_the_dark.spawn(async move { from_ann.send(session, "from the dark").await });
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, walker.client.send(session, "into the dark")).await;
+    let mut pending_send = JoinSet::new();
+    pending_send.spawn(async move { from_ann.send(session, "from the dark").await });
+    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, roaming.client.send(session, "into the dark")).await;
     sent.context("the visitor's send has no ack in time")??;
     println!("both ways: acked elsewhere after {:?}", cut_at.elapsed());
     other.client.send(session, "from the other tab").await?;
     for text in ["into the dark", "from the other tab"] {
-        hears(&walker, &visitor, text, SLACK).await?;
-        hears(&other, &visitor, text, SLACK).await?;
+        expect_once(&roaming, &visitor, text, SLACK).await?;
+        expect_once(&other, &visitor, text, SLACK).await?;
     }
     let noticed = async || (idle.client.stats().reconnects.load(Ordering::Relaxed) > 0).then_some(());
     let within = left(PING_EVERY + ANSWER_WITHIN + SLACK);
-    wait::until("who has nothing to say notices at the next ping", within, noticed).await?;
-    println!("both ways: noticed by who says nothing after {:?}", cut_at.elapsed());
+    wait::until("the idle client notices at its next ping", within, noticed).await?;
+    println!("both ways: the idle client noticed after {:?}", cut_at.elapsed());
 
-    has_sockets(cluster, 1, 0, left(PATIENCE + SLACK)).await?;
-    println!("both ways: the node has let go after {:?}", cut_at.elapsed());
-    let gone = |told: &Told| told.presence.last().filter(|presence| !presence.online).map(drop);
-    other.wait_for("the agent is gone", left(PATIENCE + PRESENCE_GRACE + SLACK), gone).await?;
+    wait_for_sockets(cluster, 1, 0, left(IDLE_TIMEOUT + SLACK)).await?;
+    println!("both ways: the node closed the sockets after {:?}", cut_at.elapsed());
+    let is_offline = |received: &Told| received.presence.last().filter(|presence| !presence.online).map(drop);
+    other.wait_for("the agent is gone", left(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
     println!("both ways: the agent counts as gone after {:?}", cut_at.elapsed());
     let process = cluster.process(1).context("not running")?;
     let no_callers = async || process.callers_of(CLIENT_PORT).is_empty().then_some(());
-    wait::until("no connection is left at n1", left(PATIENCE + UNTAKEN_MAX + SLACK), no_callers).await?;
+    wait::until("no connection is left at n1", left(IDLE_TIMEOUT + UNTAKEN_MAX + SLACK), no_callers).await?;
 
     // The same clients continue once packets get through again.
     cluster.network()?.heal_all()?;
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, from_the_dark.join_next()).await;
+    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, pending_send.join_next()).await;
     sent.context("the agent's send has no ack in time")?.context("nothing was sent")???;
-    let there = |told: &Told| told.presence.last().filter(|presence| presence.online).map(drop);
-    other.wait("the agent is there again", there).await?;
-    for person in [&ann, &walker, &other] {
+    let is_online = |received: &Told| received.presence.last().filter(|presence| presence.online).map(drop);
+    other.wait("the agent is online again", is_online).await?;
+    for person in [&ann, &roaming, &other] {
         for text in ["into the dark", "from the other tab", "from the dark"] {
-            hears(person, &visitor, text, SLACK).await?;
+            expect_once(person, &visitor, text, SLACK).await?;
         }
     }
-    has_sockets(cluster, 1, 1, SLACK).await?;
-    ensure!(cluster.figure(1, "chat_active_connections").await? == 1.0, "the gauge of n1 says something else");
+    wait_for_sockets(cluster, 1, 1, SLACK).await?;
+    ensure!(cluster.figure(1, "chat_active_connections").await? == 1.0, "the connection gauge of n1 is not 1");
     Ok(())
 }
 
-/// Drops what n3 sends to clients, but not what they send to it. So a send is stored, and its ack is lost.
-async fn the_nodes_words(cluster: &Cluster) -> anyhow::Result<()> {
+/// Drops packets from n3 to clients, but not from clients to n3. A message is therefore stored, and its ack is lost.
+async fn drop_from_node(cluster: &Cluster) -> anyhow::Result<()> {
     let visitor = http::create_visitor(&cluster.node(2).client, SITE).await?;
-    let (walker, other) = (tab(cluster, &[3, 1], &visitor), tab(cluster, &[1], &visitor));
-    for (person, text) in [(&walker, "one"), (&other, "two")] {
+    let (roaming, other) = (tab(cluster, &[3, 1], &visitor), tab(cluster, &[1], &visitor));
+    for (person, text) in [(&roaming, "one"), (&other, "two")] {
         person.client.send(visitor.session, text).await?;
     }
-    hears(&walker, &visitor, "two", SLACK).await?;
+    expect_once(&roaming, &visitor, "two", SLACK).await?;
     cluster.network()?.cut(&[(End::Node(3), End::Harness)])?;
     let cut_at = Instant::now();
-    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, walker.client.send(visitor.session, "three")).await;
+    let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, roaming.client.send(visitor.session, "three")).await;
     let ack = sent.context("no ack in time")??;
     println!("from the node only: acked elsewhere after {:?}, dup {}", cut_at.elapsed(), ack.dup);
     ensure!(ack.dup, "the first copy was not stored: this proved nothing");
-    for person in [&walker, &other] {
-        hears(person, &visitor, "three", SLACK).await?;
+    for person in [&roaming, &other] {
+        expect_once(person, &visitor, "three", SLACK).await?;
     }
     Ok(())
 }
 
-/// Drops what clients send to n2, but not what it sends to them, as far as TCP goes on without acknowledgements.
-async fn the_clients_words(cluster: &Cluster) -> anyhow::Result<()> {
+/// Drops packets from clients to n2. The node can still send to them, for as long as TCP continues without
+/// acknowledgments.
+async fn drop_from_client(cluster: &Cluster) -> anyhow::Result<()> {
     let visitor = http::create_visitor(&cluster.node(1).client, SITE).await?;
-    let (walker, other) = (tab(cluster, &[2, 1], &visitor), tab(cluster, &[1], &visitor));
-    for (person, text) in [(&walker, "one"), (&other, "two")] {
+    let (roaming, other) = (tab(cluster, &[2, 1], &visitor), tab(cluster, &[1], &visitor));
+    for (person, text) in [(&roaming, "one"), (&other, "two")] {
         person.client.send(visitor.session, text).await?;
     }
-    hears(&walker, &visitor, "two", SLACK).await?;
+    expect_once(&roaming, &visitor, "two", SLACK).await?;
     cluster.network()?.cut(&[(End::Harness, End::Node(2))])?;
     let cut_at = Instant::now();
-    let (chat, session) = (walker.client.clone(), visitor.session);
+    let (chat, session) = (roaming.client.clone(), visitor.session);
     let mut sending = JoinSet::new();
     sending.spawn(async move { chat.send(session, "three").await });
     let within = PING_EVERY * 2 + ANSWER_WITHIN + SLACK;
-    let mut said = BTreeSet::new();
+    let mut texts = BTreeSet::new();
     // Others write meanwhile, so that the client still has something to receive.
     loop {
         ensure!(cut_at.elapsed() < within, "no ack in time");
-        let text = format!("meanwhile {}", said.len());
+        let text = format!("meanwhile {}", texts.len());
         other.client.send(session, text.clone()).await?;
-        said.insert(text);
+        texts.insert(text);
         if let Ok(Some(sent)) = tokio::time::timeout(Duration::from_millis(500), sending.join_next()).await {
             sent??;
             break;
         }
     }
     println!("from the client only: acked elsewhere after {:?}", cut_at.elapsed());
-    for person in [&walker, &other] {
-        for text in said.iter().map(String::as_str).chain(["three"]) {
-            hears(person, &visitor, text, SLACK).await?;
+    for person in [&roaming, &other] {
+        for text in texts.iter().map(String::as_str).chain(["three"]) {
+            expect_once(person, &visitor, text, SLACK).await?;
         }
     }
     Ok(())

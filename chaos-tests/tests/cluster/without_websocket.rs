@@ -1,4 +1,5 @@
-//! Tests of clients without a WebSocket: server-sent events and long polling lose nothing either when nodes die and answers are lost.
+//! Tests of clients without a WebSocket. Server-sent events and long polling also lose nothing when nodes are killed or
+//! responses are lost.
 
 use std::time::Duration;
 
@@ -10,65 +11,65 @@ use chaos_tests::workload::{Shape, Workload};
 use everdesk_client::{Via, http};
 use serde_json::{Value, json};
 
-use crate::asks::json_of;
+use crate::requests::json_of;
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn survives_a_kill(via: Via) -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let shape = Shape { visitors: 40, agents: 4, via, ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(400, TALK_WITHIN).await?;
+    load.talk(400, LOAD_TIMEOUT).await?;
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.talk(400, TALK_WITHIN).await?;
+    load.talk(400, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.talk(400, TALK_WITHIN).await?;
+    load.talk(400, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{via:?}: {tally:?}");
-    ensure!(tally.reconnects > 0, "nobody lost a connection: the kill proved nothing");
+    ensure!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn talks_by_server_sent_events_survive_a_leader() -> anyhow::Result<()> {
+async fn server_sent_events_survive_a_killed_leader() -> anyhow::Result<()> {
     survives_a_kill(Via::Sse).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn talks_by_long_polling_survive_a_leader() -> anyhow::Result<()> {
+async fn long_polling_survives_a_killed_leader() -> anyhow::Result<()> {
     survives_a_kill(Via::Poll).await
 }
 
-async fn ask(addr: &str, method: &str, path: &str, body: &str) -> anyhow::Result<Answer> {
+async fn call(addr: &str, method: &str, path: &str, body: &str) -> anyhow::Result<Answer> {
     Connection::open(addr).await?.request(method, path, &[("Connection", "close")], body.as_bytes()).await
 }
 
-/// Polls until a frame matches `is_it`. Returns the number to continue from, and the frame.
+/// Polls until a frame satisfies `is_match`. Returns the number to continue from, and the frame.
 async fn poll_for(
     addr: &str,
     polls: &str,
     mut after: u64,
-    is_it: impl Fn(&Value) -> bool,
+    is_match: impl Fn(&Value) -> bool,
 ) -> anyhow::Result<(u64, Value)> {
     for _ in 0..20 {
-        let answer = json_of(&ask(addr, "GET", &format!("{polls}?after={after}"), "").await?)?;
-        after = answer["next"].as_u64().context("no next")?;
-        if let Some(frame) = answer["frames"].as_array().context("no frames")?.iter().find(|frame| is_it(frame)) {
+        let response = json_of(&call(addr, "GET", &format!("{polls}?after={after}"), "").await?)?;
+        after = response["next"].as_u64().context("no next")?;
+        if let Some(frame) = response["frames"].as_array().context("no frames")?.iter().find(|frame| is_match(frame)) {
             return Ok((after, frame.clone()));
         }
     }
-    anyhow::bail!("it does not come")
+    anyhow::bail!("the frame did not arrive")
 }
 
 #[tokio::test]
-async fn a_poll_is_answered_the_same_until_the_next_one_and_by_any_node() -> anyhow::Result<()> {
+async fn poll_response_repeats_on_any_node_until_the_next_poll() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (first, other) = (cluster.node(1).client.clone(), cluster.node(2).client.clone());
     let new = http::create_visitor(&first, SITE).await?;
     let hello = json!({ "id": 1, "hello": { "token": new.token, "device": "d" } }).to_string();
-    let opened = json_of(&ask(&first, "POST", "/v1/poll", &hello).await?)?;
+    let opened = json_of(&call(&first, "POST", "/v1/poll", &hello).await?)?;
     let polls = format!("/v1/poll/{}", opened["connection"].as_str().context("no connection")?);
     let (after, _) = poll_for(&first, &polls, 0, |frame| frame["welcome"].is_object()).await?;
     // A load balancer may send the requests of one client to different nodes.
@@ -78,45 +79,45 @@ async fn a_poll_is_answered_the_same_until_the_next_one_and_by_any_node() -> any
     };
     let both = format!("{}\n{}", send(2, "one"), send(3, "two"));
     for _ in 0..2 {
-        // The second request is a repetition, and is not executed.
-        ensure!(ask(&other, "POST", &format!("{polls}?n=1"), &both).await?.status == 204);
+        // The second request is a duplicate and is not executed.
+        ensure!(call(&other, "POST", &format!("{polls}?n=1"), &both).await?.status == 204);
     }
-    let gap = ask(&other, "POST", &format!("{polls}?n=3"), &send(4, "three")).await?;
+    let gap = call(&other, "POST", &format!("{polls}?n=3"), &send(4, "three")).await?;
     ensure!(gap.status == 409 && json_of(&gap)?["error"]["expected_n"] == 2, "{}", gap.text());
     let (next, ack) = poll_for(&other, &polls, after, |frame| frame["ack"]["cid"] == "c3").await?;
     ensure!(ack["ack"]["seq"] == 2, "{ack}");
-    // An answer that was lost is repeated unchanged.
+    // A lost response is repeated unchanged.
     let again: Vec<String> = {
         let mut texts = Vec::new();
         for addr in [&first, &other] {
-            texts.push(ask(addr, "GET", &format!("{polls}?after={}", next - 1), "").await?.text());
+            texts.push(call(addr, "GET", &format!("{polls}?after={}", next - 1), "").await?.text());
         }
         texts
     };
     ensure!(again[0] == again[1] && again[0].contains("\"c3\""), "{again:?}");
-    let gone = ask(&first, "GET", "/v1/poll/n1-00000000000000000000000000000000?after=0", "").await?;
+    let gone = call(&first, "GET", "/v1/poll/n1-00000000000000000000000000000000?after=0", "").await?;
     ensure!(gone.status == 404 && json_of(&gone)?["error"]["code"] == "not_found", "{}", gone.text());
     Ok(())
 }
 
 #[tokio::test]
-async fn a_connection_without_hello_is_ended_and_any_page_may_open_one() -> anyhow::Result<()> {
+async fn any_origin_may_connect_and_times_out_without_hello() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = cluster.node(1).client.clone();
     let headers = [("Origin", "https://shop.example"), ("Connection", "close")];
     let opened = Connection::open(&addr).await?.request("POST", "/v1/poll", &headers, b"").await?;
     ensure!(header(&opened.head, "access-control-allow-origin") == Some("https://shop.example"), "{}", opened.head);
     let polls = format!("/v1/poll/{}", json_of(&opened)?["connection"].as_str().context("no connection")?);
-    let told = json_of(&ask(&addr, "GET", &format!("{polls}?after=0"), "").await?)?;
-    ensure!(told["frames"][0]["error"]["code"] == "hello_timeout", "{told}");
-    // The end may come with the error or behind it.
-    let end = match told["closed"].is_null() {
-        true => json_of(&ask(&addr, "GET", &format!("{polls}?after=1"), "").await?)?,
-        false => told,
+    let polled = json_of(&call(&addr, "GET", &format!("{polls}?after=0"), "").await?)?;
+    ensure!(polled["frames"][0]["error"]["code"] == "hello_timeout", "{polled}");
+    // The close may arrive with the error or after it.
+    let end = match polled["closed"].is_null() {
+        true => json_of(&call(&addr, "GET", &format!("{polls}?after=1"), "").await?)?,
+        false => polled,
     };
     ensure!(end["closed"] == 1008, "{end}");
-    ensure!(ask(&addr, "GET", &format!("{polls}?after=1"), "").await?.status == 404);
-    // A stream ends the same way, with a complete answer.
+    ensure!(call(&addr, "GET", &format!("{polls}?after=1"), "").await?.status == 404);
+    // A stream ends the same way, with a complete response.
     let stream = Connection::open(&addr).await?.request("GET", "/v1/sse", &headers, b"").await?;
     let text = stream.text();
     ensure!(

@@ -1,4 +1,5 @@
-//! Tests that a partial failure of seven nodes in three zones stays partial. `make zone-test` runs the test with HAProxy.
+//! Tests that a partial failure of seven nodes in three zones stays partial. `make zone-test` runs the test with
+//! HAProxy.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -18,7 +19,7 @@ use proto::log::command::Target;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::asks::{ask, json_of};
+use crate::requests::{call, json_of};
 
 /// In this join order, the first five nodes have a majority in zone a.
 const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
@@ -69,9 +70,8 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     wait_for_health(&cluster, &survivors, READY, 200).await?;
     for site in [shop.as_str(), SITE] {
         for &number in survivors.iter().cycle().take(18) {
-            let asked = new_visitor_asks(&cluster.node(number).client, site, PROMPTLY).await;
-            asked
-                .with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
+            let sent = new_visitor_writes(&cluster.node(number).client, site, PROMPTLY).await;
+            sent.with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
         }
     }
     Ok(())
@@ -106,7 +106,7 @@ async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow:
         }
         let visitor = Person::start(Config::new(vec![addr.clone()], new.token, Party::Visitor(new.visitor)));
         visitor.client.send(new.session, QUESTION).await?;
-        before.wait("the assignment", |told| told.holder(new.session)).await?;
+        before.wait("the assignment", |received| received.holder(new.session)).await?;
         let seq = before.client.send(new.session, ANSWER).await?.seq;
         resume.push(ResumePoint { session: new.session, seq, last_n: 0 });
         visitors.push((new.session, visitor));
@@ -115,12 +115,12 @@ async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow:
     kill(&mut cluster, &victims);
 
     let [resuming, fresh, stranger] = [connect(&ann, &resume), connect(&ann, &[]), connect(&stranger, &resume)];
-    stranger.wait("the welcome", |told| told.seat.as_ref().map(drop)).await?;
+    stranger.wait("the welcome", |received| received.seat.as_ref().map(drop)).await?;
     let both_receive = async |(session, visitor): &(SessionId, Person)| {
         let seq = timeout(SOON, visitor.client.send(*session, QUESTION)).await??.seq;
         for agent in [&resuming, &fresh] {
             let is_sent = |event: &Event<'_>| (event.session, event.seq) == (*session, seq);
-            agent.wait("the message", |told| told.events.iter().any(is_sent).then_some(())).await?;
+            agent.wait("the message", |received| received.events.iter().any(is_sent).then_some(())).await?;
         }
         anyhow::Ok(())
     };
@@ -224,11 +224,13 @@ fn kill(cluster: &mut Cluster, victims: &[u64]) -> Vec<u64> {
 async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str) -> anyhow::Result<Visitor> {
     let login = add_agent(cluster, number, addr, site).await?;
     let agent = Person::start(Config::new(vec![addr.to_owned()], login.token, Party::Agent(login.agent)));
-    let (visitor, person) = new_visitor_asks(addr, site, SOON).await?;
-    agent.wait("the assignment", |told| told.holder(visitor.session)).await?;
+    let (visitor, person) = new_visitor_writes(addr, site, SOON).await?;
+    agent.wait("the assignment", |received| received.holder(visitor.session)).await?;
     timeout(SOON, agent.client.send(visitor.session, ANSWER)).await.context("the answer timed out")??;
     let is_answer = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text, .. } if text == ANSWER);
-    person.wait("the answer", |told| told.events.iter().any(|event| is_answer(&event.kind)).then_some(())).await?;
+    person
+        .wait("the answer", |received| received.events.iter().any(|event| is_answer(&event.kind)).then_some(()))
+        .await?;
     Ok(visitor)
 }
 
@@ -241,7 +243,7 @@ async fn add_agent(cluster: &Cluster, number: u64, addr: &str, site: &str) -> an
 }
 
 /// Creates an anonymous visitor without a retry, and sends their first message. Each step may take `within`.
-async fn new_visitor_asks(addr: &str, site: &str, within: Duration) -> anyhow::Result<(Visitor, Person)> {
+async fn new_visitor_writes(addr: &str, site: &str, within: Duration) -> anyhow::Result<(Visitor, Person)> {
     let new = timeout(within, http::create_visitor(addr, site)).await.context("creating a visitor timed out")??;
     let visitor = Visitor { session: new.session, token: new.token, party: Party::Visitor(new.visitor) };
     let person = Person::start(Config::new(vec![addr.to_owned()], visitor.token.clone(), visitor.party));
@@ -251,14 +253,14 @@ async fn new_visitor_asks(addr: &str, site: &str, within: Duration) -> anyhow::R
 
 /// Also returns the ID of a site that exists already.
 async fn add_site(cluster: &Cluster, number: u64, name: &str) -> anyhow::Result<SiteId> {
-    let made = admin_post(cluster, number, "/admin/v1/sites", &json!({ "name": name })).await?;
-    Ok(serde_json::from_value(made["site"].clone())?)
+    let created = admin_post(cluster, number, "/admin/v1/sites", &json!({ "name": name })).await?;
+    Ok(serde_json::from_value(created["site"].clone())?)
 }
 
 async fn admin_post(cluster: &Cluster, number: u64, path: &str, body: &Value) -> anyhow::Result<Value> {
-    let answer = ask(&cluster.node(number).admin, &cluster.admin_token()?, "POST", path, Some(body)).await?;
-    ensure!(answer.status == 200, "{path} returned {}: {}", answer.status, answer.text());
-    json_of(&answer)
+    let response = call(&cluster.node(number).admin, &cluster.admin_token()?, "POST", path, Some(body)).await?;
+    ensure!(response.status == 200, "{path} returned {}: {}", response.status, response.text());
+    json_of(&response)
 }
 
 /// Waits until every visitor of the load, and an agent, has sent another acknowledged message.

@@ -12,7 +12,7 @@ fn variants(percent: u8, mut new: Value) -> Value {
 }
 
 async fn post(shop: &Shop, node: u64, visitor: &Visitor, path: &str, body: Value) -> anyhow::Result<Value> {
-    let response = ask(&shop.cluster.node(node).client, &visitor.created.token, "POST", path, Some(&body)).await?;
+    let response = call(&shop.cluster.node(node).client, &visitor.created.token, "POST", path, Some(&body)).await?;
     ensure!(response.status < 300, "{path}: {}", response.text());
     Ok(json_of(&response).unwrap_or_default())
 }
@@ -23,7 +23,7 @@ async fn all_nodes_pick_the_same_variant() -> anyhow::Result<()> {
     shop.put(EXPERIMENT, json!({ "variants": variants(50, json!({ "greeting": { "en": "Hi!" } })) })).await?;
     for node in shop.cluster.members() {
         // This waits until the node has the experiment.
-        ask(&node.client, &shop.owner.token, "GET", "/v1/experiments", None).await?;
+        call(&node.client, &shop.owner.token, "GET", "/v1/experiments", None).await?;
     }
     let mut counts = [0, 0];
     for _ in 0..24 {

@@ -48,7 +48,7 @@ async fn missed_deadline_hands_off() -> anyhow::Result<()> {
     shop.ask(&answered, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     shop.ask(&visitor, UNKNOWN[0]).await?.expect_handoff("timeout")?;
     mock.wait_for_cancellation(UNKNOWN[0]).await?;
-    visitor.person.wait("the queue position", |told| told.places.first().map(drop)).await?;
+    visitor.person.wait("the queue position", |received| received.places.first().map(drop)).await?;
     ensure!(shop.state(&visitor).await? == "waiting");
     ensure!(bot_messages(&shop.events(&visitor).await?).is_empty());
     ensure!(shop.state(&answered).await? == "bot", "an answered question has no deadline");

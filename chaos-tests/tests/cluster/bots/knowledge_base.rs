@@ -1,7 +1,7 @@
 //! Tests how entries get into the knowledge base, and how their answers appear in transcripts and reports.
 
 use super::*;
-use crate::rest_api::key;
+use crate::rest_api::create_key;
 
 const TOO_LARGE_BYTES: usize = (16 << 20) + 1;
 
@@ -19,7 +19,7 @@ async fn import_works_over_http_and_command_line() -> anyhow::Result<()> {
     }
 
     let node = &shop.cluster.node(1).client;
-    let (url, key) = (format!("http://{node}"), key(node, &shop.owner.token, "import", &["desk:write"]).await?);
+    let (url, key) = (format!("http://{node}"), create_key(node, &shop.owner.token, "import", &["desk:write"]).await?);
     let import = async |name: &str, bytes: &[u8]| {
         let file = shop.cluster.dir().join(name);
         std::fs::write(&file, bytes)?;
@@ -98,9 +98,9 @@ async fn reports_count_answers_and_handoffs() -> anyhow::Result<()> {
     shop.ask(&gave_up, UNKNOWN[0]).await?.expect_suggestions()?;
     gave_up.close().await?;
 
-    let figures =
+    let expected =
         json!({ "id": bot["id"], "name": "helper", "conversations": 3, "answers": 4, "resolved": 1, "handed_off": 1 });
-    shop.wait_for("/v1/reports/bots", |report| report["partial"] == false && report["bots"] == json!([figures]))
+    shop.wait_for("/v1/reports/bots", |report| report["partial"] == false && report["bots"] == json!([expected]))
         .await?;
     let list = shop.get("/v1/knowledge").await?;
     let counts =

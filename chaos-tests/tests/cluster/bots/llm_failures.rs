@@ -35,7 +35,7 @@ async fn broken_llm_responses_hand_off_and_store_nothing() -> anyhow::Result<()>
     let repeated = Part::Endless(|_| testing::openai_chunk("Unfinished and "));
     let endless = Part::Endless(|number| testing::openai_chunk(&format!("Unfinished {number} ")));
     let cases = [
-        // It is first, so that its timeout runs during the other cases.
+        // This case is first, so that its timeout elapses during the other cases.
         ("stalls", vec![Part::Stall]),
         ("breaks off", vec![Part::Status(200), opening()]),
         ("repeats", vec![Part::Status(200), opening(), repeated]),

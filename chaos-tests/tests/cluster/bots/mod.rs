@@ -27,7 +27,7 @@ mod services;
 /// Bots under load shedding.
 mod shedding;
 
-use crate::asks::{ask, json_of};
+use crate::requests::{call, json_of};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::Cluster;
 use chaos_tests::person::SOON;

@@ -11,7 +11,7 @@ async fn wait_for_step(shop: &Shop, step: &str) -> anyhow::Result<()> {
     let body = json!({ "text": FILE_QUESTION });
     for node in shop.cluster.nodes() {
         let responds = async || {
-            let response = ask(&node.client, &shop.owner.token, "POST", "/v1/bots/helper/test", Some(&body)).await;
+            let response = call(&node.client, &shop.owner.token, "POST", "/v1/bots/helper/test", Some(&body)).await;
             (json_of(&response.ok()?).ok()?["step"] == step).then_some(())
         };
         wait::until(&format!("node {} uses the step {step}", node.number), SOON, responds).await?;
@@ -83,7 +83,7 @@ async fn expect_encoder(shop: &Shop, name: Option<&str>, has_error: bool) -> any
     shop.wait_for("/v1/bots", |list| is_current(&list["bots"][0]["model"])).await?;
     let visitor = shop.visitor().await?;
     shop.ask(&visitor, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
-    // The words are not sure of this question, so the encoder runs.
+    // Word matching is not confident about this question, so the encoder runs.
     shop.ask(&visitor, UNKNOWN[0]).await?.expect_suggestions()
 }
 
@@ -98,7 +98,7 @@ async fn encoder_changes_without_restart() -> anyhow::Result<()> {
     let folder = install(cluster, 2, data_dir).await?;
     expect_encoder(&shop, Some("tiny-2"), false).await?;
 
-    // A copy from another machine that broke off in the model's file.
+    // Simulate a copy from another machine that was interrupted in the model file.
     let copy = install(cluster, 3, &cluster.dir().join("elsewhere")).await?;
     let hash = encoder::installed_hash(&copy).context("no encoder")?;
     let [model, tokenizer] = [format!("model-{hash}.onnx"), format!("tokenizer-{hash}.json")];

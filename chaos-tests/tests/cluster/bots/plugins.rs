@@ -23,12 +23,12 @@ pub fn module(handle: &str, outputs: &[Value]) -> anyhow::Result<Vec<u8>> {
     ))?)
 }
 
-fn acting(actions: Value) -> anyhow::Result<Vec<u8>> {
+fn module_with_actions(actions: Value) -> anyhow::Result<Vec<u8>> {
     module("global.get 0", &[json!({ "actions": actions })])
 }
 
 /// A module that makes a request, and then returns the actions. The input of its first call ends with `null}`.
-fn requesting(url: &str, actions: Value) -> anyhow::Result<Vec<u8>> {
+fn module_with_request(url: &str, actions: Value) -> anyhow::Result<Vec<u8>> {
     let handle =
         "(select (global.get 0) (global.get 1) (i32.eq (i32.load8_u offset=65534 (local.get 1)) (i32.const 108)))";
     module(
@@ -67,7 +67,8 @@ async fn new_module_handles_the_next_event() -> anyhow::Result<()> {
     let shop = Shop::start(3).await?;
     let visitor = shop.visitor().await?;
     for reply in ["from the old module", "from the new module"] {
-        shop.add_plugin("reply", acting(json!([{ "say": reply }]))?, json!({ "events": ["message"] })).await?;
+        shop.add_plugin("reply", module_with_actions(json!([{ "say": reply }]))?, json!({ "events": ["message"] }))
+            .await?;
         visitor.send("Hello").await?;
         shop.wait_for_text(&visitor.path("/events"), reply).await?;
     }
@@ -83,7 +84,7 @@ async fn retried_event_applies_actions_once() -> anyhow::Result<()> {
     // The second event stalls, so the leader dies before it logs that the first one is done.
     service.answer(|_, before| if before == 1 { Answer::Stall(Duration::from_secs(60)) } else { Answer::Take });
     let settings = json!({ "on": false, "events": ["message"], "hosts": [service.address] });
-    shop.add_plugin("crm", requesting(&service.url(), json!([{ "note": "synced" }]))?, settings).await?;
+    shop.add_plugin("crm", module_with_request(&service.url(), json!([{ "note": "synced" }]))?, settings).await?;
     let visitor = shop.visitor().await?;
     visitor.send("one").await?;
     visitor.send("two").await?;
@@ -106,12 +107,12 @@ async fn plugin_cannot_call_unlisted_hosts() -> anyhow::Result<()> {
     listed.answer(move |_, _| Answer::Status(307, location.clone()));
     let settings =
         json!({ "events": ["message"], "hosts": [listed.address], "give_up_s": 1, "secrets": { "KEY": "s3cret" } });
-    shop.add_plugin("crm", requesting(&unlisted.url(), json!([]))?, settings).await?;
+    shop.add_plugin("crm", module_with_request(&unlisted.url(), json!([]))?, settings).await?;
     let visitor = shop.visitor().await?;
     visitor.send("Hello").await?;
     shop.wait_for_text("/v1/plugins/crm/dead", "was blocked").await?;
 
-    shop.add_plugin("crm", requesting(&listed.url(), json!([{ "note": "redirected" }]))?, json!({})).await?;
+    shop.add_plugin("crm", module_with_request(&listed.url(), json!([{ "note": "redirected" }]))?, json!({})).await?;
     shop.post("/v1/plugins/crm/replay", json!({})).await?;
     shop.wait_for_text(&visitor.path("/events"), "redirected").await?;
     ensure!(listed.deliveries().len() == 1 && unlisted.connections() == 0);
@@ -134,7 +135,9 @@ async fn endless_plugin_blocks_no_other_work() -> anyhow::Result<()> {
     }
     let Shop { cluster, site, owner } = shop;
     let other = Shop::on(cluster, chaos_tests::cluster::SITE).await?;
-    other.add_plugin("reply", acting(json!([{ "say": "still here" }]))?, json!({ "events": ["message"] })).await?;
+    other
+        .add_plugin("reply", module_with_actions(json!([{ "say": "still here" }]))?, json!({ "events": ["message"] }))
+        .await?;
     let visitor = other.visitor().await?;
     visitor.send("Hello").await?;
     other.wait_for_text(&visitor.path("/events"), "still here").await?;
@@ -155,12 +158,12 @@ async fn retried_send_gets_the_first_result_of_the_filter() -> anyhow::Result<()
         let frame = json!({ "id": 2, "send": { "session": visitor.session, "cid": cid, "text": "4111" } });
         socket.ask(&frame, SOON, &mut Vec::new()).await
     };
-    shop.add_plugin("risk", acting(json!([{ "replace": "****" }]))?, json!({ "filter": true })).await?;
+    shop.add_plugin("risk", module_with_actions(json!([{ "replace": "****" }]))?, json!({ "filter": true })).await?;
     ensure!(send("masked").await?["ack"]["text"] == "****");
     ensure!(visitor.catch_up(&shop).await?[0]["text"] == "****", "another socket got the original text");
     ensure!(shop.post(&visitor.path("/events"), json!({ "note": { "text": "4111" } })).await?["text"] == "****");
 
-    shop.add_plugin("risk", acting(json!([{ "reject": "spam" }]))?, json!({})).await?;
+    shop.add_plugin("risk", module_with_actions(json!([{ "reject": "spam" }]))?, json!({})).await?;
     ensure!(send("rejected").await?["error"]["code"] == "forbidden");
     let retry = send("masked").await?;
     ensure!(retry["ack"]["dup"] == true && retry["ack"]["text"] == "****", "{retry}");
@@ -178,14 +181,14 @@ async fn retried_send_gets_the_first_result_of_the_filter() -> anyhow::Result<()
 async fn bot_continues_after_a_plugin_that_fails_or_does_not_answer() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
     shop.add_plugin("broken", module("unreachable", &[])?, json!({})).await?;
-    shop.add_plugin("lookup", acting(json!([{ "label": "seen" }]))?, json!({})).await?;
+    shop.add_plugin("lookup", module_with_actions(json!([{ "label": "seen" }]))?, json!({})).await?;
     shop.set_bot("helper", json!({ "plugins": ["broken", "lookup"] })).await?;
     let visitor = shop.visitor().await?;
     shop.ask(&visitor, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     ensure!(shop.get(&visitor.path("")).await?["labels"] == json!(["seen"]));
-    shop.add_plugin("lookup", acting(json!([{ "answer": "Always." }]))?, json!({})).await?;
+    shop.add_plugin("lookup", module_with_actions(json!([{ "answer": "Always." }]))?, json!({})).await?;
     shop.ask_first(HOURS_QUESTION).await?.expect_answer("plugin", "Always.")?;
-    shop.add_plugin("lookup", acting(json!([{ "handoff": {} }]))?, json!({})).await?;
+    shop.add_plugin("lookup", module_with_actions(json!([{ "handoff": {} }]))?, json!({})).await?;
     shop.ask_first(HOURS_QUESTION).await?.expect_handoff("llm")
 }
 
@@ -201,7 +204,7 @@ async fn plugin_transfers_snoozes_and_closes() -> anyhow::Result<()> {
         (json!({ "snooze": 600 }), "state", json!("snoozed")),
         (json!({ "close": "done" }), "state", json!("closed")),
     ] {
-        shop.add_plugin("flow", acting(json!([action]))?, json!({ "events": ["note"] })).await?;
+        shop.add_plugin("flow", module_with_actions(json!([action]))?, json!({ "events": ["note"] })).await?;
         shop.post(&visitor.path("/events"), json!({ "note": { "text": "go" } })).await?;
         shop.wait_for(&visitor.path(""), |found| found[field] == expected).await?;
     }
@@ -211,7 +214,7 @@ async fn plugin_transfers_snoozes_and_closes() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn largest_module_survives_a_restore_without_its_secrets() -> anyhow::Result<()> {
     let mut shop = Shop::start(1).await?;
-    let mut largest = acting(json!([{ "replace": "****" }]))?;
+    let mut largest = module_with_actions(json!([{ "replace": "****" }]))?;
     // A custom section fills the file.
     let rest = (1 << 20) - largest.len() - 4;
     largest.extend([0, rest as u8 | 0x80, (rest >> 7) as u8 | 0x80, (rest >> 14) as u8]);

@@ -2,7 +2,7 @@
 
 use super::assist::run_task;
 use super::*;
-use crate::rest_api::key;
+use crate::rest_api::create_key;
 use chaos_tests::receiver::{Answer, Receiver};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -45,7 +45,7 @@ async fn custom_bot_answers_each_question_once() -> anyhow::Result<()> {
     let receiver = Receiver::start("127.0.0.1").await?;
     shop.put("/v1/webhooks/custom", json!({ "url": receiver.url(), "kinds": ["question"] })).await?;
     shop.set_bot("helper", json!({ "webhook": true })).await?;
-    let key = key(&shop.cluster.node(1).client, &shop.owner.token, "custom", &["conversations:write"]).await?;
+    let key = create_key(&shop.cluster.node(1).client, &shop.owner.token, "custom", &["conversations:write"]).await?;
     let visitor = shop.visitor().await?;
     let respond =
         async |body: Value| anyhow::Ok(shop.request(&key, "POST", &visitor.path("/answers"), body).await?.status);

@@ -1,7 +1,7 @@
 //! A site with an owner and a small knowledge base, and its visitors.
 
 use super::*;
-use crate::rest_api::{done_by_any, operate, person};
+use crate::rest_api::{add_account, admin_call, call_ok};
 use chaos_tests::http::{Answer, Connection};
 use chaos_tests::person::Person;
 use everdesk_client::{Config, http};
@@ -31,7 +31,7 @@ pub struct Visitor {
     pub person: Person,
 }
 
-/// What a bot did with a question.
+/// The result of asking a bot a question.
 #[derive(Debug)]
 pub struct Outcome {
     /// The bot's message. Null if it handed off without one.
@@ -43,7 +43,7 @@ impl Shop {
     /// Starts a cluster with the site and its entries, but no bot.
     pub async fn start(nodes: usize) -> anyhow::Result<Shop> {
         let cluster = Cluster::start_with(nodes, &NODE_ARGS).await?;
-        operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": SITE })).await?;
+        admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": SITE })).await?;
         let shop = Shop::on(cluster, SITE).await?;
         shop.add_entries().await?;
         Ok(shop)
@@ -59,7 +59,7 @@ impl Shop {
 
     /// Adds an owner to an existing site.
     pub async fn on(cluster: Cluster, site: &'static str) -> anyhow::Result<Shop> {
-        let (id, token) = person(&cluster, site, "olga", "owner").await?;
+        let (id, token) = add_account(&cluster, site, "olga", "owner").await?;
         Ok(Shop { cluster, site, owner: Agent { id, token } })
     }
 
@@ -110,24 +110,24 @@ impl Shop {
     }
 
     pub async fn get(&self, path: &str) -> anyhow::Result<Value> {
-        done_by_any(&self.cluster, &self.owner.token, "GET", path, None).await
+        call_ok(&self.cluster, &self.owner.token, "GET", path, None).await
     }
 
     pub async fn put(&self, path: &str, body: Value) -> anyhow::Result<Value> {
-        done_by_any(&self.cluster, &self.owner.token, "PUT", path, Some(body)).await
+        call_ok(&self.cluster, &self.owner.token, "PUT", path, Some(body)).await
     }
 
     pub async fn post(&self, path: &str, body: Value) -> anyhow::Result<Value> {
-        done_by_any(&self.cluster, &self.owner.token, "POST", path, Some(body).filter(|body| !body.is_null())).await
+        call_ok(&self.cluster, &self.owner.token, "POST", path, Some(body).filter(|body| !body.is_null())).await
     }
 
     pub async fn delete(&self, path: &str) -> anyhow::Result<()> {
-        done_by_any(&self.cluster, &self.owner.token, "DELETE", path, None).await.map(drop)
+        call_ok(&self.cluster, &self.owner.token, "DELETE", path, None).await.map(drop)
     }
 
-    /// Sends a request that may be refused to node 1.
+    /// Sends a request to node 1 and returns the response, whatever its status.
     pub async fn request(&self, token: &str, method: &str, path: &str, body: Value) -> anyhow::Result<Answer> {
-        ask(&self.cluster.node(1).client, token, method, path, Some(&body).filter(|body| !body.is_null())).await
+        call(&self.cluster.node(1).client, token, method, path, Some(&body).filter(|body| !body.is_null())).await
     }
 
     pub async fn upload(&self, path: &str, file: &[u8]) -> anyhow::Result<Answer> {
@@ -150,9 +150,9 @@ impl Shop {
 
     /// Creates an agent who is online, and so gets waiting conversations.
     pub async fn online_agent(&self, name: &str) -> anyhow::Result<(Agent, Person)> {
-        let (id, token) = person(&self.cluster, self.site, name, "agent").await?;
+        let (id, token) = add_account(&self.cluster, self.site, name, "agent").await?;
         let person = Person::start(Config::new(self.cluster.clients_from(0), token.clone(), Party::Agent(id)));
-        person.wait("the agent's seat", |told| told.seat.as_ref().map(drop)).await?;
+        person.wait("the agent's seat", |received| received.seat.as_ref().map(drop)).await?;
         Ok((Agent { id, token }, person))
     }
 
@@ -248,7 +248,7 @@ impl Visitor {
     /// Waits until the visitor has received all events that the session has now, and returns them.
     pub async fn catch_up(&self, shop: &Shop) -> anyhow::Result<Vec<Value>> {
         let head = shop.events(self).await?.len();
-        self.person.wait("all events", |told| (told.events.len() >= head).then_some(())).await?;
+        self.person.wait("all events", |received| (received.events.len() >= head).then_some(())).await?;
         Ok(self.events())
     }
 }

@@ -1,61 +1,72 @@
-//! Tests the race for an offer: an agent's two devices at two nodes, and a colleague, answer at the same instant while leaders die.
-//! Invariant: an offered conversation is assigned once, to the agent who was asked, or it is offered to another one.
+//! Tests the race for an offer: an agent's two devices on two nodes and a colleague respond at the same instant, while
+//! leaders are killed.
+//! Invariant: an offered conversation is either assigned once to the agent who got the offer, or offered to another.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::race::{given_once_each, is_mine, kill_leaders, races_asked};
+use super::race::{check_assigned_once, has_won, kill_leaders, race_count};
 use super::*;
 use chaos_tests::person::{SOON, Told};
 use proto::client::{EventKind, Offered};
 use proto::ids::SessionId;
 
-/// Number of visitors at the same time.
-const LANES: usize = 4;
+/// The number of concurrent visitors.
+const VISITORS: usize = 4;
 
-/// An agent with two devices, at two nodes.
-struct Asked {
+/// An agent with two devices on different nodes.
+struct TwoDeviceAgent {
     agent: AgentId,
     devices: [Person; 2],
 }
 
-/// Waits until somebody is asked by an offer later than `last`. Returns the agent's index and the offer.
-async fn asked(agents: &[Asked; 2], session: SessionId, last: u64) -> anyhow::Result<(usize, Offered)> {
-    wait::until("somebody is asked", SOON * 2, async || {
-        let newer = |told: &Told| told.offer(session).filter(|offer| offer.offer > last);
+/// Waits for an offer later than `last`. Returns the index of the agent who got it, and the offer.
+async fn wait_for_offer(
+    agents: &[TwoDeviceAgent; 2],
+    session: SessionId,
+    last: u64,
+) -> anyhow::Result<(usize, Offered)> {
+    wait::until("an agent gets an offer", SOON * 2, async || {
+        let newer = |received: &Told| received.offer(session).filter(|offer| offer.offer > last);
         (0..2).find_map(|at| agents[at].devices.iter().find_map(|device| Some((at, newer(&device.told.lock())?))))
     })
     .await
 }
 
-/// One device accepts and the other declines, and either may be first. An agent who is asked next accepts. Returns who has the conversation, and by which
-/// offer.
-async fn yes_and_no(agents: &[Asked; 2], (at, offer): (usize, Offered)) -> anyhow::Result<(usize, u64)> {
+/// One device accepts while the other declines, and either may be first. An agent who gets the next offer accepts it.
+/// Returns the index of the assigned agent and the ID of the accepted offer.
+async fn accept_and_decline(
+    agents: &[TwoDeviceAgent; 2],
+    (at, offer): (usize, Offered),
+) -> anyhow::Result<(usize, u64)> {
     let [one, other] = &agents[at].devices;
-    let (yes, no) = tokio::join!(one.client.accept(offer), other.client.decline(offer));
-    no?;
-    if is_mine(yes)? {
+    let (accepted, declined) = tokio::join!(one.client.accept(offer), other.client.decline(offer));
+    declined?;
+    if has_won(accepted)? {
         return Ok((at, offer.offer));
     }
-    let (next, later) = asked(agents, offer.session, offer.offer).await?;
-    ensure!(next != at, "who said no is asked again while a colleague has room");
-    ensure!(is_mine(agents[next].devices[0].client.accept(later).await)?);
+    let (next, later) = wait_for_offer(agents, offer.session, offer.offer).await?;
+    ensure!(next != at, "the agent who declined got the offer again although a colleague has capacity");
+    ensure!(has_won(agents[next].devices[0].client.accept(later).await)?);
     Ok((next, later.offer))
 }
 
-/// Both devices accept, and so does the colleague, who was not asked.
-async fn yes_thrice(agents: &[Asked; 2], (at, offer): (usize, Offered)) -> anyhow::Result<(usize, u64)> {
+/// Both devices accept, and so does the colleague, who did not get the offer.
+async fn accept_three_times(
+    agents: &[TwoDeviceAgent; 2],
+    (at, offer): (usize, Offered),
+) -> anyhow::Result<(usize, u64)> {
     let [one, other] = &agents[at].devices;
     let colleague = &agents[1 - at].devices[0];
     let (one, other, foreign) =
         tokio::join!(one.client.accept(offer), other.client.accept(offer), colleague.client.accept(offer));
-    let told = [is_mine(one)?, is_mine(other)?, is_mine(foreign)?];
-    ensure!(told == [true, true, false], "{} asked, and told {told:?}", agents[at].agent);
+    let won = [has_won(one)?, has_won(other)?, has_won(foreign)?];
+    ensure!(won == [true, true, false], "offered to {}, results: {won:?}", agents[at].agent);
     Ok((at, offer.offer))
 }
 
-async fn lane(
+async fn run_visitor(
     (session, visitor): &(SessionId, Person),
-    agents: &[Asked; 2],
+    agents: &[TwoDeviceAgent; 2],
     number: usize,
     done: &AtomicU64,
     max: u64,
@@ -67,37 +78,42 @@ async fn lane(
         }
         let before = visitor.told.lock().events.len();
         visitor.client.send(*session, format!("race {race}")).await?;
-        let first = asked(agents, *session, last).await?;
-        let answered = if race % 3 == 0 { yes_and_no(agents, first).await } else { yes_thrice(agents, first).await };
-        let (has_it, offer) = answered.with_context(|| format!("{session}, race {race}"))?;
+        let first = wait_for_offer(agents, *session, last).await?;
+        let answered = if race % 3 == 0 {
+            accept_and_decline(agents, first).await
+        } else {
+            accept_three_times(agents, first).await
+        };
+        let (assignee, offer) = answered.with_context(|| format!("{session}, race {race}"))?;
         last = offer;
-        let has_it = &agents[has_it];
-        let given = |told: &Told| {
-            told.events[before..].iter().find_map(|event| match event.kind {
+        let assignee = &agents[assignee];
+        let assignment = |received: &Told| {
+            received.events[before..].iter().find_map(|event| match event.kind {
                 EventKind::Assigned { agent, .. } => Some((event.seq, agent)),
                 _ => None,
             })
         };
-        let (seq, holder) = visitor.wait("the visitor hears who has it", given).await?;
-        ensure!(holder == has_it.agent, "{} has it, and the visitor is told of {holder}", has_it.agent);
-        for device in &has_it.devices {
-            let follows = |told: &Told| {
-                let is_it = |event: &proto::client::Event<'_>| event.session == *session && event.seq == seq;
-                told.events.iter().any(is_it).then_some(())
+        let (seq, holder) = visitor.wait("the visitor receives the assignment", assignment).await?;
+        ensure!(holder == assignee.agent, "{} is assigned, but the visitor sees {holder}", assignee.agent);
+        for device in &assignee.devices {
+            let follows = |received: &Told| {
+                let is_match = |event: &proto::client::Event<'_>| event.session == *session && event.seq == seq;
+                received.events.iter().any(is_match).then_some(())
             };
-            device.wait("both devices follow it", follows).await?;
+            device.wait("both devices receive the assignment", follows).await?;
         }
         visitor.client.close(*session).await?;
-        visitor.wait("it is over", |told| told.holder(*session).is_none().then_some(())).await?;
+        visitor
+            .wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(()))
+            .await?;
     }
     let ids = agents.each_ref().map(|one| one.agent);
-    given_once_each(visitor, *session, &ids).await
+    check_assigned_once(visitor, *session, &ids).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_offer_that_two_devices_and_a_colleague_accept_at_once_is_given_once_to_who_was_asked() -> anyhow::Result<()>
-{
-    let max = races_asked()? / 2;
+async fn offer_accepted_concurrently_is_assigned_once_to_its_agent() -> anyhow::Result<()> {
+    let max = race_count()? / 2;
     let cluster = Cluster::start(3).await?;
     set_team(&cluster, "t1", &["--accept-s", "600"]).await?;
     let mut agents = Vec::new();
@@ -106,12 +122,12 @@ async fn an_offer_that_two_devices_and_a_colleague_accept_at_once_is_given_once_
         let (agent, one) = Person::agent(&cluster, name, PASSWORD, at).await?;
         let (_, other) = Person::agent(&cluster, name, PASSWORD, at + 1).await?;
         // Each agent has room for all visitors, so that a declined offer always finds a colleague with room.
-        set_seat(&cluster, agent, LANES as u32, &["--teams", "t1"]).await?;
-        agents.push(Asked { agent, devices: [one, other] });
+        set_seat(&cluster, agent, VISITORS as u32, &["--teams", "t1"]).await?;
+        agents.push(TwoDeviceAgent { agent, devices: [one, other] });
     }
-    let Ok(agents) = <[Asked; 2]>::try_from(agents) else { anyhow::bail!("two agents") };
+    let Ok(agents) = <[TwoDeviceAgent; 2]>::try_from(agents) else { anyhow::bail!("two agents") };
     let mut visitors = Vec::new();
-    for at in 0..LANES {
+    for at in 0..VISITORS {
         let (new, visitor) = Person::visitor(&cluster, at).await?;
         let about = proto::client::About {
             session: new.session,
@@ -124,10 +140,10 @@ async fn an_offer_that_two_devices_and_a_colleague_accept_at_once_is_given_once_
     }
     let victims = [DESK, Target::Agent(agents[0].agent), Target::Session(visitors[0].0)];
     let (cluster, done) = (tokio::sync::RwLock::new(cluster), AtomicU64::new(0));
-    let lanes = visitors.iter().enumerate().map(|(number, one)| lane(one, &agents, number, &done, max));
-    let lanes = futures_util::future::try_join_all(lanes);
-    let (_, kills) = tokio::try_join!(lanes, kill_leaders(&cluster, &victims, &done, max))?;
+    let runs = visitors.iter().enumerate().map(|(number, one)| run_visitor(one, &agents, number, &done, max));
+    let runs = futures_util::future::try_join_all(runs);
+    let (_, kills) = tokio::try_join!(runs, kill_leaders(&cluster, &victims, &done, max))?;
     println!("{max} offers, {kills} leaders killed");
-    is_empty(&*cluster.read().await).await?;
+    wait_until_idle(&*cluster.read().await).await?;
     agents.iter().flat_map(|one| &one.devices).try_for_each(Person::check)
 }

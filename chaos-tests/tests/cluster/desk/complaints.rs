@@ -1,4 +1,4 @@
-//! Common complaints about chat systems, each as a test.
+//! Tests that cover common complaints about chat systems.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use proto::ids::TeamId;
 use proto::model::desk::Channel;
 use serde_json::json;
 
-/// An offer is told to the agent's sockets and expires by itself, even if the leader that made it dies.
+/// An offer is pushed to the agent's sockets and expires on its own, even if the leader that made it is killed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_chat_is_not_stuck_in_the_queue_when_nobody_answers_and_the_leader_dies() -> anyhow::Result<()> {
+async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let agents = people(&cluster, ["ann", "bob"]).await?;
+    let agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     set_team(&cluster, "t1", &["--accept-s", "4"]).await?;
     for (agent, _) in &agents {
         set_seat(&cluster, *agent, 3, &["--teams", "t1"]).await?;
@@ -25,45 +25,45 @@ async fn a_chat_is_not_stuck_in_the_queue_when_nobody_answers_and_the_leader_die
     let facts = [("page".into(), "https://shop.example/".into())].into_iter().collect();
     visitor.client.about(About { session, team: Some(TeamId(1)), facts, channel: Channel::WEB }).await?;
     visitor.client.send(session, "is anybody there?").await?;
-    let who = async |but: Option<usize>| {
-        wait::until("somebody is asked", SOON, async || {
-            let asked = |at: &usize| Some(*at) != but && agents[*at].1.told.lock().offer(session).is_some();
-            (0..2).find(asked)
+    let wait_for_offer = async |except: Option<usize>| {
+        wait::until("an agent gets an offer", SOON, async || {
+            let has_offer = |at: &usize| Some(*at) != except && agents[*at].1.told.lock().offer(session).is_some();
+            (0..2).find(has_offer)
         })
         .await
     };
-    let first = who(None).await?;
+    let first = wait_for_offer(None).await?;
     visitor
-        .wait("the visitor hears that somebody is asked", |told| {
-            told.places.iter().any(|place| place.position == 0).then_some(())
+        .wait("the visitor sees that an offer is pending", |received| {
+            received.places.iter().any(|place| place.position == 0).then_some(())
         })
         .await?;
     let victim = leader(&cluster, DESK).await?;
     cluster.kill(victim);
-    let second = who(Some(first)).await?;
-    let missed = |told: &chaos_tests::person::Told| {
-        told.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
+    let second = wait_for_offer(Some(first)).await?;
+    let missed = |received: &chaos_tests::person::Told| {
+        received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
-    agents[first].1.wait("who let it pass is away", missed).await?;
+    agents[first].1.wait("the agent who missed the offer is set to away", missed).await?;
     let offer = agents[second].1.told.lock().offer(session).context("the offer")?;
     match agents[first].1.client.accept(offer).await {
         Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed => {}
-        other => anyhow::bail!("another's offer was accepted: {other:?}"),
+        other => anyhow::bail!("another agent's offer was accepted: {other:?}"),
     }
     agents[second].1.client.accept(offer).await?;
-    agents[second].1.client.accept(offer).await.context("said again")?;
-    let holder = visitor.wait("the visitor is told who has it", |told| told.holder(session)).await?;
-    ensure!(holder == agents[second].0, "{holder} has it");
+    agents[second].1.client.accept(offer).await.context("accepting twice")?;
+    let holder = visitor.wait("the visitor receives the assignment", |received| received.holder(session)).await?;
+    ensure!(holder == agents[second].0, "assigned to {holder}");
     agents[second].1.client.send(session, "yes").await?;
     cluster.restart(&[victim]).await?;
     visitor.client.close(session).await?;
-    is_empty(&cluster).await
+    wait_until_idle(&cluster).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_sees_the_position_and_is_served_as_soon_as_capacity_frees() -> anyhow::Result<()> {
+async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let agents = people(&cluster, ["ann"]).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
     let (agent, ann) = &agents[0];
     set_seat(&cluster, *agent, 1, &[]).await?;
     let mut visitors = Vec::new();
@@ -71,13 +71,13 @@ async fn who_waits_sees_the_position_and_is_served_as_soon_as_capacity_frees() -
         let (new, visitor) = Person::visitor(&cluster, at).await?;
         visitor.client.send(new.session, "hello").await?;
         if at == 0 {
-            visitor.wait("the first is served", |told| told.holder(new.session)).await?;
+            visitor.wait("the first visitor is assigned", |received| received.holder(new.session)).await?;
         } else {
             let position = at as u64;
-            let there = move |told: &chaos_tests::person::Told| {
-                told.places.last().filter(|place| place.position == position).map(drop)
+            let is_at_position = move |received: &chaos_tests::person::Told| {
+                received.places.last().filter(|place| place.position == position).map(drop)
             };
-            visitor.wait(&format!("place {position}"), there).await?;
+            visitor.wait(&format!("position {position}"), is_at_position).await?;
         }
         visitors.push((new.session, visitor));
     }
@@ -90,9 +90,10 @@ async fn who_waits_sees_the_position_and_is_served_as_soon_as_capacity_frees() -
     // One visitor gives up, and the others move up.
     visitors[1].1.client.close(visitors[1].0).await?;
     ann.client.close(visitors[0].0).await?;
-    visitors[2].1.wait("the next is served", |told| told.holder(visitors[2].0)).await?;
-    let last = |told: &chaos_tests::person::Told| told.places.last().filter(|place| place.position == 1).map(drop);
-    visitors[3].1.wait("the last is the next", last).await?;
+    visitors[2].1.wait("the next visitor is assigned", |received| received.holder(visitors[2].0)).await?;
+    let last =
+        |received: &chaos_tests::person::Told| received.places.last().filter(|place| place.position == 1).map(drop);
+    visitors[3].1.wait("the last visitor is first in the queue", last).await?;
     let late = ann.client.take(visitors[3].0, 1).await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{late:?}");
     Ok(())
@@ -101,7 +102,7 @@ async fn who_waits_sees_the_position_and_is_served_as_soon_as_capacity_frees() -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_returning_visitor_is_not_sent_to_an_agent_who_is_offline() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let mut agents = people(&cluster, ["ann", "bob"]).await?;
+    let mut agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     let rules = r#"[{"when":[{"fact":"page","starts_with":"/shop"}],"skills":["shoes"],"priority":2}]"#;
     admin(&cluster, &["desks", "set-rules", SITE, "--sticky-s", "3600", "--routes", rules]).await?;
     set_seat(&cluster, agents[0].0, 2, &["--skills", "shoes"]).await?;
@@ -110,36 +111,36 @@ async fn a_returning_visitor_is_not_sent_to_an_agent_who_is_offline() -> anyhow:
     let session = new.session;
     let facts = [("page".into(), "/shop/shoes".into())].into_iter().collect();
     visitor.client.about(About { session, team: None, facts, channel: Channel::WEB }).await?;
-    let come = async |to: AgentId| {
+    let visit = async |to: AgentId| {
         visitor.client.send(session, "hello").await?;
-        let holder = visitor.wait("somebody has it", |told| told.holder(session)).await?;
-        ensure!(holder == to, "{holder} got it");
+        let holder = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
+        ensure!(holder == to, "assigned to {holder}");
         visitor.client.close(session).await?;
-        visitor.wait("it is over", |told| told.holder(session).is_none().then_some(())).await
+        visitor.wait("the conversation is closed", |received| received.holder(session).is_none().then_some(())).await
     };
-    come(agents[0].0).await?;
+    visit(agents[0].0).await?;
     set_seat(&cluster, agents[1].0, 2, &["--skills", "shoes"]).await?;
     agents[1].1.client.seat(SeatState::Online).await?;
-    come(agents[0].0).await.context("the agent of last time")?;
-    // An agent whose machine crashed is offline after a grace time, whatever state they had set.
+    visit(agents[0].0).await.context("the previous agent")?;
+    // An agent whose machine crashed goes offline after a grace period, whatever state they had set.
     drop(agents.remove(0));
     wait::until("the agent is offline", PRESENCE_GRACE + SOON, async || {
         let view = desk(&cluster).await.ok()?;
         view["seats"].as_array()?.iter().any(|seat| seat["state"] == "offline").then_some(())
     })
     .await?;
-    come(agents[0].0).await.context("another agent")
+    visit(agents[0].0).await.context("another agent")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_agent_who_reconnects_cannot_answer_over_a_colleague() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let agents = people(&cluster, ["ann", "bob"]).await?;
+    let agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     agents[1].1.client.seat(SeatState::Busy).await?;
     let (new, visitor) = Person::visitor(&cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    agents[0].1.wait("ann has it", |told| told.holder(session)).await?;
+    agents[0].1.wait("ann is assigned", |received| received.holder(session)).await?;
     let (one, other) = (agents[0].0, agents[1].0);
     // Ann's socket reconnects while Bob takes over.
     let (name, to) = (session.to_string(), other.to_string());
@@ -149,10 +150,10 @@ async fn an_agent_who_reconnects_cannot_answer_over_a_colleague() -> anyhow::Res
     hopped?;
     let refused = agents[0].1.client.send(session, "as I said").await;
     ensure!(matches!(&refused, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{refused:?}");
-    agents[0].1.wait("ann is told", |told| (told.holder(session) == Some(other)).then_some(())).await?;
+    agents[0].1.wait("ann sees the move", |received| (received.holder(session) == Some(other)).then_some(())).await?;
     agents[1].1.client.send(session, "hello, I am Bob").await?;
-    let told = visitor.told.lock();
-    ensure!(told.holder(session) == Some(other) && one != other, "{told:?}");
+    let received = visitor.told.lock();
+    ensure!(received.holder(session) == Some(other) && one != other, "{received:?}");
     Ok(())
 }
 
@@ -169,12 +170,12 @@ async fn two_tabs_that_write_at_once_open_one_conversation() -> anyhow::Result<(
     let (one, two) =
         tokio::join!(first.client.send(new.session, "from here"), second.client.send(new.session, "from there"));
     ensure!(one?.seq + two?.seq == 3, "two messages, one after the other");
-    let agents = people(&cluster, ["ann"]).await?;
-    agents[0].1.wait("it is assigned", |told| told.holder(new.session)).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
+    agents[0].1.wait("it is assigned", |received| received.holder(new.session)).await?;
     let view = desk(&cluster).await?;
     ensure!(view["queued"] == 0 && view["seats"][0]["open"] == 1, "{view}");
     let texts = async || {
-        wait::until("both tabs show both without a refresh", Duration::from_secs(5), async || {
+        wait::until("both tabs show both messages without a refresh", Duration::from_secs(5), async || {
             [&first, &second].into_iter().all(|tab| tab.told.lock().events.len() == 3).then_some(())
         })
         .await
@@ -183,9 +184,9 @@ async fn two_tabs_that_write_at_once_open_one_conversation() -> anyhow::Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_chat_is_transferred_and_nobody_keeps_it_who_does_not_come_back() -> anyhow::Result<()> {
+async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let mut agents = people(&cluster, ["ann", "bob", "cyd"]).await?;
+    let mut agents = connect_agents(&cluster, ["ann", "bob", "cyd"]).await?;
     set_team(&cluster, "t1", &[]).await?;
     set_seat(&cluster, agents[2].0, 1, &["--teams", "t1"]).await?;
     set_seat(&cluster, agents[1].0, 1, &[]).await?;
@@ -196,87 +197,96 @@ async fn a_chat_is_transferred_and_nobody_keeps_it_who_does_not_come_back() -> a
     let session = new.session;
     visitor.client.send(session, "hello").await?;
     let held_by = async |agent: AgentId| {
-        let told = |told: &chaos_tests::person::Told| (told.holder(session) == Some(agent)).then_some(());
-        visitor.wait("the visitor is told who has it", told).await
+        let is_assigned =
+            |received: &chaos_tests::person::Told| (received.holder(session) == Some(agent)).then_some(());
+        visitor.wait("the visitor receives the assignment", is_assigned).await
     };
     held_by(agents[0].0).await?;
-    agents[0].1.wait("ann follows it", |told| told.holder(session)).await?;
+    agents[0].1.wait("ann receives the assignment", |received| received.holder(session)).await?;
 
-    // To a colleague. Nobody gets it who is not there or has no room.
-    let nobody = agents[0].1.client.transfer(session, TransferTo::Agent(AgentId(999))).await;
-    ensure!(matches!(&nobody, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{nobody:?}");
+    // Transfer to a colleague. The target must be online and have capacity.
+    let unknown = agents[0].1.client.transfer(session, TransferTo::Agent(AgentId(999))).await;
+    ensure!(matches!(&unknown, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{unknown:?}");
     agents[0].1.client.transfer(session, TransferTo::Agent(agents[1].0)).await?;
     held_by(agents[1].0).await?;
     let late = agents[0].1.client.send(session, "one more thing").await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{late:?}");
-    agents[1].1.wait("bob follows it", |told| told.holder(session)).await?;
+    agents[1].1.wait("bob receives the assignment", |received| received.holder(session)).await?;
     agents[1].1.client.send(session, "bob here").await?;
 
-    // To a team. The conversation waits for one of its agents.
+    // Transfer to a team. The conversation waits for one of its agents.
     agents[1].1.client.transfer(session, TransferTo::Team(TeamId(1))).await?;
-    let waits = |told: &chaos_tests::person::Told| {
-        told.events.last().filter(|event| matches!(event.kind, EventKind::Queued { .. })).map(drop)
+    let is_queued = |received: &chaos_tests::person::Told| {
+        received.events.last().filter(|event| matches!(event.kind, EventKind::Queued { .. })).map(drop)
     };
-    visitor.wait("the visitor is told that it waits", waits).await?;
+    visitor.wait("the visitor sees that the conversation is queued", is_queued).await?;
     visitor.client.send(session, "still here").await?;
     agents[2].1.client.seat(SeatState::Online).await?;
     held_by(agents[2].0).await?;
     agents[2]
         .1
-        .wait("cyd is told what was said since", |told| told.events.iter().any(said("still here")).then_some(()))
+        .wait("cyd receives the message that was sent while queued", |received| {
+            received.events.iter().any(has_text("still here")).then_some(())
+        })
         .await?;
     agents[2].1.client.send(session, "cyd here").await?;
 
-    // Cyd's machine crashes, and does not come back.
+    // Cyd's machine crashes and does not come back.
     set_seat(&cluster, agents[1].0, 1, &["--teams", "t1"]).await?;
     agents[1].1.client.seat(SeatState::Online).await?;
     drop(agents.remove(2));
-    let found = |told: &chaos_tests::person::Told| (told.holder(session) == Some(agents[1].0)).then_some(());
-    visitor.wait_for("somebody else has it", PRESENCE_GRACE + SOON, found).await?;
+    let found = |received: &chaos_tests::person::Told| (received.holder(session) == Some(agents[1].0)).then_some(());
+    visitor.wait_for("another agent is assigned", PRESENCE_GRACE + SOON, found).await?;
     agents[1].1.client.send(session, "bob again").await?;
     visitor.client.close(session).await?;
-    is_empty(&cluster).await
+    wait_until_idle(&cluster).await
 }
 
-/// The answer to a transfer may be lost with a leader. The client then asks the same again.
+/// The response to a transfer may be lost in a failover. The client then repeats the request.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_transfer_to_the_queue_that_is_asked_again_was_done() -> anyhow::Result<()> {
+async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let agents = people(&cluster, ["ann"]).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let newest = |told: &chaos_tests::person::Told| told.holder(session).and_then(|_| Some(told.events.last()?.seq));
-    let seen = agents[0].1.wait("ann follows it", newest).await?;
-    // So that the desk does not give it to her again.
+    let newest =
+        |received: &chaos_tests::person::Told| received.holder(session).and_then(|_| Some(received.events.last()?.seq));
+    let seen = agents[0].1.wait("ann receives the assignment", newest).await?;
+    // Ann is busy so that the desk does not assign the conversation to her again.
     agents[0].1.client.seat(SeatState::Busy).await?;
     let addr = &cluster.node(1).client;
     let login = everdesk_client::http::login(addr, SITE, "ann", PASSWORD).await?;
     for _ in 0..2 {
-        // A socket of its own each time, as after a broken one.
+        // Each attempt uses a new socket, as after a broken connection.
         let mut socket = Socket::hello(addr, &login.token, None).await?;
-        let ask = json!({ "id": 2, "transfer": { "session": session.to_string(), "seen": seen } });
-        let answer = socket.ask(&ask, SOON, &mut Vec::new()).await?;
-        ensure!(answer["error"].is_null(), "{answer}");
+        let request = json!({ "id": 2, "transfer": { "session": session.to_string(), "seen": seen } });
+        let response = socket.ask(&request, SOON, &mut Vec::new()).await?;
+        ensure!(response["error"].is_null(), "{response}");
     }
-    let queued = |told: &chaos_tests::person::Told| {
-        told.events.iter().filter(|event| matches!(event.kind, EventKind::Queued { .. })).count()
+    let queued = |received: &chaos_tests::person::Told| {
+        received.events.iter().filter(|event| matches!(event.kind, EventKind::Queued { .. })).count()
     };
-    ensure!(visitor.wait("it waits", |told| Some(queued(told)).filter(|count| *count > 0)).await? == 1);
+    ensure!(
+        visitor
+            .wait("the conversation is queued", |received| Some(queued(received)).filter(|count| *count > 0))
+            .await?
+            == 1
+    );
     Ok(())
 }
 
-fn said(words: &str) -> impl Fn(&proto::client::Event<'static>) -> bool {
-    move |event| matches!(&event.kind, EventKind::Message { text, .. } if text == words)
+fn has_text(expected: &str) -> impl Fn(&proto::client::Event<'static>) -> bool {
+    move |event| matches!(&event.kind, EventKind::Message { text, .. } if text == expected)
 }
 
 /// Waits until the desk shows this state of an agent.
-async fn is_seen(cluster: &Cluster, agent: AgentId, state: &str, within: Duration) -> anyhow::Result<()> {
+async fn wait_for_state(cluster: &Cluster, agent: AgentId, state: &str, within: Duration) -> anyhow::Result<()> {
     let name = agent.to_string();
-    let seen = wait::until("the desk knows", within, async || {
+    let seen = wait::until("the desk shows the state", within, async || {
         let view = desk(cluster).await.ok()?;
-        let is_so = |seat: &Value| seat["agent"] == name.as_str() && seat["state"] == state;
-        view["seats"].as_array()?.iter().any(is_so).then_some(())
+        let is_match = |seat: &Value| seat["agent"] == name.as_str() && seat["state"] == state;
+        view["seats"].as_array()?.iter().any(is_match).then_some(())
     });
     let done = seen.await;
     ensure!(done.is_ok(), "{agent} is not {state}: {}", desk(cluster).await?);
@@ -284,36 +294,36 @@ async fn is_seen(cluster: &Cluster, agent: AgentId, state: &str, within: Duratio
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn presence_is_right_whoever_leads_and_whoever_crashes_with_it() -> anyhow::Result<()> {
+async fn presence_stays_correct_across_failovers_and_crashes() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let mut agents = people(&cluster, ["ann", "bob"]).await?;
+    let mut agents = connect_agents(&cluster, ["ann", "bob"]).await?;
     let (ann, bob) = (agents[0].0, agents[1].0);
     agents[1].1.client.seat(SeatState::Away).await?;
-    is_seen(&cluster, ann, "online", SOON).await?;
-    is_seen(&cluster, bob, "away", SOON).await?;
+    wait_for_state(&cluster, ann, "online", SOON).await?;
+    wait_for_state(&cluster, bob, "away", SOON).await?;
 
-    // The leader of Ann's shard dies. She is still online, and the state that Bob has set is still known.
+    // The leader of Ann's shard is killed. She stays online, and Bob keeps the state that he set.
     let victim = leader(&cluster, Target::Agent(ann)).await?;
     cluster.kill(victim);
     let (new, visitor) = Person::visitor(&cluster, victim as usize % 3).await?;
     visitor.client.send(new.session, "hello").await?;
-    let holder = visitor.wait("somebody has it", |told| told.holder(new.session)).await?;
-    ensure!(holder == ann, "{holder} got it");
+    let holder = visitor.wait("an agent is assigned", |received| received.holder(new.session)).await?;
+    ensure!(holder == ann, "assigned to {holder}");
     cluster.restart(&[victim]).await?;
-    is_seen(&cluster, ann, "online", SOON).await?;
-    is_seen(&cluster, bob, "away", SOON).await?;
+    wait_for_state(&cluster, ann, "online", SOON).await?;
+    wait_for_state(&cluster, bob, "away", SOON).await?;
 
-    // Bob's machine crashes together with the leader of his shard. After a grace time he is offline, and Ann is not.
+    // Bob's machine crashes together with the leader of his shard. After a grace period he is offline, but Ann is not.
     let victim = leader(&cluster, Target::Agent(bob)).await?;
     drop(agents.pop());
     cluster.kill(victim);
     cluster.restart(&[victim]).await?;
-    is_seen(&cluster, bob, "offline", PRESENCE_GRACE + SOON).await.context("his machine crashed")?;
-    is_seen(&cluster, ann, "online", SOON).await?;
+    wait_for_state(&cluster, bob, "offline", PRESENCE_GRACE + SOON).await.context("his machine crashed")?;
+    wait_for_state(&cluster, ann, "online", SOON).await?;
 
-    // Bob is back at another node. He has the state that he set before, until he sets another one.
-    let (_, back) = Person::agent(&cluster, "bob", PASSWORD, victim as usize % 3).await?;
-    is_seen(&cluster, bob, "away", SOON).await?;
-    back.client.seat(SeatState::Online).await?;
-    is_seen(&cluster, bob, "online", SOON).await
+    // Bob reconnects to another node. He keeps his previous state until he sets another one.
+    let (_, reconnected) = Person::agent(&cluster, "bob", PASSWORD, victim as usize % 3).await?;
+    wait_for_state(&cluster, bob, "away", SOON).await?;
+    reconnected.client.seat(SeatState::Online).await?;
+    wait_for_state(&cluster, bob, "online", SOON).await
 }

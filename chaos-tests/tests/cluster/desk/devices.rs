@@ -1,5 +1,5 @@
-//! Tests who is asked when an agent with several devices loses them while offers are open.
-//! Invariant: an agent is online as long as one device is, and no offer waits for an agent who is not.
+//! Tests offers to an agent who has several devices and loses them while offers are open.
+//! Invariant: an agent is online as long as one device is, and no offer waits for an offline agent.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use proto::client::{About, Offered, Party, SeatState};
 use proto::ids::{SessionId, TeamId};
 use proto::model::desk::Channel;
 
-/// A device that knows only one node, and is lost with it.
+/// Connects a device that knows only one node, so it is disconnected when that node is killed.
 async fn device_at(cluster: &Cluster, name: &str, node: u64) -> anyhow::Result<(AgentId, Person)> {
     let addr = cluster.node(node).client.clone();
     let login = http::login(&addr, SITE, name, PASSWORD).await?;
@@ -28,14 +28,14 @@ pub async fn visitor(cluster: &Cluster, text: &str) -> anyhow::Result<(SessionId
     Ok((new.session, visitor))
 }
 
-async fn is_asked(who: &Person, session: SessionId, within: Duration) -> anyhow::Result<Offered> {
-    who.wait_for("it is offered", within, |told| told.offer(session)).await
+async fn wait_for_offer(device: &Person, session: SessionId, within: Duration) -> anyhow::Result<Offered> {
+    device.wait_for("the offer arrives", within, |received| received.offer(session)).await
 }
 
-async fn takes_it(agent: AgentId, who: &Person, offer: Offered, visitor: &Person) -> anyhow::Result<()> {
-    who.client.accept(offer).await?;
-    let holder = visitor.wait("somebody has it", |told| told.holder(offer.session)).await?;
-    ensure!(holder == agent, "{holder} has it");
+async fn accept_offer(agent: AgentId, device: &Person, offer: Offered, visitor: &Person) -> anyhow::Result<()> {
+    device.client.accept(offer).await?;
+    let holder = visitor.wait("an agent is assigned", |received| received.holder(offer.session)).await?;
+    ensure!(holder == agent, "assigned to {holder}");
     Ok(())
 }
 
@@ -58,61 +58,64 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
     set_seat(&cluster, ann, 4, &["--teams", "t1"]).await?;
     let (first, one) = visitor(&cluster, "hello").await?;
     for device in [&phone, &laptop] {
-        is_asked(device, first, SOON).await?;
+        wait_for_offer(device, first, SOON).await?;
     }
 
     // The phone and its node are gone. Ann stays online, for longer than a device's lease.
     cluster.kill(2);
     drop(phone);
     let until = Instant::now() + PRESENCE_GRACE + Duration::from_secs(10);
-    let mut looks = 0;
+    let mut polls = 0;
     while Instant::now() < until {
-        // There may be no node that can answer just now.
+        // It is possible that no node can respond at the moment.
         if let Ok(state) = state_of(&cluster, ann).await {
-            ensure!(state == "online", "ann is {state} after {looks} looks");
-            looks += 1;
+            ensure!(state == "online", "ann is {state} after {polls} polls");
+            polls += 1;
         }
         wait::pause(Duration::from_millis(500)).await;
     }
-    ensure!(looks > 10, "nobody could say where ann is");
-    takes_it(ann, &laptop, is_asked(&laptop, first, SOON).await?, &one).await?;
+    ensure!(polls > 10, "too few polls of ann's state succeeded");
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, first, SOON).await?, &one).await?;
     let (second, two) = visitor(&cluster, "and I").await?;
-    takes_it(ann, &laptop, is_asked(&laptop, second, SOON).await?, &two).await?;
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, second, SOON).await?, &two).await?;
     cluster.restart(&[2]).await?;
 
-    // The laptop, her last device, is lost while she has an offer. After its lease she is offline, and her colleague is asked.
+    // The laptop, her last device, is lost while she has an offer. She goes offline when its lease expires, and her
+    // colleague gets the offer.
     let (third, three) = visitor(&cluster, "me, too").await?;
-    is_asked(&laptop, third, SOON).await?;
-    let (bob, bobs) = device_at(&cluster, "bob", 1).await?;
+    wait_for_offer(&laptop, third, SOON).await?;
+    let (bob, bob_device) = device_at(&cluster, "bob", 1).await?;
     set_seat(&cluster, bob, 4, &["--teams", "t1"]).await?;
-    wait::until("bob is there", SOON, async || (state_of(&cluster, bob).await.ok()? == "online").then_some(())).await?;
+    wait::until("bob is online", SOON, async || (state_of(&cluster, bob).await.ok()? == "online").then_some(()))
+        .await?;
     cluster.kill(3);
     drop(laptop);
-    let offer = is_asked(&bobs, third, PRESENCE_GRACE + SOON * 2).await?;
+    let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + SOON * 2).await?;
     ensure!(state_of(&cluster, ann).await? == "offline");
     ensure!(
         one.told.lock().holder(first) == Some(ann) && two.told.lock().holder(second) == Some(ann),
-        "hers stays hers"
+        "ann must keep her conversations"
     );
     cluster.restart(&[3]).await?;
 
-    // Bob takes a break before he answers. Somebody else is asked, and Bob can no longer accept.
-    let (cyd, cyds) = device_at(&cluster, "cyd", 1).await?;
+    // Bob takes a break before he responds. Another agent gets the offer, and Bob can no longer accept it.
+    let (cyd, cyd_device) = device_at(&cluster, "cyd", 1).await?;
     set_seat(&cluster, cyd, 4, &["--teams", "t1"]).await?;
-    wait::until("cyd is there", SOON, async || (state_of(&cluster, cyd).await.ok()? == "online").then_some(())).await?;
-    ensure!(bobs.told.lock().offer(third) == Some(offer), "it was taken from bob for no reason");
-    bobs.client.seat(SeatState::Away).await?;
-    let next = is_asked(&cyds, third, SOON).await?;
-    let none = |told: &Told| {
-        told.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
+    wait::until("cyd is online", SOON, async || (state_of(&cluster, cyd).await.ok()? == "online").then_some(()))
+        .await?;
+    ensure!(bob_device.told.lock().offer(third) == Some(offer), "bob's offer was withdrawn for no reason");
+    bob_device.client.seat(SeatState::Away).await?;
+    let next = wait_for_offer(&cyd_device, third, SOON).await?;
+    let has_no_offer = |received: &Told| {
+        received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
-    bobs.wait("bob is not asked any more", none).await?;
-    ensure!(refused(bobs.client.accept(offer).await)? == ErrorCode::Closed);
-    takes_it(cyd, &cyds, next, &three).await?;
+    bob_device.wait("bob's offer is withdrawn", has_no_offer).await?;
+    ensure!(refused(bob_device.client.accept(offer).await)? == ErrorCode::Closed);
+    accept_offer(cyd, &cyd_device, next, &three).await?;
 
     for (session, visitor) in [(first, &one), (second, &two), (third, &three)] {
         visitor.client.close(session).await?;
         visitor.check()?;
     }
-    is_empty(&cluster).await
+    wait_until_idle(&cluster).await
 }

@@ -1,4 +1,4 @@
-//! Tests the stream of events for other systems: it has each event once, and those of a session in order, while leaders die.
+//! Tests the event stream for integrations. It delivers each event once, in session order, while leaders are killed.
 
 use super::*;
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// A system that reads the events and keeps its cursor.
+/// A consumer that reads the events and keeps its cursor.
 #[derive(Default)]
 struct Reader {
     after: Option<String>,
@@ -15,7 +15,7 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads one page. Returns `None` when nobody can answer just now.
+    /// Reads one page. Returns `None` if no node can respond at the moment.
     async fn read(&mut self, cluster: &Cluster) -> anyhow::Result<Option<usize>> {
         let mut args = vec!["events", "list", SITE, "--limit", "7", "--wait-s", "1"];
         let after = self.after.clone();
@@ -36,9 +36,9 @@ impl Reader {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_event_reaches_who_reads_the_stream_once_and_in_order_while_leaders_die() -> anyhow::Result<()> {
+async fn event_stream_is_complete_and_ordered_across_failovers() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let agents = people(&cluster, ["ann"]).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
     let mut visitors = Vec::new();
     for at in 0..3 {
         visitors.push(Person::visitor(&cluster, at).await?);
@@ -62,13 +62,13 @@ async fn every_event_reaches_who_reads_the_stream_once_and_in_order_while_leader
     for (new, visitor) in &visitors {
         visitor.client.close(new.session).await?;
     }
-    is_empty(&cluster).await?;
+    wait_until_idle(&cluster).await?;
     let mut heads = BTreeMap::new();
     for (new, visitor) in &visitors {
         let page = visitor.client.history(new.session, proto::client::HistoryFrom::Latest, Some(1)).await?;
         heads.insert(new.session.to_string(), page.head);
     }
-    let ended = wait::until("all was read", wait_within() * 2, async || {
+    let ended = wait::until("all events are read", wait_timeout() * 2, async || {
         reader.read(&cluster).await.is_ok_and(|_| reader.seen == heads).then_some(())
     });
     ended.await.with_context(|| format!("{heads:?}"))?;
@@ -77,7 +77,7 @@ async fn every_event_reaches_who_reads_the_stream_once_and_in_order_while_leader
     // The stream has notes too, and continues where the reader stopped.
     let note = proto::client::Act::Note { text: "well done".into(), mentions: Vec::new() };
     agents[0].1.client.act(visitors[0].0.session, note).await?;
-    let text = first_of_stream(&cluster, reader.after.as_deref().unwrap_or_default()).await?;
+    let text = read_first_event(&cluster, reader.after.as_deref().unwrap_or_default()).await?;
     ensure!(text.contains("\"kind\":\"note\"") && text.contains("well done") && text.contains("id: e1."), "{text}");
     let foreign = admin(&cluster, &["events", "list", SITE, "--after", "e1.1"]).await;
     ensure!(foreign.is_err_and(|error| error.to_string().contains("after must be")));
@@ -88,7 +88,7 @@ async fn every_event_reaches_who_reads_the_stream_once_and_in_order_while_leader
 }
 
 /// Returns the text of a stream up to its first event.
-async fn first_of_stream(cluster: &Cluster, after: &str) -> anyhow::Result<String> {
+async fn read_first_event(cluster: &Cluster, after: &str) -> anyhow::Result<String> {
     let node = cluster.node(1);
     let mut socket = TcpStream::connect(&node.admin).await?;
     let token = cluster.admin_token()?;
@@ -107,6 +107,6 @@ async fn first_of_stream(cluster: &Cluster, after: &str) -> anyhow::Result<Strin
         }
         Ok(())
     };
-    tokio::time::timeout(Duration::from_secs(20), reading).await.context("no event came")??;
+    tokio::time::timeout(Duration::from_secs(20), reading).await.context("no event arrived")??;
     Ok(String::from_utf8_lossy(&text).into_owned())
 }

@@ -1,4 +1,4 @@
-//! Tests of the desk on real nodes: who is asked, who takes a conversation, and who waits where, while nodes die.
+//! Tests of the desk on real nodes: offers, assignments and the queue, while nodes are killed.
 //! `chat/src/tests` tests the rules case by case.
 
 mod accepts;
@@ -6,11 +6,11 @@ mod acts;
 mod complaints;
 mod devices;
 mod events;
-mod notices;
+mod notifications;
+mod queue_positions;
 mod race;
 mod scarce;
 mod supervisors;
-mod waits;
 mod webhooks;
 
 use anyhow::{Context, ensure};
@@ -24,7 +24,7 @@ use proto::log::command::Target;
 use serde_json::Value;
 
 const PASSWORD: &str = "correct horse battery staple";
-/// The first site of a cluster.
+/// The desk of the cluster's first site.
 const DESK: Target = Target::Desk(SiteId(1));
 
 /// Runs `everdesk admin` and returns its JSON.
@@ -35,7 +35,7 @@ async fn admin(cluster: &Cluster, args: &[&str]) -> anyhow::Result<Value> {
 }
 
 /// Runs `everdesk admin` with a command that returns nothing.
-async fn admin_done(cluster: &Cluster, args: &[&str]) -> anyhow::Result<()> {
+async fn admin_command(cluster: &Cluster, args: &[&str]) -> anyhow::Result<()> {
     cluster.command(&[&["admin"], args].concat(), "").await.map(drop)
 }
 
@@ -52,18 +52,18 @@ async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
     admin(cluster, &["desks", "show", SITE]).await
 }
 
-async fn people<const N: usize>(cluster: &Cluster, names: [&str; N]) -> anyhow::Result<Vec<(AgentId, Person)>> {
-    let mut people = Vec::new();
+async fn connect_agents<const N: usize>(cluster: &Cluster, names: [&str; N]) -> anyhow::Result<Vec<(AgentId, Person)>> {
+    let mut agents = Vec::new();
     for (at, name) in names.into_iter().enumerate() {
         cluster.add_agent(name, PASSWORD).await?;
-        people.push(Person::agent(cluster, name, PASSWORD, at).await?);
+        agents.push(Person::agent(cluster, name, PASSWORD, at).await?);
     }
-    Ok(people)
+    Ok(agents)
 }
 
-/// Returns the code of a refusal.
-fn refused<T: std::fmt::Debug>(answer: Result<T, ClientError>) -> anyhow::Result<ErrorCode> {
-    match answer {
+/// Returns the error code of a rejected request.
+fn refused<T: std::fmt::Debug>(result: Result<T, ClientError>) -> anyhow::Result<ErrorCode> {
+    match result {
         Err(ClientError::Refused(error)) => Ok(error.code),
         other => anyhow::bail!("not refused: {other:?}"),
     }
@@ -73,20 +73,20 @@ fn refused<T: std::fmt::Debug>(answer: Result<T, ClientError>) -> anyhow::Result
 async fn leader(cluster: &Cluster, target: Target) -> anyhow::Result<u64> {
     let overview = cluster.overview().await?;
     let shard = target.shard(overview.data_shards().count() as u32).to_string();
-    let found = wait::until("the shard has a leader", wait_within(), async || {
+    let found = wait::until("the shard has a leader", wait_timeout(), async || {
         let view = admin(cluster, &["shards", "show", &shard]).await.ok()?;
         view["leader"].as_str()?.trim_start_matches('n').parse::<u64>().ok()
     });
     found.await
 }
 
-fn wait_within() -> std::time::Duration {
+fn wait_timeout() -> std::time::Duration {
     chaos_tests::person::SOON
 }
 
-/// Waits until nobody waits and no agent has a conversation.
-async fn is_empty(cluster: &Cluster) -> anyhow::Result<()> {
-    let empty = wait::until("the desk is empty", wait_within(), async || {
+/// Waits until the queue is empty and no agent has a conversation.
+async fn wait_until_idle(cluster: &Cluster) -> anyhow::Result<()> {
+    let empty = wait::until("the desk is empty", wait_timeout(), async || {
         let view = desk(cluster).await.ok()?;
         let seats = view["seats"].as_array()?;
         (view["queued"] == 0 && seats.iter().all(|seat| seat["open"] == 0)).then_some(())

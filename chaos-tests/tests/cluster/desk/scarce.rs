@@ -1,75 +1,78 @@
-//! Tests seats that are always full: there are more visitors than room, conversations end all the time, and leaders die.
-//! Invariant: no agent exceeds their capacity, no visitor has two agents, and nobody waits while an agent has room.
+//! Tests seats that are always full: visitors exceed the capacity, conversations end all the time, and leaders are
+//! killed.
+//! Invariant: no agent exceeds their capacity, no visitor has two agents, and no visitor waits while an agent has
+//! capacity.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::race::{is_mine, kill_leaders, races_asked};
+use super::race::{has_won, kill_leaders, race_count};
 use super::*;
 use proto::client::{EventKind, HistoryFrom, TransferTo};
 use proto::ids::SessionId;
 use std::collections::BTreeMap;
 
-/// Conversations that an agent can have at once.
+/// The number of conversations that an agent can have at once.
 const CAPACITY: u32 = 2;
 const VISITORS: usize = 12;
-/// Longest wait of a visitor, fail-overs included.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The longest that a visitor may wait, including failovers.
+const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// How long an agent keeps a conversation.
-const TALK: Duration = Duration::from_millis(100);
+const HOLD_TIME: Duration = Duration::from_millis(100);
 
 type Agents = [(AgentId, Person)];
 
-/// A time during which an agent had a conversation, in milliseconds.
+/// The period during which a conversation was assigned to an agent, in milliseconds.
 #[derive(Debug)]
-struct Held {
+struct Assignment {
     agent: AgentId,
     from_ms: u64,
-    /// `None` when the agent still has it.
+    /// `None` while the conversation is still assigned.
     to_ms: Option<u64>,
 }
 
-/// Returns the most conversations that each agent had at once. All nodes on this machine share a clock, and room is used again only after a conversation has
-/// ended. So in the same millisecond, an end comes before a beginning.
-fn most_at_once(all: &[Held]) -> BTreeMap<AgentId, i64> {
-    let begins = all.iter().map(|held| (held.agent, held.from_ms, 1));
-    let ends = all.iter().filter_map(|held| Some((held.agent, held.to_ms?, -1)));
+/// Returns the peak number of concurrent conversations of each agent. All nodes on the test host share a clock, and
+/// capacity is reused only after a conversation has ended. Within one millisecond, an end therefore sorts before a
+/// start.
+fn peak_concurrency(all: &[Assignment]) -> BTreeMap<AgentId, i64> {
+    let begins = all.iter().map(|assignment| (assignment.agent, assignment.from_ms, 1));
+    let ends = all.iter().filter_map(|assignment| Some((assignment.agent, assignment.to_ms?, -1)));
     let mut steps: Vec<(AgentId, u64, i64)> = begins.chain(ends).collect();
     steps.sort_unstable();
-    let (mut now, mut most) = (BTreeMap::new(), BTreeMap::new());
+    let (mut now, mut peaks) = (BTreeMap::new(), BTreeMap::new());
     for (agent, _, step) in steps {
         let count = now.entry(agent).or_insert(0);
         *count += step;
-        let highest = most.entry(agent).or_insert(0);
+        let highest = peaks.entry(agent).or_insert(0);
         *highest = (*highest).max(*count);
     }
-    most
+    peaks
 }
 
 #[test]
-fn what_is_held_at_once_is_counted_by_when_it_began_and_ended() {
-    let held = |agent, from_ms, to_ms| Held { agent: AgentId(agent), from_ms, to_ms };
-    let one_after_another = [held(1, 10, Some(20)), held(1, 20, Some(30)), held(2, 5, None)];
-    assert_eq!(most_at_once(&one_after_another), [(AgentId(1), 1), (AgentId(2), 1)].into());
-    let beside = [held(1, 10, Some(21)), held(1, 20, None), held(1, 15, Some(40))];
-    assert_eq!(most_at_once(&beside), [(AgentId(1), 3)].into());
+fn peak_concurrency_counts_overlapping_assignments() {
+    let assignment = |agent, from_ms, to_ms| Assignment { agent: AgentId(agent), from_ms, to_ms };
+    let one_after_another = [assignment(1, 10, Some(20)), assignment(1, 20, Some(30)), assignment(2, 5, None)];
+    assert_eq!(peak_concurrency(&one_after_another), [(AgentId(1), 1), (AgentId(2), 1)].into());
+    let overlapping = [assignment(1, 10, Some(21)), assignment(1, 20, None), assignment(1, 15, Some(40))];
+    assert_eq!(peak_concurrency(&overlapping), [(AgentId(1), 3)].into());
 }
 
-/// Returns from a session's whole history which agent had it when. Fails if it was assigned while an agent had it.
-async fn held(visitor: &Person, session: SessionId) -> anyhow::Result<Vec<Held>> {
-    let (mut all, mut after, mut is_open) = (Vec::<Held>::new(), 0, false);
+/// Returns the assignments in a session's whole history. Fails if it was assigned while it already had an agent.
+async fn assignments_of(visitor: &Person, session: SessionId) -> anyhow::Result<Vec<Assignment>> {
+    let (mut all, mut after, mut is_open) = (Vec::<Assignment>::new(), 0, false);
     loop {
         let page = visitor.client.history(session, HistoryFrom::After(after), Some(200)).await?;
         for event in &page.events {
-            let holder = all.last_mut().filter(|held| held.to_ms.is_none());
+            let holder = all.last_mut().filter(|assignment| assignment.to_ms.is_none());
             match &event.kind {
                 EventKind::Message { .. } => is_open = true,
                 EventKind::Assigned { agent, .. } => {
-                    ensure!(is_open && holder.is_none(), "{session}: given to {agent} at {}: {holder:?}", event.seq);
-                    all.push(Held { agent: *agent, from_ms: event.ts, to_ms: None });
+                    ensure!(is_open && holder.is_none(), "{session}: assigned to {agent} at {}: {holder:?}", event.seq);
+                    all.push(Assignment { agent: *agent, from_ms: event.ts, to_ms: None });
                 }
-                EventKind::Queued { .. } => holder.context("given back by nobody")?.to_ms = Some(event.ts),
+                EventKind::Queued { .. } => holder.context("requeued while unassigned")?.to_ms = Some(event.ts),
                 EventKind::Closed { .. } => {
                     ensure!(is_open, "{session}: closed twice at {}", event.seq);
                     is_open = false;
@@ -87,8 +90,9 @@ async fn held(visitor: &Person, session: SessionId) -> anyhow::Result<Vec<Held>>
     }
 }
 
-/// A visitor who comes again and again. Some conversations end at once, some are served, and some return to the queue and are served again.
-async fn lane(
+/// Runs a visitor who keeps returning. Some conversations end at once, some are served, and some return to the queue
+/// and are served again.
+async fn run_visitor(
     (session, visitor): &(SessionId, Person),
     agents: &Agents,
     number: usize,
@@ -102,12 +106,14 @@ async fn lane(
         let before = visitor.told.lock().events.len();
         visitor.client.send(*session, format!("visit {conversation}")).await?;
         let served = async || {
-            let holder = visitor.wait_for("somebody has it", PATIENCE, |told| told.holder(*session)).await?;
-            let agent = agents.iter().find(|(id, _)| *id == holder).context("nobody of us")?;
-            let has_it = |told: &chaos_tests::person::Told| (told.holder(*session) == Some(holder)).then_some(());
-            agent.1.wait_for("the agent follows it", PATIENCE, has_it).await?;
-            // Long enough that seats are full and others wait.
-            wait::pause(TALK).await;
+            let holder =
+                visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.holder(*session)).await?;
+            let agent = agents.iter().find(|(id, _)| *id == holder).context("an unknown agent")?;
+            let is_assigned =
+                |received: &chaos_tests::person::Told| (received.holder(*session) == Some(holder)).then_some(());
+            agent.1.wait_for("the agent receives the assignment", WAIT_MAX, is_assigned).await?;
+            // Wait long enough that seats are full and other visitors queue.
+            wait::pause(HOLD_TIME).await;
             anyhow::Ok(agent)
         };
         match conversation % 4 {
@@ -119,50 +125,50 @@ async fn lane(
             }
             _ => {
                 served().await?.1.client.transfer(*session, TransferTo::Queue).await?;
-                let is_queued = |told: &chaos_tests::person::Told| {
-                    told.events[before..]
+                let is_queued = |received: &chaos_tests::person::Told| {
+                    received.events[before..]
                         .iter()
                         .any(|event| matches!(event.kind, EventKind::Queued { .. }))
                         .then_some(())
                 };
-                visitor.wait("it waits again", is_queued).await?;
+                visitor.wait("the conversation is queued again", is_queued).await?;
                 served().await?;
                 visitor.client.close(*session).await?;
             }
         }
-        let is_over = |told: &chaos_tests::person::Told| {
-            told.events[before..].iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
+        let is_over = |received: &chaos_tests::person::Told| {
+            received.events[before..].iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
         };
-        visitor.wait_for("it is over", PATIENCE, is_over).await?;
+        visitor.wait_for("the conversation is closed", WAIT_MAX, is_over).await?;
     }
     Ok(())
 }
 
-/// An agent who keeps taking the first of the queue, even with a full seat. Returns how many conversations they got.
-async fn grabs(agent: &Person, is_over: &AtomicBool) -> anyhow::Result<u64> {
+/// Keeps taking the first conversation in the queue, even with a full seat. Returns how many the agent got.
+async fn keep_taking(agent: &Person, is_over: &AtomicBool) -> anyhow::Result<u64> {
     let mut taken = 0;
     while !is_over.load(Ordering::Relaxed) {
         let queue = agent.client.queue(Some(1)).await?;
         if let Some(first) = queue.waiting.first() {
-            taken += u64::from(is_mine(agent.client.take(first.session, first.conversation).await)?);
+            taken += u64::from(has_won(agent.client.take(first.session, first.conversation).await)?);
         }
         wait::pause(Duration::from_millis(100)).await;
     }
     Ok(taken)
 }
 
-/// Returns the number of open conversations of every seat, and how many wait.
-fn counted(view: &Value) -> Option<(Vec<u64>, u64)> {
+/// Returns the number of open conversations of each seat, and the length of the queue.
+fn desk_counts(view: &Value) -> Option<(Vec<u64>, u64)> {
     let open = view["seats"].as_array()?.iter().map(|seat| seat["open"].as_u64()).collect::<Option<_>>()?;
     Some((open, view["queued"].as_u64()?))
 }
 
-/// Checks the desk's own counts all the time: none exceeds the capacity.
-async fn looks_on(cluster: &tokio::sync::RwLock<Cluster>, is_over: &AtomicBool) -> anyhow::Result<()> {
+/// Keeps checking that none of the desk's own counts exceeds the capacity.
+async fn watch_capacity(cluster: &tokio::sync::RwLock<Cluster>, is_over: &AtomicBool) -> anyhow::Result<()> {
     while !is_over.load(Ordering::Relaxed) {
-        // While the node that is asked is down, there is no answer.
+        // There is no response while the queried node is down.
         if let Ok(view) = desk(&*cluster.read().await).await {
-            let (open, _) = counted(&view).context("no seats")?;
+            let (open, _) = desk_counts(&view).context("no seats")?;
             ensure!(open.iter().all(|open| *open <= u64::from(CAPACITY)), "{view}");
         }
         wait::pause(Duration::from_millis(500)).await;
@@ -170,55 +176,57 @@ async fn looks_on(cluster: &tokio::sync::RwLock<Cluster>, is_over: &AtomicBool) 
     Ok(())
 }
 
-/// Waits until, of `wanting` visitors, as many as there is room for have an agent, and the others wait.
-async fn has_settled(cluster: &Cluster, wanting: usize) -> anyhow::Result<()> {
-    let room = 3 * u64::from(CAPACITY);
-    let (had, waiting) = ((wanting as u64).min(room), (wanting as u64).saturating_sub(room));
-    let settled = wait::until("nobody waits beside room", PATIENCE, async || {
-        let (open, queued) = counted(&desk(cluster).await.ok()?)?;
-        (open.iter().sum::<u64>() == had && queued == waiting).then_some(())
+/// Waits until as many of the `active` visitors are assigned as the capacity allows, and the others are queued.
+async fn wait_until_settled(cluster: &Cluster, active: usize) -> anyhow::Result<()> {
+    let capacity = 3 * u64::from(CAPACITY);
+    let (assigned, waiting) = ((active as u64).min(capacity), (active as u64).saturating_sub(capacity));
+    let settled = wait::until("all free capacity is used", WAIT_MAX, async || {
+        let (open, queued) = desk_counts(&desk(cluster).await.ok()?)?;
+        (open.iter().sum::<u64>() == assigned && queued == waiting).then_some(())
     });
     let done = settled.await;
-    ensure!(done.is_ok(), "{wanting} want somebody: {}", desk(cluster).await?);
+    ensure!(done.is_ok(), "{active} active visitors: {}", desk(cluster).await?);
     Ok(())
 }
 
-/// Checks that no agent can take one more while every seat is full and somebody waits.
-async fn nobody_takes_one_more(agents: &Agents) -> anyhow::Result<()> {
+/// Checks that no agent can take another conversation while every seat is full and visitors are queued.
+async fn check_full_seats_cannot_take(agents: &Agents) -> anyhow::Result<()> {
     for (agent, person) in agents {
         let queue = person.client.queue(Some(1)).await?;
-        let first = queue.waiting.first().context("nobody waits")?;
+        let first = queue.waiting.first().context("the queue is empty")?;
         let taken = refused(person.client.take(first.session, first.conversation).await);
         ensure!(taken? == ErrorCode::Closed, "{agent} took one more");
     }
     Ok(())
 }
 
-/// All visitors write, and are served one after the other.
-async fn all_are_served(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, Person)]) -> anyhow::Result<()> {
+/// Sends a message from every visitor, and checks that they are served one after another.
+async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, Person)]) -> anyhow::Result<()> {
     for (session, visitor) in visitors {
         visitor.client.send(*session, "once more").await?;
     }
-    for wanting in (1..=visitors.len()).rev() {
-        has_settled(cluster, wanting).await?;
-        if wanting > agents.len() * CAPACITY as usize {
-            nobody_takes_one_more(agents).await?;
+    for active in (1..=visitors.len()).rev() {
+        wait_until_settled(cluster, active).await?;
+        if active > agents.len() * CAPACITY as usize {
+            check_full_seats_cannot_take(agents).await?;
         }
-        let ends = wait::until("somebody is served", PATIENCE, async || {
+        let ends = wait::until("a visitor is assigned", WAIT_MAX, async || {
             visitors.iter().find(|(session, visitor)| visitor.told.lock().holder(*session).is_some())
         });
         let (session, visitor) = ends.await?;
         visitor.client.close(*session).await?;
-        visitor.wait("it is over", |told| told.holder(*session).is_none().then_some(())).await?;
+        visitor
+            .wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(()))
+            .await?;
     }
-    is_empty(cluster).await
+    wait_until_idle(cluster).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_seat_holds_more_than_its_room_and_nobody_waits_beside_room_whoever_dies() -> anyhow::Result<()> {
-    let max = races_asked()?;
+async fn full_seats_respect_capacity_and_drain_the_queue_in_failovers() -> anyhow::Result<()> {
+    let max = race_count()?;
     let cluster = Cluster::start(3).await?;
-    let agents = people(&cluster, ["ann", "bob", "cyd"]).await?;
+    let agents = connect_agents(&cluster, ["ann", "bob", "cyd"]).await?;
     for (agent, _) in &agents {
         set_seat(&cluster, *agent, CAPACITY, &[]).await?;
     }
@@ -230,28 +238,31 @@ async fn no_seat_holds_more_than_its_room_and_nobody_waits_beside_room_whoever_d
     let victims = [DESK, Target::Session(visitors[0].0), Target::Agent(agents[0].0), DESK, Target::Agent(agents[1].0)];
     let (cluster, done, is_over) = (tokio::sync::RwLock::new(cluster), AtomicU64::new(0), AtomicBool::new(false));
     let work = async {
-        let lanes = visitors.iter().enumerate().map(|(number, one)| lane(one, &agents, number, &done, max));
-        let lanes = futures_util::future::try_join_all(lanes);
-        let worked = tokio::try_join!(lanes, kill_leaders(&cluster, &victims, &done, max));
+        let runs = visitors.iter().enumerate().map(|(number, one)| run_visitor(one, &agents, number, &done, max));
+        let runs = futures_util::future::try_join_all(runs);
+        let worked = tokio::try_join!(runs, kill_leaders(&cluster, &victims, &done, max));
         is_over.store(true, Ordering::Relaxed);
         worked
     };
-    let grabbing = futures_util::future::try_join_all(agents.iter().map(|(_, agent)| grabs(agent, &is_over)));
-    let ((_, kills), taken, ()) = tokio::try_join!(work, grabbing, looks_on(&cluster, &is_over))?;
+    let taking = futures_util::future::try_join_all(agents.iter().map(|(_, agent)| keep_taking(agent, &is_over)));
+    let ((_, kills), taken, ()) = tokio::try_join!(work, taking, watch_capacity(&cluster, &is_over))?;
 
     let cluster = cluster.into_inner();
-    is_empty(&cluster).await?;
-    all_are_served(&cluster, &agents, &visitors).await?;
+    wait_until_idle(&cluster).await?;
+    serve_all(&cluster, &agents, &visitors).await?;
     let mut all = Vec::new();
     for (session, visitor) in &visitors {
-        all.extend(held(visitor, *session).await?);
+        all.extend(assignments_of(visitor, *session).await?);
         visitor.check()?;
     }
-    ensure!(all.iter().all(|held| held.to_ms.is_some()), "somebody has something at an empty desk: {all:?}");
-    let most = most_at_once(&all);
+    ensure!(
+        all.iter().all(|assignment| assignment.to_ms.is_some()),
+        "an assignment is still open although the desk is idle: {all:?}"
+    );
+    let peaks = peak_concurrency(&all);
     // Each seat was full at some time, and none was above its capacity.
     let full: BTreeMap<AgentId, i64> = agents.iter().map(|(agent, _)| (*agent, i64::from(CAPACITY))).collect();
-    ensure!(most == full, "at once, the agents had {most:?}");
-    println!("{max} conversations, given {} times, {taken:?} of them taken, {kills} leaders killed", all.len());
+    ensure!(peaks == full, "peak conversations per agent: {peaks:?}");
+    println!("{max} conversations, {} assignments, {taken:?} of them taken, {kills} leaders killed", all.len());
     agents.iter().try_for_each(|(_, agent)| agent.check())
 }

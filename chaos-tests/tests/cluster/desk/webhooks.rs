@@ -1,4 +1,5 @@
-//! Tests of webhooks on real nodes, with a receiver that fails, stalls, resets connections and redirects to internal addresses.
+//! Tests of webhooks on real nodes, with a receiver that fails, stalls, resets connections and redirects to internal
+//! addresses.
 
 use super::*;
 use base64ct::{Base64, Encoding};
@@ -18,21 +19,21 @@ async fn show(cluster: &Cluster, name: &str) -> anyhow::Result<Value> {
     admin(cluster, &["webhooks", "show", SITE, name]).await
 }
 
-/// Returns session and seq of a delivery.
-fn place(delivery: &Delivery) -> anyhow::Result<(String, u64)> {
+/// Returns the session and seq of a delivery.
+fn session_and_seq(delivery: &Delivery) -> anyhow::Result<(String, u64)> {
     let event = &delivery.body["event"];
     let (session, seq) = (event["session"].as_str().context("no session")?, event["seq"].as_u64().context("no seq")?);
     ensure!(delivery.id == format!("{session}-{seq}") && delivery.body["id"] == delivery.id.as_str(), "{delivery:?}");
     Ok((session.to_owned(), seq))
 }
 
-/// Returns the last accepted seq of each session. Fails if an event came before the one before it was accepted.
-fn taken(receiver: &Receiver) -> anyhow::Result<BTreeMap<String, u64>> {
+/// Returns the last accepted seq of each session. Fails if an event arrived before its predecessor was accepted.
+fn accepted_seqs(receiver: &Receiver) -> anyhow::Result<BTreeMap<String, u64>> {
     let mut last = BTreeMap::new();
     for delivery in receiver.deliveries() {
-        let (session, seq) = place(&delivery)?;
+        let (session, seq) = session_and_seq(&delivery)?;
         let known = last.entry(session).or_insert(0);
-        ensure!(seq <= *known + 1, "{} came before {}", delivery.id, *known + 1);
+        ensure!(seq <= *known + 1, "{} arrived before {}", delivery.id, *known + 1);
         if delivery.taken {
             *known = seq.max(*known);
         }
@@ -40,7 +41,7 @@ fn taken(receiver: &Receiver) -> anyhow::Result<BTreeMap<String, u64>> {
     Ok(last)
 }
 
-/// Checks whether one of the signatures is right.
+/// Returns whether one of the signatures is valid.
 fn is_signed(delivery: &Delivery, secret: &str) -> anyhow::Result<bool> {
     let secret = secret.strip_prefix("whsec_").context("not a secret")?;
     let key = hmac::Key::new(
@@ -48,8 +49,8 @@ fn is_signed(delivery: &Delivery, secret: &str) -> anyhow::Result<bool> {
         &Base64::decode_vec(secret).map_err(|error| anyhow::anyhow!(error.to_string()))?,
     );
     let signed = format!("{}.{}.{}", delivery.id, delivery.timestamp, delivery.text);
-    let right = format!("v1,{}", Base64::encode_string(hmac::sign(&key, signed.as_bytes()).as_ref()));
-    Ok(delivery.signature.split(' ').any(|signature| signature == right))
+    let expected = format!("v1,{}", Base64::encode_string(hmac::sign(&key, signed.as_bytes()).as_ref()));
+    Ok(delivery.signature.split(' ').any(|signature| signature == expected))
 }
 
 async fn heads(visitors: &[(proto::client::http::VisitorCreated, Person)]) -> anyhow::Result<BTreeMap<String, u64>> {
@@ -62,19 +63,19 @@ async fn heads(visitors: &[(proto::client::http::VisitorCreated, Person)]) -> an
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_receiver_that_fails_stalls_and_resets_hears_every_event_in_order_while_leaders_die() -> anyhow::Result<()> {
+async fn flaky_receiver_gets_every_event_in_order_across_failovers() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &ALLOW).await?;
-    let agents = people(&cluster, ["ann"]).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
     let mut visitors = Vec::new();
     for at in 0..4 {
         visitors.push(Person::visitor(&cluster, at).await?);
     }
     let receiver = Receiver::start("127.0.0.1").await?;
-    let made = set(&cluster, "crm", &receiver.url(), &[]).await?;
-    let secret = made["secret"].as_str().context("no secret")?.to_owned();
-    ensure!(made["begun"] == true, "{made}");
+    let created = set(&cluster, "crm", &receiver.url(), &[]).await?;
+    let secret = created["secret"].as_str().context("no secret")?.to_owned();
+    ensure!(created["begun"] == true, "{created}");
     for round in 0..3 {
-        // About one delivery in three fails, in different ways. A stall is longer than the node waits.
+        // About one delivery in three fails, in different ways. A stall is longer than the node's timeout.
         receiver.answer(|_, at| match (at * 7 + at / 5) % 16 {
             0..=2 => Answer::Status(500, String::new()),
             3 => Answer::Status(429, "retry-after: 1\r\n".into()),
@@ -88,10 +89,10 @@ async fn a_receiver_that_fails_stalls_and_resets_hears_every_event_in_order_whil
             }
         }
         let before = receiver.deliveries().len();
-        let came = wait::until("some are delivered", wait_within(), async || {
+        let delivered = wait::until("some events are delivered", wait_timeout(), async || {
             (receiver.deliveries().len() > before + 5).then_some(())
         });
-        came.await?;
+        delivered.await?;
         let victim = leader(&cluster, Target::Session(visitors[round].0.session)).await?;
         cluster.kill(victim);
         for (new, visitor) in &visitors {
@@ -103,12 +104,12 @@ async fn a_receiver_that_fails_stalls_and_resets_hears_every_event_in_order_whil
     for (new, visitor) in &visitors {
         visitor.client.close(new.session).await?;
     }
-    is_empty(&cluster).await?;
+    wait_until_idle(&cluster).await?;
     let heads = heads(&visitors).await?;
-    let all = wait::until("all was delivered", wait_within() * 6, async || {
-        taken(&receiver).is_ok_and(|taken| taken == heads).then_some(())
+    let all = wait::until("all events are delivered", wait_timeout() * 6, async || {
+        accepted_seqs(&receiver).is_ok_and(|seqs| seqs == heads).then_some(())
     });
-    all.await.with_context(|| format!("{heads:?}: {:?}", taken(&receiver)))?;
+    all.await.with_context(|| format!("{heads:?}: {:?}", accepted_seqs(&receiver)))?;
     for delivery in receiver.deliveries() {
         ensure!(is_signed(&delivery, &secret)?, "{delivery:?}");
         ensure!(
@@ -116,7 +117,7 @@ async fn a_receiver_that_fails_stalls_and_resets_hears_every_event_in_order_whil
             "{delivery:?}"
         );
     }
-    let done = wait::until("nothing waits", wait_within(), async || {
+    let done = wait::until("no events are pending", wait_timeout(), async || {
         let view = show(&cluster, "crm").await.ok()?;
         (view["behind"] == 0 && view["lags_total"] == 0 && view["dead"] == 0 && view["missed"] == 0).then_some(())
     });
@@ -125,9 +126,9 @@ async fn a_receiver_that_fails_stalls_and_resets_hears_every_event_in_order_whil
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> anyhow::Result<()> {
+async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &ALLOW).await?;
-    let agents = people(&cluster, ["ann"]).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let receiver = Receiver::start("127.0.0.1").await?;
     receiver.answer(|delivery, _| match delivery.body["event"]["text"] == "poison" {
@@ -138,7 +139,7 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
     visitor.client.send(new.session, "one").await?;
     visitor.client.send(new.session, "poison").await?;
     visitor.client.send(new.session, "three").await?;
-    let dead = wait::until("it is given up", wait_within(), async || {
+    let dead = wait::until("the event becomes a dead letter", wait_timeout(), async || {
         let letters = admin(&cluster, &["webhooks", "dead", SITE, "crm"]).await.ok()?["letters"].take();
         (letters.as_array()?.len() == 1).then_some(letters)
     });
@@ -149,34 +150,38 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
         taken.map(|delivery| delivery.body["event"]["text"].as_str().unwrap_or_default().to_owned()).collect::<Vec<_>>()
     };
     let passed = async || (texts() == ["one", "three"]).then_some(());
-    wait::until("the next one has passed it", wait_within(), passed).await.with_context(|| format!("{:?}", texts()))?;
+    wait::until("the next event is delivered", wait_timeout(), passed)
+        .await
+        .with_context(|| format!("{:?}", texts()))?;
 
     let rotated = admin(&cluster, &["webhooks", "rotate", SITE, "crm"]).await?;
     receiver.answer(|_, _| Answer::Take);
     let letter = letter["letter"].as_str().context("no letter")?.to_owned();
-    admin_done(&cluster, &["webhooks", "replay", SITE, "crm", "--letter", &letter]).await?;
+    admin_command(&cluster, &["webhooks", "replay", SITE, "crm", "--letter", &letter]).await?;
     let replayed = async || (texts() == ["one", "three", "poison"]).then_some(());
-    wait::until("it is delivered", wait_within(), replayed).await.with_context(|| format!("{:?}", texts()))?;
-    let last = receiver.deliveries().pop().context("nothing came")?;
+    wait::until("the dead letter is delivered", wait_timeout(), replayed)
+        .await
+        .with_context(|| format!("{:?}", texts()))?;
+    let last = receiver.deliveries().pop().context("no delivery")?;
     for secret in [&first["secret"], &rotated["secret"]] {
         ensure!(is_signed(&last, secret.as_str().context("no secret")?)?, "{last:?}");
     }
-    // The log of deliveries has every try, the newest first.
-    let log = wait::until("the log has every delivery", wait_within(), async || {
+    // The delivery log lists every attempt, newest first.
+    let log = wait::until("the log has every delivery", wait_timeout(), async || {
         let log = admin(&cluster, &["webhooks", "deliveries", SITE, "crm"]).await.ok()?["deliveries"].take();
         log.as_array().filter(|log| log.len() == receiver.deliveries().len()).cloned()
     });
     let log = log.await?;
     ensure!(log[0]["event"] == last.id.as_str() && log[0]["why"].is_null() && log[0]["kind"] == "message", "{log:?}");
     ensure!(log.iter().any(|one| one["why"] == "status 422" && one["event"] == last.id.as_str()), "{log:?}");
-    let gone = wait::until("the letter is gone", wait_within(), async || {
+    let gone = wait::until("the dead letter is removed", wait_timeout(), async || {
         let view = show(&cluster, "crm").await.ok()?;
-        // Events of kinds that the webhook does not want are none that wait.
+        // Events of kinds that the webhook does not subscribe to do not count as pending.
         (view["dead"] == 0 && view["behind"] == 0).then_some(())
     });
     gone.await?;
 
-    // A webhook that is off keeps its events, and delivers them when it is on again.
+    // A disabled webhook keeps its events, and delivers them when it is enabled again.
     set(&cluster, "crm", &receiver.url(), &["--kinds", "message", "--on", "false"]).await?;
     // The node stops delivering at its next check of the settings, and reports nothing that a test could wait for.
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -184,13 +189,13 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
     visitor.client.send(new.session, "and more").await?;
     let seen = receiver.deliveries().len();
     let again = set(&cluster, "crm", &receiver.url(), &["--kinds", "message"]).await?;
-    ensure!(again["secret"].is_null(), "a secret is told once: {again}");
+    ensure!(again["secret"].is_null(), "a secret must be shown only once: {again}");
     let all = async || (texts().ends_with(&["while it was off".into(), "and more".into()])).then_some(());
-    wait::until("what happened meanwhile is delivered", wait_within(), all).await?;
-    // A delivery that the switch interrupted is repeated with the same ID.
+    wait::until("the retained events are delivered", wait_timeout(), all).await?;
+    // A delivery that was interrupted by disabling the webhook is repeated with the same ID.
     let ids: BTreeSet<_> = receiver.deliveries().into_iter().skip(seen).map(|delivery| delivery.id).collect();
     ensure!(ids.len() == 2, "{ids:?}");
-    admin_done(&cluster, &["webhooks", "remove", SITE, "crm"]).await?;
+    admin_command(&cluster, &["webhooks", "remove", SITE, "crm"]).await?;
     visitor.client.send(new.session, "nobody hears").await?;
     let refused = show(&cluster, "crm").await;
     ensure!(refused.is_err_and(|error| error.to_string().contains("no such webhook")));
@@ -198,8 +203,8 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_webhook_reaches_nothing_within_unless_the_operator_allows_it() -> anyhow::Result<()> {
-    // 127.0.0.2 stands for the internet, the other addresses for the internal network.
+async fn webhook_cannot_reach_internal_addresses_unless_allowed() -> anyhow::Result<()> {
+    // 127.0.0.2 represents the internet, and the other addresses represent the internal network.
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.2/32"]).await?;
     let inside = Receiver::start("127.0.0.1").await?;
     let port = inside.address.port();
@@ -229,41 +234,41 @@ async fn a_webhook_reaches_nothing_within_unless_the_operator_allows_it() -> any
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "hello").await?;
     for name in ["named", "leads"] {
-        let why = wait::until("it failed twice", wait_within(), async || {
+        let reason = wait::until("the delivery has failed twice", wait_timeout(), async || {
             let view = show(&cluster, name).await.ok()?;
             let lag = view["lags"].get(0)?;
             (lag["tries"].as_u64()? >= 2).then_some(lag["why"].as_str()?.to_owned())
         });
-        let why = why.await?;
-        ensure!(why.contains("is not public"), "{name}: {why}");
+        let reason = reason.await?;
+        ensure!(reason.contains("is not public"), "{name}: {reason}");
     }
-    ensure!(inside.connections() == 0, "somebody came in");
+    ensure!(inside.connections() == 0, "the internal receiver was contacted");
     ensure!(outside.connections() > 0 && outside.deliveries().len() >= 2);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_receiver_that_is_gone_is_left_alone_until_its_webhook_is_turned_on() -> anyhow::Result<()> {
+async fn status_410_disables_a_webhook_until_it_is_turned_on() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &ALLOW).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let receiver = Receiver::start("127.0.0.1").await?;
     receiver.answer(|_, _| Answer::Status(410, String::new()));
     set(&cluster, "crm", &receiver.url(), &[]).await?;
     visitor.client.send(new.session, "is anybody there?").await?;
-    let off = wait::until("it is turned off", wait_within(), async || {
+    let off = wait::until("the webhook is disabled", wait_timeout(), async || {
         show(&cluster, "crm").await.ok().filter(|shown| shown["on"] == false)
     });
     off.await?;
-    let asked = receiver.deliveries().len();
+    let calls = receiver.deliveries().len();
     visitor.client.send(new.session, "hello?").await?;
-    // A failed event would be tried again after a second.
+    // A failed event would be retried after a second.
     tokio::time::sleep(Duration::from_secs(3)).await;
-    ensure!(receiver.deliveries().len() == asked, "it was called after it had gone");
+    ensure!(receiver.deliveries().len() == calls, "the receiver was called after it returned 410");
     receiver.answer(|_, _| Answer::Take);
     set(&cluster, "crm", &receiver.url(), &[]).await?;
     let heads = heads(&[(new, visitor)]).await?;
-    let all = wait::until("nothing was lost meanwhile", wait_within(), async || {
-        taken(&receiver).is_ok_and(|taken| taken == heads).then_some(())
+    let all = wait::until("the retained events are delivered", wait_timeout(), async || {
+        accepted_seqs(&receiver).is_ok_and(|seqs| seqs == heads).then_some(())
     });
     all.await
 }

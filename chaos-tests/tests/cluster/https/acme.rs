@@ -8,7 +8,7 @@ use chaos_tests::http as plain;
 use chaos_tests::wait;
 
 use super::pebble::Pebble;
-use super::{SOON, https_address, redirect_address, wait_for_warning};
+use super::{TIMEOUT, https_address, redirect_address, wait_for_warning};
 
 const NODES: [u64; 3] = [1, 2, 3];
 const NINETY_DAYS_S: u64 = 90 * 86_400;
@@ -39,7 +39,7 @@ async fn three_nodes_order_one_certificate() -> anyhow::Result<()> {
     let mut cluster = pebble.start_cluster().await?;
     pebble.tls.route_to(https_addresses(&cluster, &NODES)?);
     let certificate = shared_certificate(&pebble, &cluster, &NODES, &[]).await?;
-    pebble.server(&cluster, 2)?.visitor().await?.say("hello").await?;
+    pebble.server(&cluster, 2)?.visitor().await?.send_text("hello").await?;
     let link = std::fs::read_to_string(cluster.node(1).data_dir.join("setup-link"))?;
     ensure!(link.starts_with("https://chat.example:"), "the setup link does not use the domain");
 
@@ -53,7 +53,8 @@ async fn three_nodes_order_one_certificate() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Pebble validates each challenge three times at once and needs all to succeed, so the balancer makes every node answer.
+/// Pebble validates each challenge three times at once and needs all to succeed, so the balancer makes every node
+/// answer.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Pebble: make acme-test"]
 async fn any_node_answers_a_challenge() -> anyhow::Result<()> {
@@ -96,7 +97,7 @@ async fn an_order_outlives_its_leader() -> anyhow::Result<()> {
     cluster.kill(leader);
     let others: Vec<u64> = NODES.into_iter().filter(|node| *node != leader).collect();
     let is_resumed = || others.iter().any(|node| cluster.log_lines_with(*node, "resuming the order") > 0);
-    wait::until("the next leader resumes the order", SOON, async || is_resumed().then_some(())).await?;
+    wait::until("the next leader resumes the order", TIMEOUT, async || is_resumed().then_some(())).await?;
     pebble.tls.route_to(https_addresses(&cluster, &others)?);
     let certificate = shared_certificate(&pebble, &cluster, &others, &[]).await?;
     cluster.restart(&[leader]).await?;
@@ -118,7 +119,7 @@ async fn a_renewal_closes_no_socket() -> anyhow::Result<()> {
     }
     shared_certificate(&pebble, &cluster, &NODES, &first).await?;
     for visitor in &mut visitors {
-        visitor.say("still here").await?;
+        visitor.send_text("still here").await?;
     }
     ensure!(pebble.counts()? == (2, 2), "orders and certificates: {:?}", pebble.counts()?);
     Ok(())

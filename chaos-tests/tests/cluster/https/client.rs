@@ -27,7 +27,7 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
-use super::{DOMAIN, SOON};
+use super::{DOMAIN, TIMEOUT};
 
 /// A node's HTTPS listener, and the root certificate to trust.
 pub struct Server {
@@ -52,7 +52,7 @@ impl Server {
         config.alpn_protocols = vec![protocol.into()];
         let tcp = TcpStream::connect(&self.address).await?;
         tcp.set_nodelay(true)?;
-        let stream = timeout(SOON, TlsConnector::from(Arc::new(config)).connect(DOMAIN.try_into()?, tcp)).await??;
+        let stream = timeout(TIMEOUT, TlsConnector::from(Arc::new(config)).connect(DOMAIN.try_into()?, tcp)).await??;
         ensure!(stream.get_ref().1.alpn_protocol() == Some(protocol.as_bytes()), "the node did not choose {protocol}");
         Ok(stream)
     }
@@ -74,7 +74,7 @@ impl Server {
         Ok(Client::new(Sender::Http2(sender), connection))
     }
 
-    /// Creates a visitor, who opens a WebSocket and says hello.
+    /// Creates a visitor, opens a WebSocket for them and sends the hello.
     pub async fn visitor(&self) -> anyhow::Result<Visitor> {
         let created = self.http1().await?.create_visitor().await?;
         let mut request = format!("wss://{DOMAIN}/v1/ws").into_client_request()?;
@@ -118,11 +118,12 @@ impl Client {
         match &mut self.sender {
             Sender::Http1(sender) => {
                 sender.ready().await?;
-                Ok(timeout(SOON, sender.send_request(request.uri(path).header("host", DOMAIN).body(body)?)).await??)
+                Ok(timeout(TIMEOUT, sender.send_request(request.uri(path).header("host", DOMAIN).body(body)?))
+                    .await??)
             }
             Sender::Http2(sender) => {
                 let request = request.uri(format!("https://{DOMAIN}{path}")).body(body)?;
-                Ok(timeout(SOON, sender.send_request(request)).await??)
+                Ok(timeout(TIMEOUT, sender.send_request(request)).await??)
             }
         }
     }
@@ -135,7 +136,7 @@ impl Client {
         body: &[u8],
     ) -> anyhow::Result<Response<Bytes>> {
         let (head, body) = self.open(target, headers, body).await?.into_parts();
-        Ok(Response::from_parts(head, timeout(SOON, body.collect()).await??.to_bytes()))
+        Ok(Response::from_parts(head, timeout(TIMEOUT, body.collect()).await??.to_bytes()))
     }
 
     pub async fn get(&mut self, path: &str) -> anyhow::Result<Response<Bytes>> {
@@ -158,10 +159,10 @@ pub struct Visitor {
 
 impl Visitor {
     /// Sends a message and waits for its ack.
-    pub async fn say(&mut self, text: &str) -> anyhow::Result<()> {
+    pub async fn send_text(&mut self, text: &str) -> anyhow::Result<()> {
         let send = json!({"session": self.session, "cid": format!("c{}", self.requests), "text": text});
-        let answer = self.ask("send", send).await?;
-        ensure!(answer["ack"]["seq"].is_u64(), "{answer}");
+        let response = self.ask("send", send).await?;
+        ensure!(response["ack"]["seq"].is_u64(), "{response}");
         Ok(())
     }
 
@@ -173,7 +174,7 @@ impl Visitor {
         self.requests += 1;
         self.socket.send(Message::text(json!({"id": self.requests, verb: body}).to_string())).await?;
         loop {
-            match timeout(SOON, self.socket.next()).await?.context("the socket was closed")?? {
+            match timeout(TIMEOUT, self.socket.next()).await?.context("the socket was closed")?? {
                 Message::Text(text) => {
                     let frame: Value = serde_json::from_str(&text)?;
                     if frame["id"] == self.requests {

@@ -3,21 +3,21 @@
 use anyhow::{Context, ensure};
 use chaos_tests::wait;
 
-use super::{Authority, SOON, start_node, wait_for_log, wait_for_warning};
+use super::{Authority, TIMEOUT, start_node, wait_for_log, wait_for_warning};
 
 #[tokio::test]
 async fn a_renewal_closes_no_socket() -> anyhow::Result<()> {
     let (authority, _cluster, server) = start_node(&[]).await?;
     let (mut visitor, mut http1, mut http2) = (server.visitor().await?, server.http1().await?, server.http2().await?);
-    visitor.say("before").await?;
+    visitor.send_text("before").await?;
     // An HTTP/1 connection without any request is closed after 5 s.
     http1.get("/health/live").await?;
     let renewed = authority.issue(2201)?;
-    wait::until("the new certificate is served", SOON, async || {
+    wait::until("the new certificate is served", TIMEOUT, async || {
         (server.certificate().await.ok()? == renewed).then_some(())
     })
     .await?;
-    visitor.say("after").await?;
+    visitor.send_text("after").await?;
     ensure!(http1.get("/health/live").await?.status() == 200 && http2.get("/health/live").await?.status() == 200);
     Ok(())
 }
@@ -46,8 +46,10 @@ async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Re
         "{status}"
     );
     let repaired = authority.issue(2200)?;
-    wait::until("good files are served", SOON, async || (server.certificate().await.ok()? == repaired).then_some(()))
-        .await?;
+    wait::until("good files are served", TIMEOUT, async || {
+        (server.certificate().await.ok()? == repaired).then_some(())
+    })
+    .await?;
     wait_for_warning(&cluster, "HTTPS", false).await
 }
 

@@ -32,14 +32,16 @@ async fn grpcurl_reads_writes_and_watches_across_a_failover() -> anyhow::Result<
     let mut watch = grpcurl("Watch", json!({})).spawn().context("grpcurl is not installed")?;
     let mut lines = BufReader::new(watch.stdout.take().context("no output")?).lines();
     for value in ["598", "599"] {
-        wait::until("a put", SOON, async || {
+        wait::until("a put", TIMEOUT, async || {
             let seen: Value = serde_json::from_slice(&grpcurl("Get", json!({})).output().await.ok()?.stdout).ok()?;
             let put = json!({ "expected_revision": seen["revision"], "values": { "drain_over_s": value } });
             grpcurl("Put", put).output().await.ok().filter(|output| output.status.success())
         })
         .await?;
         let expected = format!(r#""drain_over_s": "{value}""#);
-        while !tokio::time::timeout(SOON, lines.next_line()).await??.context("the watch ended")?.contains(&expected) {}
+        while !tokio::time::timeout(TIMEOUT, lines.next_line()).await??.context("the watch ended")?.contains(&expected)
+        {
+        }
         cluster.process(leader).into_iter().for_each(|process| process.kill());
     }
     ensure!(watch.try_wait()?.is_none(), "the watch ended");

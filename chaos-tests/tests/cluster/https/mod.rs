@@ -19,7 +19,7 @@ use client::Server;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 
 pub const DOMAIN: &str = "chat.example";
-const SOON: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// Each node picks its own ports and prints them.
 pub const LISTEN_FLAGS: [&str; 4] = ["--https-listen", "127.0.0.1:0", "--redirect-listen", "127.0.0.1:0"];
 
@@ -87,13 +87,13 @@ fn printed_after(cluster: &Cluster, number: u64, start: &str) -> anyhow::Result<
 }
 
 async fn wait_for_log(cluster: &Cluster, number: u64, part: &str) -> anyhow::Result<()> {
-    let logged = wait::until(part, SOON, async || (cluster.log_lines_with(number, part) > 0).then_some(()));
+    let logged = wait::until(part, TIMEOUT, async || (cluster.log_lines_with(number, part) > 0).then_some(()));
     logged.await.with_context(|| cluster.log_tail(number))
 }
 
 /// Waits until the cluster's status has a warning that contains `part`, or has none.
 async fn wait_for_warning(cluster: &Cluster, part: &str, is_wanted: bool) -> anyhow::Result<()> {
-    wait::until(&format!("a warning with {part:?} is {is_wanted}"), SOON, async || {
+    wait::until(&format!("a warning with {part:?} is {is_wanted}"), TIMEOUT, async || {
         let warnings = cluster.status(1).await.ok()?.raw["health"]["warnings"].to_string();
         (warnings.contains(part) == is_wanted).then_some(())
     })

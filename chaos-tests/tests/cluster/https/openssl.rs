@@ -1,7 +1,7 @@
 //! Connects with OpenSSL's implementation of RFC 8998. Run it with `make sm-tls-test`.
 
 use super::sm::{fixture, start_with_both};
-use super::{DOMAIN, SOON};
+use super::{DOMAIN, TIMEOUT};
 use anyhow::{Context, ensure};
 use tokio::process::Command;
 
@@ -23,7 +23,7 @@ async fn openssl_talks_sm4_with_a_node() -> anyhow::Result<()> {
             openssl.args(["-CAfile", &fixture("root.crt"), "-verify_return_error", "-verify_hostname", DOMAIN]);
             openssl.args(["-sigalgs", "sm2sig_sm3", "-ign_eof", session]).arg(authority.file("session"));
             let run = openssl.stdin(std::fs::File::open(&request)?).kill_on_drop(true).output();
-            let output = tokio::time::timeout(SOON, run).await?.context("OpenSSL is not installed")?;
+            let output = tokio::time::timeout(TIMEOUT, run).await?.context("OpenSSL is not installed")?;
             let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
             for part in [&format!("{kind}, TLSv1.3, Cipher is {suite}"), "Verification: OK", "HTTP/1.1 200 OK"] {
                 ensure!(text.contains(part), "{groups}: {part:?} is missing: {text}");

@@ -1,5 +1,5 @@
-//! Runs Pebble, the ACME server of Let's Encrypt for tests, with a DNS mock that resolves every name to 127.0.0.1.
-//! Invariant: everything listens on loopback, and ends when this is dropped.
+//! Runs Pebble, the test ACME server of Let's Encrypt, with a DNS mock that resolves every name to 127.0.0.1.
+//! Invariant: everything listens on loopback, and stops when this is dropped.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::client::Server;
-use super::{Authority, DOMAIN, LISTEN_FLAGS, SOON, https_address};
+use super::{Authority, DOMAIN, LISTEN_FLAGS, TIMEOUT, https_address};
 
-/// A TCP load balancer that takes its targets in turn. It holds connections while it has no target.
+/// A round-robin TCP load balancer. It holds connections while it has no target.
 pub struct Balancer {
     port: u16,
     targets: watch::Sender<Vec<String>>,
@@ -63,14 +63,14 @@ pub struct Pebble {
     root: String,
     address: String,
     _processes: [NodeProcess; 2],
-    /// Has issued Pebble's own HTTPS certificate.
+    /// The issuer of Pebble's own HTTPS certificate.
     authority: Authority,
     /// Holds the nodes' requests until the cluster is complete.
     gate: Balancer,
 }
 
 impl Pebble {
-    /// `validity_s`: how long its certificates are valid.
+    /// Starts Pebble. The certificates that it issues are valid for `validity_s` seconds.
     pub async fn start(validity_s: u64) -> anyhow::Result<Pebble> {
         ensure!(Path::new("/usr/bin/pebble").exists(), "Pebble is missing: apt-get install pebble");
         let authority = Authority::new()?;
@@ -101,7 +101,7 @@ impl Pebble {
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([trusted]).build()?;
         let url = format!("https://{management}/roots/0");
         let root =
-            wait::until("Pebble has started", SOON, async || client.get(&url).send().await.ok()?.text().await.ok())
+            wait::until("Pebble has started", TIMEOUT, async || client.get(&url).send().await.ok()?.text().await.ok())
                 .await?;
         Ok(Pebble { tls, http, root, address, _processes: processes, authority, gate })
     }

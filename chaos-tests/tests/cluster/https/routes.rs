@@ -15,11 +15,11 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 
-use super::{DOMAIN, SOON, redirect_address, start_node};
+use super::{DOMAIN, TIMEOUT, redirect_address, start_node};
 use crate::listeners::{OTHER_PATHS, filled};
 
 /// The headers that do not depend on the time, the request or the HTTP version.
-fn lasting_headers(response: &Response<Bytes>) -> BTreeSet<String> {
+fn stable_headers(response: &Response<Bytes>) -> BTreeSet<String> {
     let varying = ["date", "connection", "transfer-encoding"];
     let headers = response.headers().iter().filter(|(name, _)| !varying.contains(&name.as_str()));
     headers.map(|(name, value)| format!("{name}: {value:?}")).collect()
@@ -42,7 +42,7 @@ async fn every_route_answers_alike_over_http2() -> anyhow::Result<()> {
             let is_random = path == "/v1/agents/login/challenge";
             let is_alike = *one.body() == expected.body && *two.body() == expected.body;
             ensure!(is_alike || is_random, "{method} {path}: {two:?}");
-            ensure!(lasting_headers(&one) == lasting_headers(&two), "{method} {path}: {one:?} and {two:?}");
+            ensure!(stable_headers(&one) == stable_headers(&two), "{method} {path}: {one:?} and {two:?}");
             statuses.insert(expected.status);
         }
     }
@@ -90,7 +90,7 @@ async fn websockets_carry_large_frames_over_both_tls_versions() -> anyhow::Resul
         // Each frame spans two TLS records, and the history is larger than the buffers of TLS.
         let texts: Vec<String> = (0..8).map(|n| format!("{n}{}", "\"".repeat(12_000))).collect();
         for text in &texts {
-            visitor.say(text).await?;
+            visitor.send_text(text).await?;
         }
         let history = visitor.history().await?.to_string();
         ensure!(history.contains(&json!(texts[7]).to_string()), "{version:?}: {} bytes", history.len());
@@ -103,7 +103,7 @@ async fn event_with(stream: &mut Incoming, part: &str) -> anyhow::Result<Value> 
     let mut text = String::new();
     loop {
         let frame =
-            tokio::time::timeout(SOON, stream.frame()).await?.with_context(|| format!("ended after {text}"))??;
+            tokio::time::timeout(TIMEOUT, stream.frame()).await?.with_context(|| format!("ended after {text}"))??;
         text.push_str(std::str::from_utf8(frame.data_ref().context("no data")?)?);
         let mut lines = text.split_inclusive('\n').filter(|line| line.ends_with('\n') && line.contains(part));
         if let Some(data) = lines.find_map(|line| line.strip_prefix("data: ")) {
@@ -123,10 +123,10 @@ async fn event_streams_flow_over_tls_and_end_with_their_client() -> anyhow::Resu
         let path = format!("/v1/sse/{}", name["connection"].as_str().context("no connection")?);
         let hello = json!({"id": 1, "hello": {"token": created["token"], "device": "d"}});
         let send = json!({"id": 2, "send": {"session": created["session"], "cid": "c", "text": "hi"}});
-        for (frame, answer) in [(hello, "\"welcome\""), (send, "\"ack\"")] {
+        for (frame, expected) in [(hello, "\"welcome\""), (send, "\"ack\"")] {
             let posted = sender.request(("POST", &path), &[], frame.to_string().as_bytes()).await?;
             ensure!(posted.status().is_success(), "{posted:?}");
-            event_with(&mut stream, answer).await?;
+            event_with(&mut stream, expected).await?;
         }
         ensure!(cluster.figure(1, "chat_active_connections").await? == 1.0);
         drop(stream);
@@ -138,7 +138,7 @@ async fn event_streams_flow_over_tls_and_end_with_their_client() -> anyhow::Resu
 }
 
 #[tokio::test]
-async fn a_file_larger_than_the_http2_windows_goes_up_and_down() -> anyhow::Result<()> {
+async fn file_larger_than_the_http2_windows_uploads_and_downloads() -> anyhow::Result<()> {
     let (_authority, _cluster, server) = start_node(&[]).await?;
     let file: Vec<u8> = (0..400_000).flat_map(|line| format!("{line}\n").into_bytes()).collect();
     for mut client in [server.http1().await?, server.http2().await?] {
@@ -172,15 +172,15 @@ async fn the_widget_page_preloads_its_assets() -> anyhow::Result<()> {
 async fn plain_http_is_redirected_and_serves_no_route() -> anyhow::Result<()> {
     let (_authority, cluster, server) = start_node(&[]).await?;
     for (method, path) in [("GET", "/console/?site=demo"), ("GET", "/metrics"), ("POST", "/v1/sites/demo/visitors")] {
-        let answer = Connection::open(&redirect_address(&cluster, 1)?).await?.request(method, path, &[], b"").await?;
+        let response = Connection::open(&redirect_address(&cluster, 1)?).await?.request(method, path, &[], b"").await?;
         let expected = format!("https://{}{path}", server.address);
-        ensure!(answer.status == 308 && header(&answer.head, "location") == Some(&expected), "{}", answer.head);
+        ensure!(response.status == 308 && header(&response.head, "location") == Some(&expected), "{}", response.head);
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn silent_connections_keep_nobody_out_and_are_closed() -> anyhow::Result<()> {
+async fn silent_connections_do_not_block_others_and_are_closed() -> anyhow::Result<()> {
     let (_authority, _cluster, server) = start_node(&["--http-workers", "1"]).await?;
     let mut silent = Vec::new();
     for _ in 0..300 {
@@ -188,5 +188,5 @@ async fn silent_connections_keep_nobody_out_and_are_closed() -> anyhow::Result<(
     }
     tokio::time::timeout(Duration::from_secs(8), server.certificate()).await.context("a handshake had to wait")??;
     let is_closed = async || silent.iter().all(|stream| matches!(stream.try_read(&mut [0]), Ok(0))).then_some(());
-    wait::until("the node closes silent connections", SOON, is_closed).await
+    wait::until("the node closes silent connections", TIMEOUT, is_closed).await
 }

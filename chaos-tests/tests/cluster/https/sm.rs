@@ -10,7 +10,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 
 use super::client::Server;
-use super::{Authority, LISTEN_FLAGS, SOON, https_address, start_node, wait_for_warning};
+use super::{Authority, LISTEN_FLAGS, TIMEOUT, https_address, start_node, wait_for_warning};
 
 pub fn fixture(name: &str) -> String {
     format!(
@@ -34,7 +34,7 @@ fn der(name: &str) -> anyhow::Result<Vec<u8>> {
     Ok(CertificateDer::from_pem_file(fixture(name))?.to_vec())
 }
 
-/// The first certificate with another year of expiry. That breaks its signature, which only clients check.
+/// Returns the first certificate with a different expiry year. That breaks its signature, which only clients check.
 fn expiring_in(year: u64) -> anyhow::Result<String> {
     let mut der = der("first.crt")?;
     let at = der.windows(8).position(|date| date == b"22000101").context("no expiry date")?;
@@ -45,7 +45,7 @@ fn expiring_in(year: u64) -> anyhow::Result<String> {
 #[tokio::test]
 async fn a_browser_and_an_sm_client_share_a_port() -> anyhow::Result<()> {
     let (_authority, cluster, mut browser) = start_with_both(&[]).await?;
-    browser.visitor().await?.say("hello").await?;
+    browser.visitor().await?.send_text("hello").await?;
     let (mut client, text) = (sm_client(&cluster)?, "你好".repeat(1_000));
     for suite in [TLS_SM4_GCM_SM3, TLS_SM4_CCM_SM3] {
         client.provider.cipher_suites = vec![suite];
@@ -53,7 +53,7 @@ async fn a_browser_and_an_sm_client_share_a_port() -> anyhow::Result<()> {
         let mut visitor = client.visitor().await?;
         // Together they need more than one TLS record.
         for _ in 0..3 {
-            visitor.say(&text).await?;
+            visitor.send_text(&text).await?;
         }
         ensure!(visitor.history().await?.to_string().matches(&text).count() == 3);
     }
@@ -76,7 +76,7 @@ async fn sm_only_refuses_aes() -> anyhow::Result<()> {
         let error = browser.certificate().await.err().context("the node accepted AES")?;
         ensure!(error.to_string().contains("received fatal alert"), "{error}");
     }
-    sm_client(&cluster)?.visitor().await?.say("hello").await
+    sm_client(&cluster)?.visitor().await?.send_text("hello").await
 }
 
 #[tokio::test]
@@ -108,7 +108,7 @@ async fn an_sm_certificate_is_checked_reloaded_and_reported() -> anyhow::Result<
     std::fs::copy(fixture("renewed.crt"), &chain)?;
     std::fs::copy(fixture("renewed.key"), &key)?;
     let renewed = der("renewed.crt")?;
-    wait::until("the renewal", SOON, async || (client.certificate().await.ok()? == renewed).then_some(())).await?;
+    wait::until("the renewal", TIMEOUT, async || (client.certificate().await.ok()? == renewed).then_some(())).await?;
     wait_for_warning(&cluster, "certificate", false).await?;
-    visitor.say("still connected").await
+    visitor.send_text("still connected").await
 }

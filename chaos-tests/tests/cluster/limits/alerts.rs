@@ -11,7 +11,7 @@ const FLAGS: [&str; 4] = ["--shards", "1", "--webhook-allow", "127.0.0.1/32"];
 async fn add_target(cluster: &Cluster, name: &str, mut body: Value) -> anyhow::Result<Receiver> {
     let receiver = Receiver::start("127.0.0.1").await?;
     body["url"] = format!("{}?key=private", receiver.url()).into();
-    operate(cluster, "PUT", &format!("/admin/v1/alerts/{name}"), &body).await?;
+    admin_call(cluster, "PUT", &format!("/admin/v1/alerts/{name}"), &body).await?;
     Ok(receiver)
 }
 
@@ -38,7 +38,7 @@ async fn alerts_are_sent_at_most_once_a_minute() -> anyhow::Result<()> {
 
     let failing = Receiver::start("127.0.0.1").await?;
     failing.answer(|_, _| Response::Status(500, String::new()));
-    operate(&cluster, "PUT", "/admin/v1/sites/demo/webhooks/crm", &json!({ "url": failing.url() })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/sites/demo/webhooks/crm", &json!({ "url": failing.url() })).await?;
     pin(&cluster, 0).await?;
     for _ in 0..10 {
         let (new, visitor) = Person::visitor(&cluster, 0).await?;
@@ -65,7 +65,7 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &FLAGS).await?;
     let test = async |receiver: &Receiver, response: Value| {
         receiver.answer(move |_, _| Response::Json(response.clone()));
-        operate(&cluster, "POST", "/admin/v1/alerts/ops/test", &json!({})).await?;
+        admin_call(&cluster, "POST", "/admin/v1/alerts/ops/test", &json!({})).await?;
         receiver.deliveries().pop().context("no delivery")
     };
     let is_test = |text: &Value| text.as_str().is_some_and(|text| text.ends_with("this is a test alert"));
@@ -87,7 +87,7 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
     );
     ensure!(test(&feishu, json!({ "code": 19021 })).await.is_err());
     for path in ["/admin/v1/alerts", "/admin/v1/audit"] {
-        let shown = operate(&cluster, "GET", path, &json!({})).await?.to_string();
+        let shown = admin_call(&cluster, "GET", path, &json!({})).await?.to_string();
         ensure!(shown.contains("ops") && !shown.contains("private"), "{shown}");
     }
 
@@ -97,7 +97,7 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
     let signed = format!("{}.{}.{}", alert.id, alert.timestamp, alert.text);
     ensure!(alert.signature == format!("v1,{}", signature(&[7; 32], &signed)), "{alert:?}");
     ensure!(add_target(&cluster, "ops", json!({ "format": "webhook", "secret": "short" })).await.is_err());
-    operate(&cluster, "DELETE", "/admin/v1/alerts/ops", &json!({})).await?;
+    admin_call(&cluster, "DELETE", "/admin/v1/alerts/ops", &json!({})).await?;
     ensure!(test(&webhook, Value::Null).await.is_err());
     Ok(())
 }
@@ -106,13 +106,13 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
 async fn restored_cluster_warns_until_its_targets_are_set_again() -> anyhow::Result<()> {
     let (old, mut new) = (Cluster::start_with(1, &FLAGS).await?, Cluster::empty(&FLAGS[2..])?);
     add_target(&old, "ops", json!({ "format": "webhook" })).await?;
-    let [place, restored] = ["backups", "restored"].map(|name| new.dir().join(name).display().to_string());
-    old.command(&["backup", "create", &place], "").await?;
-    new.offline(&["backup", "restore", &place, "--keep-credentials", "--data-dir", &restored], "").await?;
+    let [location, restored] = ["backups", "restored"].map(|name| new.dir().join(name).display().to_string());
+    old.command(&["backup", "create", &location], "").await?;
+    new.offline(&["backup", "restore", &location, "--keep-credentials", "--data-dir", &restored], "").await?;
     new.add_node(Some(restored.into()))?;
     new.run(1).await?;
     let warns = async || {
-        let view = operate(&new, "GET", "/admin/v1/cluster", &json!({})).await?;
+        let view = admin_call(&new, "GET", "/admin/v1/cluster", &json!({})).await?;
         anyhow::Ok(view["health"]["warnings"].to_string().contains("no alerts are sent to ops"))
     };
     ensure!(warns().await?);

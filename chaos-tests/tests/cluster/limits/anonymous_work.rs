@@ -1,11 +1,11 @@
-//! Tests that callers without a token cannot hold a node's memory or its places for sockets.
+//! Tests that callers without a token cannot exhaust a node's memory or socket slots.
 
 use super::*;
 use crate::rest_api::PASSWORD;
 use futures_util::future::{join_all, select_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
-/// Sends most of a body, and waits for the answer.
+/// Sends most of a body, and waits for the response.
 async fn stall(addr: &str, path: &str, headers: &str, length: usize) -> anyhow::Result<Answer> {
     let head = format!("POST {path} HTTP/1.1\r\nHost: x\r\n{headers}Content-Length: {length}\r\n\r\n");
     Connection::open(addr).await?.raw(&[head.into_bytes(), vec![b' '; length - 1]].concat()).await
@@ -25,16 +25,16 @@ async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result
     ]);
     let empty = json!({});
     let (flood, others, visitor) = tokio::join!(flood, others, new_visitor(&cluster, ADDRESS, &empty));
-    ensure!(visitor?.status == 200, "a small body passes meanwhile");
-    let statuses: Vec<u16> = flood.into_iter().flatten().map(|answer| answer.status).collect();
+    ensure!(visitor?.status == 200, "a small body must still be accepted");
+    let statuses: Vec<u16> = flood.into_iter().flatten().map(|response| response.status).collect();
     let count = |status| statuses.iter().filter(|one| **one == status).count();
-    ensure!(count(400) <= 16 && count(503) > 0, "4 MiB wait for their deadline, the rest is refused: {statuses:?}");
-    for (answer, status) in others.into_iter().zip([400, 400, 503]) {
-        let answer = answer?;
+    ensure!(count(400) <= 16 && count(503) > 0, "4 MiB of bodies must time out and the rest be refused: {statuses:?}");
+    for (response, status) in others.into_iter().zip([400, 400, 503]) {
+        let response = response?;
         ensure!(
-            answer.status == status && answer.text().contains("timed out waiting for the request body"),
+            response.status == status && response.text().contains("timed out waiting for the request body"),
             "{}",
-            answer.text()
+            response.text()
         );
     }
     Ok(())
@@ -43,7 +43,7 @@ async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result
 #[tokio::test]
 async fn profile_pictures_count_as_uploads() -> anyhow::Result<()> {
     let cluster = start().await?;
-    let (addr, (_, token)) = (&cluster.node(1).client, person(&cluster, SITE, "ann", "agent").await?);
+    let (addr, (_, token)) = (&cluster.node(1).client, add_account(&cluster, SITE, "ann", "agent").await?);
     let head =
         format!("PUT /v1/me/picture HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\nContent-Length: 9\r\n\r\n");
     let unfinished = (0..9).map(|_| Box::pin(async { Connection::open(addr).await?.raw(head.as_bytes()).await }));
@@ -74,8 +74,8 @@ async fn a_login_flood_from_one_address_does_not_keep_agents_out() -> anyhow::Re
 }
 
 #[tokio::test]
-async fn polls_without_a_hello_make_room_and_end_after_five_seconds() -> anyhow::Result<()> {
-    // With 512 files the node has 360 places, half of them for sockets without a hello.
+async fn polls_without_a_hello_are_evicted_and_time_out() -> anyhow::Result<()> {
+    // With 512 files the node has 360 socket slots, and half of them are available to sockets without a hello.
     let cluster = Cluster::start_one_behind(&["/usr/bin/prlimit", "--nofile=512"], &["--shards", "1"]).await?;
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
@@ -91,15 +91,15 @@ async fn polls_without_a_hello_make_room_and_end_after_five_seconds() -> anyhow:
 }
 
 #[tokio::test]
-async fn a_page_outside_the_site_s_list_gets_no_frame_and_no_welcome() -> anyhow::Result<()> {
+async fn unlisted_origin_cannot_frame_the_widget_or_connect() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let origins = json!({ "origins": ["https://shop.example"] });
-    ensure!(ask(addr, &owner, "PUT", "/v1/appearance", Some(&origins)).await?.status == 200);
+    ensure!(call(addr, &owner, "PUT", "/v1/appearance", Some(&origins)).await?.status == 200);
     for path in ["/widget/", "/widget/?site=demo&site=demo", "/widget/?site=", "/widget/index.html"] {
-        let page = ask(addr, "", "GET", path, None).await?;
+        let page = call(addr, "", "GET", path, None).await?;
         ensure!(page.head.contains("frame-ancestors 'self'") && !page.head.contains("shop"), "{path}: {}", page.head);
     }
     let token = http::create_visitor(addr, SITE).await?.token;
@@ -109,14 +109,14 @@ async fn a_page_outside_the_site_s_list_gets_no_frame_and_no_welcome() -> anyhow
         [("https://evil.example", "forbidden"), ("https://shop.example", "welcome"), (&own, "welcome")]
     {
         let mut socket = Socket::open_with(addr, &[("origin", origin)]).await?;
-        let answer = socket.ask(&hello, SOON, &mut Vec::new()).await?.to_string();
-        ensure!(answer.contains(expected), "{origin}: {answer}");
+        let response = socket.ask(&hello, SOON, &mut Vec::new()).await?.to_string();
+        ensure!(response.contains(expected), "{origin}: {response}");
         let mut connection = Connection::open(addr).await?;
         let opened =
             connection.request("POST", "/v1/poll", &[("Origin", origin)], hello.to_string().as_bytes()).await?;
         let path = format!("/v1/poll/{}", json_of(&opened)?["connection"].as_str().context("no connection")?);
-        let answer = connection.request("GET", &path, &[], b"").await?.text();
-        ensure!(answer.contains(expected), "{origin} by polling: {answer}");
+        let response = connection.request("GET", &path, &[], b"").await?.text();
+        ensure!(response.contains(expected), "{origin} by polling: {response}");
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
-//! Tests what keeps one client from using up a node: budgets for bodies and sockets, rate limits, and storage quotas.
-//! The nodes trust loopback as their proxy, so a test names a public client address in a header.
+//! Tests the limits that keep one client from exhausting a node: budgets for bodies and sockets, rate limits, and
+//! storage quotas.
+//! The nodes trust loopback as their proxy, so tests pass a public client address in a header.
 
 mod alerts;
 mod anonymous_work;
@@ -7,8 +8,8 @@ mod rates;
 pub mod shedding;
 mod storage;
 
-use crate::asks::{ask, json_of};
-use crate::rest_api::{key, operate, person};
+use crate::requests::{call, json_of};
+use crate::rest_api::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::{Answer, Connection};
@@ -29,7 +30,7 @@ async fn start() -> anyhow::Result<Cluster> {
 }
 
 async fn set(cluster: &Cluster, name: &str, value: &str) -> anyhow::Result<()> {
-    operate(cluster, "PUT", &format!("/admin/v1/settings/{name}"), &json!({ "value": value })).await.map(drop)
+    admin_call(cluster, "PUT", &format!("/admin/v1/settings/{name}"), &json!({ "value": value })).await.map(drop)
 }
 
 async fn new_visitor(cluster: &Cluster, address: &str, body: &Value) -> anyhow::Result<Answer> {
@@ -41,10 +42,10 @@ async fn new_visitor(cluster: &Cluster, address: &str, body: &Value) -> anyhow::
 /// Creates visitors until one gets this status.
 async fn new_visitor_gets(cluster: &Cluster, status: u16) -> anyhow::Result<Value> {
     let what = format!("a new visitor gets {status}");
-    let answer = wait::until(&what, SOON, async || {
-        new_visitor(cluster, ADDRESS, &json!({})).await.ok().filter(|answer| answer.status == status)
+    let response = wait::until(&what, SOON, async || {
+        new_visitor(cluster, ADDRESS, &json!({})).await.ok().filter(|response| response.status == status)
     });
-    json_of(&answer.await?)
+    json_of(&response.await?)
 }
 
 async fn upload(cluster: &Cluster, token: &str, bytes: usize) -> anyhow::Result<Answer> {

@@ -8,16 +8,16 @@ async fn flood(socket: &mut Socket, session: &str, round: u32, text: &str) -> an
     for sent in 0..300 {
         let frame =
             json!({ "id": 2 + sent, "send": { "session": session, "cid": format!("{round}-{sent}"), "text": text } });
-        let answer = socket.ask(&frame, SOON, &mut Vec::new()).await?;
-        if answer["ack"].is_null() {
-            return Ok((sent, answer["error"].clone()));
+        let response = socket.ask(&frame, SOON, &mut Vec::new()).await?;
+        if response["ack"].is_null() {
+            return Ok((sent, response["error"].clone()));
         }
     }
     Ok((300, Value::Null))
 }
 
 #[tokio::test]
-async fn a_new_cluster_limits_a_flood_and_a_reconnect_refills_no_bucket() -> anyhow::Result<()> {
+async fn new_cluster_limits_floods_and_reconnecting_does_not_reset() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
@@ -71,15 +71,15 @@ async fn a_key_above_its_rate_gets_429_and_can_still_read() -> anyhow::Result<()
     set(&cluster, "key_sends_burst", "1").await?;
     set(&cluster, "key_sends_per_minute", "1").await?;
     let addr = &cluster.node(1).client;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let key = key(addr, &owner, "crm", &["conversations:read", "conversations:write"]).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(addr, &owner, "crm", &["conversations:read", "conversations:write"]).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "hello").await?;
     let (path, body) = (format!("/v1/conversations/{}/events", new.session), json!({ "text": "hi" }));
-    ensure!(ask(addr, &key, "POST", &path, Some(&body)).await?.status < 300);
-    let limited = ask(addr, &key, "POST", &path, Some(&body)).await?;
+    ensure!(call(addr, &key, "POST", &path, Some(&body)).await?.status < 300);
+    let limited = call(addr, &key, "POST", &path, Some(&body)).await?;
     ensure!(limited.status == 429 && limited.head.contains("retry-after"), "{}", limited.text());
-    ensure!(ask(addr, &key, "GET", &path, None).await?.status == 200);
+    ensure!(call(addr, &key, "GET", &path, None).await?.status == 200);
     Ok(())
 }
 
@@ -90,12 +90,13 @@ pub(super) fn solved(refusal: &Value) -> anyhow::Result<Value> {
 }
 
 #[tokio::test]
-async fn visitors_behind_one_address_get_in_by_work() -> anyhow::Result<()> {
+async fn limited_address_can_create_visitors_with_proof_of_work() -> anyhow::Result<()> {
     let cluster = start().await?;
     set(&cluster, "address_visitors_burst", "1").await?;
     set(&cluster, "address_visitors_per_minute", "1").await?;
     let solution = solved(&new_visitor_gets(&cluster, 429).await?)?;
-    let status = async |address, body: &Value| new_visitor(&cluster, address, body).await.map(|answer| answer.status);
+    let status =
+        async |address, body: &Value| new_visitor(&cluster, address, body).await.map(|response| response.status);
     ensure!(status("203.0.113.8", &json!({})).await? == 200, "another address has its own count");
     ensure!(status("203.0.113.8", &solution).await? == 429, "a solution is for one address");
     let mut wrong = solution.clone();
@@ -115,7 +116,7 @@ async fn visitors_behind_one_address_get_in_by_work() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn an_upgraded_cluster_only_counts_and_asks_the_operator() -> anyhow::Result<()> {
+async fn upgraded_cluster_only_observes_limits_until_enforced() -> anyhow::Result<()> {
     let cluster = crate::released::start(3).await?;
     let status = cluster.command(&["status"], "").await?;
     ensure!(status.contains("settings set rate_limits --value enforce"), "{status}");

@@ -10,17 +10,17 @@ const LEVEL: &str = "chat_load_shedding_level";
 /// Pins the level, and waits until node 1 has applied it and all earlier settings.
 pub async fn pin(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
     set(cluster, "load_shedding", &level.to_string()).await?;
-    reaches(cluster, level).await
+    wait_for_level(cluster, level).await
 }
 
-async fn reaches(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
+async fn wait_for_level(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
     let is_reached = async || (cluster.figure(1, LEVEL).await.ok()? == f64::from(level)).then_some(());
     wait::until(&format!("level {level}"), 2 * SOON, is_reached).await
 }
 
 async fn slow_disk(cluster: &Cluster, delay_ms: u64, for_ms: u64) -> anyhow::Result<Value> {
     let drill = json!({ "kind": "disk", "node": "n1", "delay_ms": delay_ms, "for_ms": for_ms });
-    operate(cluster, "POST", "/admin/v1/drills", &drill).await
+    admin_call(cluster, "POST", "/admin/v1/drills", &drill).await
 }
 
 async fn request(socket: &mut Socket, verb: &str, body: Value) -> anyhow::Result<Value> {
@@ -33,10 +33,10 @@ async fn overloaded_node_keeps_every_message() -> anyhow::Result<()> {
     let mut load = Workload::start(&cluster, &Shape { visitors: 120, ..Shape::default() }).await?;
     set(&cluster, "shed_3_latency_ms", "50").await?;
     set(&cluster, "load_shedding", "auto").await?;
-    tokio::try_join!(slow_disk(&cluster, 100, 6_000), reaches(&cluster, 3))?;
+    tokio::try_join!(slow_disk(&cluster, 100, 6_000), wait_for_level(&cluster, 3))?;
     let refused = new_visitor(&cluster, ADDRESS, &json!({})).await?;
     ensure!(refused.status == 503 && refused.head.contains("retry-after: 10"), "{}", refused.head);
-    let status = operate(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
+    let status = admin_call(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
     ensure!(status.contains("sheds load at level 3"), "{status}");
     load.talk(300, SOON).await?;
     load.stop().await?;
@@ -47,13 +47,13 @@ async fn overloaded_node_keeps_every_message() -> anyhow::Result<()> {
 async fn slow_disk_without_load_sheds_nothing() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--shards", "1", "--allow-drills", "--load-shedding", "auto"]).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    let talk = async {
+    let sending = async {
         for _ in 0..12 {
             visitor.client.send(new.session, "hello").await?;
         }
         Ok(())
     };
-    tokio::try_join!(slow_disk(&cluster, 600, 4_500), talk)?;
+    tokio::try_join!(slow_disk(&cluster, 600, 4_500), sending)?;
     ensure!(cluster.figure(1, "chat_stage_commit_seconds_sum").await? > 2.0, "the commits were not slow");
     ensure!(cluster.figure(1, LEVEL).await? == 0.0);
     Ok(())
@@ -63,11 +63,11 @@ async fn slow_disk_without_load_sheds_nothing() -> anyhow::Result<()> {
 async fn each_level_sheds_its_own_work() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     for (level, expected) in [(1, [200, 200, 200]), (2, [503, 429, 200]), (3, [503, 503, 503]), (0, [200, 200, 200])] {
         pin(&cluster, level).await?;
-        let report = ask(addr, &owner, "GET", "/v1/reports/summary", None).await?;
+        let report = call(addr, &owner, "GET", "/v1/reports/summary", None).await?;
         let created = new_visitor(&cluster, ADDRESS, &json!({})).await?;
         let statuses = [report.status, created.status, upload(&cluster, &new.token, 10).await?.status];
         ensure!(statuses == expected, "level {level}: {statuses:?}");
@@ -80,11 +80,11 @@ async fn each_level_sheds_its_own_work() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn typing_is_thinned_and_triggers_pause() -> anyhow::Result<()> {
+async fn typing_is_throttled_and_triggers_pause() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    ensure!(ask(addr, &owner, "PUT", "/v1/triggers/any", Some(&json!({ "text": "Hello" }))).await?.status == 200);
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    ensure!(call(addr, &owner, "PUT", "/v1/triggers/any", Some(&json!({ "text": "Hello" }))).await?.status == 200);
     let new = http::create_visitor(addr, SITE).await?;
     let (session, mut socket) = (new.session, Socket::hello(addr, &new.token, None).await?);
     let page = json!({ "url": "https://shop.example/", "title": "Shop", "at": 1 });
@@ -117,7 +117,7 @@ async fn typing_is_thinned_and_triggers_pause() -> anyhow::Result<()> {
 async fn lower_message_size_keeps_acks_and_counters_valid() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let new = http::create_visitor(addr, SITE).await?;
     let mut socket = Socket::hello(addr, &new.token, None).await?;
     let mut send = async |n: u64, bytes: usize| {
@@ -134,9 +134,9 @@ async fn lower_message_size_keeps_acks_and_counters_valid() -> anyhow::Result<()
     let refused = send(2, 1_025).await?;
     ensure!(refused["error"]["code"] == "too_large" && refused.to_string().contains("1024"), "{refused}");
     ensure!(send(3, 1_024).await?["ack"].is_object());
-    let key = key(addr, &owner, "crm", &["conversations:write"]).await?;
+    let key = create_key(addr, &owner, "crm", &["conversations:write"]).await?;
     let (path, body) = (format!("/v1/conversations/{}/events", new.session), json!({ "text": "x".repeat(1_025) }));
-    ensure!(ask(addr, &key, "POST", &path, Some(&body)).await?.status == 413);
+    ensure!(call(addr, &key, "POST", &path, Some(&body)).await?.status == 413);
     Ok(())
 }
 
@@ -150,12 +150,12 @@ async fn cpu_time_is_charged_to_the_site_and_the_agent() -> anyhow::Result<()> {
     }
     ensure!(cluster.figure(1, r#"chat_site_cpu_seconds_total{site="site1"}"#).await? > 0.0);
     ensure!(cluster.figure(1, "chat_agent_cpu_seconds_total").await? == 0.0);
-    let (agent, token) = person(&cluster, SITE, "olga", "owner").await?;
-    ask(addr, &token, "GET", "/v1/storage", None).await?;
+    let (agent, token) = add_account(&cluster, SITE, "olga", "owner").await?;
+    call(addr, &token, "GET", "/v1/storage", None).await?;
     ensure!(
         cluster.figure(1, &format!(r#"chat_agent_cpu_seconds_total{{site="site1",agent="{agent}"}}"#)).await? > 0.0
     );
-    let load = operate(&cluster, "GET", "/admin/v1/load", &json!({})).await?["nodes"][0].take();
+    let load = admin_call(&cluster, "GET", "/admin/v1/load", &json!({})).await?["nodes"][0].take();
     ensure!(
         load["cpu"][1]["agent"] == json!(agent) && load["allocator"]["allocated_bytes"].as_u64() > Some(1 << 20),
         "{load}"

@@ -6,7 +6,7 @@ use super::*;
 async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     // Neither the text nor the file fills the quota alone.
     for _ in 0..40 {
@@ -14,20 +14,20 @@ async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Resu
     }
     ensure!(upload(&cluster, &new.token, 600 << 10).await?.status == 200);
     cluster.command(&["admin", "sites", "set-quota", SITE, "--mib", "1"], "").await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let used = wait::until("the use is measured", 3 * SOON, async || {
-        let storage = json_of(&ask(addr, &owner, "GET", "/v1/storage", None).await.ok()?).ok()?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let used = wait::until("the usage is measured", 3 * SOON, async || {
+        let storage = json_of(&call(addr, &owner, "GET", "/v1/storage", None).await.ok()?).ok()?;
         storage["used_bytes"].as_u64().filter(|used| Some(*used) > storage["quota_bytes"].as_u64())
     });
     ensure!(used.await? < 1_400 << 10);
     let refusal = new_visitor_gets(&cluster, 503).await?;
     ensure!(refusal["detail"].as_str().is_some_and(|text| text.contains("quota")), "{refusal}");
-    let status = operate(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
+    let status = admin_call(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
     ensure!(status.contains("the site demo has used up its storage quota"), "{status}");
     ensure!(upload(&cluster, &new.token, 10).await?.status == 507);
     visitor.client.send(new.session, "still here").await?;
     http::create_visitor(addr, "other").await?;
-    operate(&cluster, "PUT", "/admin/v1/sites/demo/quota", &json!({ "mib": 0 })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/sites/demo/quota", &json!({ "mib": 0 })).await?;
     ensure!(upload(&cluster, &new.token, 10).await?.status == 200);
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! Tests malformed command lines: the exit status and the message on standard error.
-//! Invariant: 2 is a usage error with the text of clap, and 1 is any other error, in one line.
+//! Invariant: status 2 is a usage error with clap's text, and status 1 is any other error, printed as one line.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -10,13 +10,14 @@ use tokio::io::AsyncWriteExt;
 
 use super::{Report, check_still_serves};
 
-const ENDS_WITHIN: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Name, arguments, standard input, exit status, and part of the message. Words in capitals stand for [`Places`].
+/// A case has a name, arguments, standard input, an exit status, and part of the message. Words in capitals are
+/// [`Placeholders`].
 type Case = (&'static str, &'static [&'static str], &'static str, i32, &'static str);
 
 const USAGE: &[Case] = &[
-    ("nothing", &[], "", 2, "Usage: "),
+    ("no arguments", &[], "", 2, "Usage: "),
     ("an unknown command", &["strat"], "", 2, "unrecognized subcommand 'strat'"),
     ("an unknown flag", &["start", "--lisen", "127.0.0.1:1"], "", 2, "unexpected argument '--lisen'"),
     (
@@ -33,7 +34,7 @@ const USAGE: &[Case] = &[
         2,
         "the following required arguments were not provided",
     ),
-    ("shards in words", &["start", "--shards", "many"], "", 2, "invalid value 'many' for '--shards"),
+    ("a shard count that is not a number", &["start", "--shards", "many"], "", 2, "invalid value 'many' for '--shards"),
     (
         "a password in an argument",
         &["agent", "add", "--site", "demo", "--name", "ann", "--password", "x"],
@@ -41,12 +42,12 @@ const USAGE: &[Case] = &[
         2,
         "unexpected argument '--password'",
     ),
-    ("a side that is none", &["chat", "--as", "boss"], "", 2, "invalid value 'boss' for '--as"),
+    ("an unknown role", &["chat", "--as", "boss"], "", 2, "invalid value 'boss' for '--as"),
 ];
 
 const SETTINGS: &[Case] = &[
     ("no shards", &["start", "--shards", "0"], "", 1, "--shards must be 1 to 64"),
-    ("a node that is dead at once", &["start", "--dead-after-s", "0"], "", 1, "--dead-after-s must be at least 1"),
+    ("a zero dead-node timeout", &["start", "--dead-after-s", "0"], "", 1, "--dead-after-s must be at least 1"),
     ("an empty token", &["start", "--join", "h:1", "--token", ""], "", 1, "--token is empty"),
     ("a join without a port", &["start", "--join", "h", "--token", "t"], "", 1, "--join must be HOST:"),
     ("one port twice", &["start", "--listen", "127.0.0.1:7080"], "", 1, "two listeners use 127.0.0.1:7080"),
@@ -57,7 +58,7 @@ const SETTINGS: &[Case] = &[
         1,
         "the shortest election timeout must be at least two heartbeats",
     ),
-    ("a log filter that is none", &["start", "--log", "info,=x=y"], "", 1, "--log info,=x=y: "),
+    ("an invalid log filter", &["start", "--log", "info,=x=y"], "", 1, "--log info,=x=y: "),
     ("a data directory that is a file", &["start", "--data-dir", "FILE"], "", 1, "is not a directory"),
     ("a data directory below a file", &["start", "--data-dir", "FILE/data"], "", 1, "FILE/data: Not a directory"),
     (
@@ -94,7 +95,7 @@ const SETTINGS: &[Case] = &[
         "cannot listen on CLIENT: Address already in use",
     ),
     (
-        "a proxy that is no URL",
+        "a proxy that is not a URL",
         &[
             "start",
             "--log",
@@ -115,7 +116,7 @@ const SETTINGS: &[Case] = &[
         "--channel-proxy must be a URL",
     ),
     (
-        "a join token that is none",
+        "an invalid join token",
         &[
             "start",
             "--log",
@@ -184,22 +185,28 @@ const REQUESTS: &[Case] = &[
         1,
         "no such site",
     ),
-    ("a node that is none", &["admin", "drain", "n9", "--data-dir", "DATA"], "", 1, "no such node"),
-    ("a node by a wrong name", &["admin", "remove", "../n1", "--data-dir", "DATA"], "", 1, "no such node"),
-    ("the only node drained", &["admin", "drain", "n1", "--data-dir", "DATA"], "", 1, "no other node is available"),
-    ("a replica that is none", &["admin", "move", "r99", "n1", "--data-dir", "DATA"], "", 1, "no such replica"),
+    ("an unknown node", &["admin", "drain", "n9", "--data-dir", "DATA"], "", 1, "no such node"),
+    ("an invalid node name", &["admin", "remove", "../n1", "--data-dir", "DATA"], "", 1, "no such node"),
+    ("draining the only node", &["admin", "drain", "n1", "--data-dir", "DATA"], "", 1, "no other node is available"),
+    ("an unknown replica", &["admin", "move", "r99", "n1", "--data-dir", "DATA"], "", 1, "no such replica"),
     (
-        "a replica of meta moved",
+        "moving a meta replica",
         &["admin", "move", "r1", "n1", "--data-dir", "DATA"],
         "",
         1,
         "meta group cannot be moved",
     ),
-    ("a replica to no node", &["admin", "move", "r2", "n4", "--data-dir", "DATA"], "", 1, "there is no node n4"),
-    ("a replica where one is", &["admin", "move", "r2", "n1", "--data-dir", "DATA"], "", 1, "has a replica of this"),
-    ("the only node removed", &["admin", "remove", "n1", "--data-dir", "DATA"], "", 1, "fewer than three active nodes"),
+    ("a move to an unknown node", &["admin", "move", "r2", "n4", "--data-dir", "DATA"], "", 1, "there is no node n4"),
+    ("a move to the same node", &["admin", "move", "r2", "n1", "--data-dir", "DATA"], "", 1, "has a replica of this"),
     (
-        "a site with blanks",
+        "removing the only node",
+        &["admin", "remove", "n1", "--data-dir", "DATA"],
+        "",
+        1,
+        "fewer than three active nodes",
+    ),
+    (
+        "a site name with spaces",
         &["site", "add", "a b", "--data-dir", "DATA"],
         "",
         1,
@@ -227,7 +234,7 @@ const REQUESTS: &[Case] = &[
         "a valid bearer token is required",
     ),
     (
-        "an address where nobody is",
+        "an unreachable address",
         &["status", "--data-dir", "DATA", "--admin", "http://FREE"],
         "",
         1,
@@ -235,7 +242,7 @@ const REQUESTS: &[Case] = &[
     ),
     ("the clients' address", &["status", "--data-dir", "DATA", "--admin", "http://CLIENT"], "", 1, "no such path"),
     (
-        "a chat where no node is",
+        "a chat with an unreachable node",
         &["chat", "--as", "visitor", "--node", "FREE"],
         "",
         1,
@@ -258,80 +265,80 @@ const REQUESTS: &[Case] = &[
     ),
 ];
 
-/// What the words in capitals stand for.
-struct Places {
+/// The values of the words in capitals.
+struct Placeholders {
     words: Vec<(&'static str, String)>,
     _dir: tempfile::TempDir,
 }
 
-impl Places {
-    fn around(cluster: &mut Cluster) -> anyhow::Result<Places> {
-        let pid = cluster.process(1).context("node 1 is gone")?.pid();
+impl Placeholders {
+    fn for_cluster(cluster: &mut Cluster) -> anyhow::Result<Placeholders> {
+        let pid = cluster.process(1).context("node 1 is not running")?.pid();
         let dir = chaos_tests::cluster::directory()?;
-        let below = |name: &str| dir.path().join(name).display().to_string();
+        let path_of = |name: &str| dir.path().join(name).display().to_string();
         for (name, text) in [("broken", "{"), ("wrong", r#"{"url":"http://127.0.0.1:1","token":"admin.x"}"#)] {
-            std::fs::create_dir(below(name))?;
-            std::fs::write(format!("{}/admin.json", below(name)), text)?;
+            std::fs::create_dir(path_of(name))?;
+            std::fs::write(format!("{}/admin.json", path_of(name)), text)?;
         }
-        std::fs::create_dir(below("empty"))?;
-        std::fs::write(below("file"), "")?;
+        std::fs::create_dir(path_of("empty"))?;
+        std::fs::write(path_of("file"), "")?;
         let node = cluster.node(1);
         let words = vec![
             ("DATA", node.data_dir.display().to_string()),
-            ("EMPTY", below("empty")),
-            ("BROKEN", below("broken")),
-            ("WRONG", below("wrong")),
-            ("FILE", below("file")),
+            ("EMPTY", path_of("empty")),
+            ("BROKEN", path_of("broken")),
+            ("WRONG", path_of("wrong")),
+            ("FILE", path_of("file")),
             ("CLIENT", node.client.clone()),
             ("PEER", node.peer.clone()),
             ("ADMIN", format!("http://{}", node.admin)),
             ("PID", pid.to_string()),
         ];
-        Ok(Places { words, _dir: dir })
+        Ok(Placeholders { words, _dir: dir })
     }
 
     fn fill(&self, text: &str, free: &str) -> String {
-        let filled = self.words.iter().fold(text.to_owned(), |text, (word, place)| text.replace(word, place));
+        let filled = self.words.iter().fold(text.to_owned(), |text, (word, value)| text.replace(word, value));
         filled.replace("FREE", free)
     }
 }
 
 #[tokio::test]
-async fn malformed_command_lines_end_with_a_status_and_a_message_each() -> anyhow::Result<()> {
+async fn malformed_command_lines_exit_with_a_status_and_a_message() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
-    let places = Places::around(&mut cluster)?;
-    let mut report = Report::of("command line");
+    let placeholders = Placeholders::for_cluster(&mut cluster)?;
+    let mut report = Report::new("command line");
     for &(name, args, input, status, part) in USAGE.iter().chain(SETTINGS).chain(REQUESTS) {
         let free = format!("127.0.0.1:{}", free_port()?);
-        // Each FREE of a `start` must be a different address, which port 0 gives.
+        // Each FREE in a `start` command must be a different address, so they use port 0.
         let free = if args.first() == Some(&"start") { "127.0.0.1:0" } else { &free };
-        let args: Vec<String> = args.iter().map(|arg| places.fill(arg, free)).collect();
-        let wanted = format!("{status} {}", places.fill(part, free));
+        let args: Vec<String> = args.iter().map(|arg| placeholders.fill(arg, free)).collect();
+        let expected = format!("{status} {}", placeholders.fill(part, free));
         let got = run(&cluster, &args, input).await;
-        let part = places.fill(part, free);
-        report.note(name, &wanted, got, |got| got.starts_with(&status.to_string()) && got.contains(&part));
+        let part = placeholders.fill(part, free);
+        report.record(name, &expected, got, |got| got.starts_with(&status.to_string()) && got.contains(&part));
     }
-    let dir = places.fill("DATA", "");
+    let dir = placeholders.fill("DATA", "");
     for args in [vec!["completions", "bash"], vec!["status"], vec!["admin", "nodes", "list"], vec!["audit", "export"]] {
         let name = format!("`{} | head`", args.join(" "));
-        report.same(&name, "0 ", unread(&cluster, &args, &dir).await);
+        report.expect_eq(&name, "0 ", run_with_closed_stdout(&cluster, &args, &dir).await);
     }
     check_still_serves(&cluster).await?;
-    report.end(8)
+    report.finish(8)
 }
 
 /// Returns the exit status and standard error of a command whose output nobody reads.
-async fn unread(cluster: &Cluster, args: &[&str], dir: &str) -> anyhow::Result<String> {
+async fn run_with_closed_stdout(cluster: &Cluster, args: &[&str], dir: &str) -> anyhow::Result<String> {
     let mut command = tokio::process::Command::new(cluster.binary());
     command.args(args).env_clear().env("EVERDESK_DATA_DIR", dir).kill_on_drop(true);
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     drop(child.stdout.take());
-    let out = tokio::time::timeout(ENDS_WITHIN, child.wait_with_output()).await.context("it hangs")??;
-    let status = out.status.code().with_context(|| format!("ended with {}", out.status))?;
+    let out = tokio::time::timeout(EXIT_TIMEOUT, child.wait_with_output()).await.context("the command hangs")??;
+    let status = out.status.code().with_context(|| format!("exited with {}", out.status))?;
     Ok(format!("{status} {}", String::from_utf8_lossy(&out.stderr)))
 }
 
-/// Returns the exit status and standard error, which must be one line unless it is about usage.
+/// Returns the exit status and standard error, which must be one line unless it is a usage error.
 async fn run(cluster: &Cluster, args: &[String], input: &str) -> anyhow::Result<String> {
     let mut child = tokio::process::Command::new(cluster.binary())
         .args(args)
@@ -346,9 +353,9 @@ async fn run(cluster: &Cluster, args: &[String], input: &str) -> anyhow::Result<
         // A command that fails at once does not read its input.
         let _ = stdin.write_all(bytes).await;
     }
-    let out = tokio::time::timeout(ENDS_WITHIN, child.wait_with_output()).await.context("it hangs")??;
-    let status = out.status.code().with_context(|| format!("ended with {}", out.status))?;
-    let said = String::from_utf8_lossy(&out.stderr).trim_end().to_owned();
-    ensure!(status != 1 || said.lines().count() == 1, "more than one line:\n{said}");
-    Ok(format!("{status} {}", said.replace('\n', " ")))
+    let out = tokio::time::timeout(EXIT_TIMEOUT, child.wait_with_output()).await.context("the command hangs")??;
+    let status = out.status.code().with_context(|| format!("exited with {}", out.status))?;
+    let stderr = String::from_utf8_lossy(&out.stderr).trim_end().to_owned();
+    ensure!(status != 1 || stderr.lines().count() == 1, "more than one line:\n{stderr}");
+    Ok(format!("{status} {}", stderr.replace('\n', " ")))
 }

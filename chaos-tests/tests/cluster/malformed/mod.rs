@@ -1,4 +1,4 @@
-//! Tests how a node answers malformed input: one table per interface, with the expected error of each case.
+//! Tests how a node responds to malformed input. Each interface has a table of cases with their expected errors.
 //! Invariant: after each table the node still accepts a message.
 
 mod commands;
@@ -15,13 +15,13 @@ use everdesk_client::http;
 use proto::client::http::VisitorCreated;
 use serde_json::{Value, json};
 
-/// An answer comes at once or not at all; the machine may be busy.
-const SOON: Duration = Duration::from_secs(10);
-/// How much a node may grow during a table for other reasons. Each length that is announced there is far larger.
+/// A response arrives at once or not at all, but the test host may be busy.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// How much a node's memory may grow for other reasons while a table runs. Every announced length is far larger.
 const RESIDENT_MAX: u64 = 48 << 20;
 const MAPPED_MAX: u64 = 512 << 20;
 
-/// Prints the result of each case, and collects the wrong ones.
+/// Prints the result of each case, and collects the failures.
 struct Report {
     interface: &'static str,
     cases: usize,
@@ -29,35 +29,35 @@ struct Report {
 }
 
 impl Report {
-    fn of(interface: &'static str) -> Report {
+    fn new(interface: &'static str) -> Report {
         Report { interface, cases: 0, failures: Vec::new() }
     }
 
-    /// Expects exactly `wanted`.
-    fn same(&mut self, name: &str, wanted: &str, got: anyhow::Result<String>) {
-        self.note(name, wanted, got, |got| got == wanted);
+    /// Expects exactly `expected`.
+    fn expect_eq(&mut self, name: &str, expected: &str, got: anyhow::Result<String>) {
+        self.record(name, expected, got, |got| got == expected);
     }
 
-    /// Expects `wanted` as a part of the result, as texts of the system or of other crates may surround it.
-    fn holds(&mut self, name: &str, wanted: &str, got: anyhow::Result<String>) {
-        self.note(name, wanted, got, |got| got.contains(wanted));
+    /// Expects the result to contain `expected`, because text from the system or other crates may surround it.
+    fn expect_contains(&mut self, name: &str, expected: &str, got: anyhow::Result<String>) {
+        self.record(name, expected, got, |got| got.contains(expected));
     }
 
-    fn note(&mut self, name: &str, wanted: &str, got: anyhow::Result<String>, fits: impl FnOnce(&str) -> bool) {
+    fn record(&mut self, name: &str, expected: &str, got: anyhow::Result<String>, is_ok: impl FnOnce(&str) -> bool) {
         self.cases += 1;
-        let (fits, got) = match got {
-            Ok(got) => (fits(&got), got),
+        let (is_ok, got) = match got {
+            Ok(got) => (is_ok(&got), got),
             Err(error) => (false, format!("no outcome: {error:#}")),
         };
         println!("{} | {name} | {got}", self.interface);
-        if !fits {
-            self.failures.push(format!("{name}\n    wanted {wanted}\n    got    {got}"));
+        if !is_ok {
+            self.failures.push(format!("{name}\n    expected {expected}\n    got      {got}"));
         }
     }
 
     /// # Errors
     /// A case failed, or there were fewer than `cases_min`.
-    fn end(self, cases_min: usize) -> anyhow::Result<()> {
+    fn finish(self, cases_min: usize) -> anyhow::Result<()> {
         let Report { interface, cases, failures } = self;
         ensure!(cases >= cases_min, "{interface}: only {cases} cases");
         println!("{interface}: {cases} cases, {} failed", failures.len());
@@ -70,19 +70,19 @@ impl Report {
 
 /// Checks that a new visitor's message is still acked.
 async fn check_still_serves(cluster: &Cluster) -> anyhow::Result<()> {
-    let (mut socket, visitor) = welcome(cluster).await.context("a good client is turned away")?;
-    let answer = say(&mut socket, &visitor, 2).await?;
-    ensure!(answer["ack"]["seq"] == 1, "a good client gets {answer}");
+    let (mut socket, visitor) = connect_visitor(cluster).await.context("a valid client was rejected")?;
+    let response = send_valid_message(&mut socket, &visitor, 2).await?;
+    ensure!(response["ack"]["seq"] == 1, "a valid client got {response}");
     Ok(())
 }
 
 /// Returns the peaks of node 1's resident and mapped memory, in bytes.
 fn peaks(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> {
-    let process = cluster.process(1).context("node 1 is gone")?;
+    let process = cluster.process(1).context("node 1 is not running")?;
     Ok((process.rss_peak_bytes(), process.vm_peak_bytes()))
 }
 
-/// Checks that the node neither kept nor allocated what was announced and refused.
+/// Checks that the node did not allocate the lengths that were announced and refused.
 fn check_growth(cluster: &mut Cluster, before: (u64, u64)) -> anyhow::Result<()> {
     let now = peaks(cluster)?;
     let (resident, mapped) = (now.0.saturating_sub(before.0), now.1.saturating_sub(before.1));
@@ -91,22 +91,22 @@ fn check_growth(cluster: &mut Cluster, before: (u64, u64)) -> anyhow::Result<()>
     Ok(())
 }
 
-async fn welcome(cluster: &Cluster) -> anyhow::Result<(Socket, VisitorCreated)> {
+async fn connect_visitor(cluster: &Cluster) -> anyhow::Result<(Socket, VisitorCreated)> {
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
     let socket = Socket::hello(addr, &visitor.token, None).await?;
     Ok((socket, visitor))
 }
 
-async fn say(socket: &mut Socket, visitor: &VisitorCreated, id: u64) -> anyhow::Result<Value> {
+async fn send_valid_message(socket: &mut Socket, visitor: &VisitorCreated, id: u64) -> anyhow::Result<Value> {
     let send = json!({"session": visitor.session.to_string(), "cid": format!("good-{id}"), "text": "all is well"});
-    socket.ask(&json!({"id": id, "send": send}), SOON, &mut Vec::new()).await
+    socket.ask(&json!({"id": id, "send": send}), TIMEOUT, &mut Vec::new()).await
 }
 
-/// Formats a frame of the node as `id code: message`, or says what else came.
-fn line_of(came: &Came) -> String {
-    let Came::Frame(frame) = came else {
-        return match came {
+/// Formats a frame from the node as `id code: message`, or describes what arrived instead.
+fn describe(incoming: &Came) -> String {
+    let Came::Frame(frame) = incoming else {
+        return match incoming {
             Came::Closed(Some(code)) => format!("closed {code}"),
             Came::Closed(None) => "closed without a code".to_owned(),
             _ => "nothing".to_owned(),

@@ -1,5 +1,5 @@
-//! Tests malformed input on the port for other nodes: before the handshake, in it, and on a member's link.
-//! Invariant: bytes that are announced and never sent are not allocated.
+//! Tests malformed input on the peer port: before the handshake, during it, and on a member's link.
+//! Invariant: the node does not allocate bytes that are announced but never sent.
 
 use std::time::Duration;
 
@@ -17,12 +17,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 
-use super::{Report, SOON, check_growth, check_still_serves, peaks};
+use super::{Report, TIMEOUT, check_growth, check_still_serves, peaks};
 
 /// A node closes a silent connection after 5 s.
-const SILENCE: Duration = Duration::from_secs(10);
-/// Number of connections that announce too many bytes at the same time.
-const LIARS: usize = 32;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of connections that announce an oversized message at the same time.
+const OVERSIZED_CONNECTIONS: usize = 32;
 
 /// A connection, with TLS or without.
 trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {}
@@ -31,18 +31,18 @@ type Stream = Box<dyn Duplex>;
 
 /// How to open a connection.
 #[derive(Clone)]
-enum Way {
+enum Transport {
     Plain,
     /// With the TLS client of a machine that wants to join, or of a member.
     Tls(TlsConnector, ServerName<'static>),
 }
 
-impl Way {
+impl Transport {
     async fn open_and_write(&self, addr: &str, bytes: &[u8]) -> anyhow::Result<Stream> {
         let stream = TcpStream::connect(addr).await?;
         let mut stream: Stream = match self {
-            Way::Plain => Box::new(stream),
-            Way::Tls(connector, name) => Box::new(connector.connect(name.clone(), stream).await?),
+            Transport::Plain => Box::new(stream),
+            Transport::Tls(connector, name) => Box::new(connector.connect(name.clone(), stream).await?),
         };
         // The node may close the connection before it has read everything.
         let _ = stream.write_all(bytes).await;
@@ -65,75 +65,75 @@ impl Log<'_> {
     /// Waits until there are more than `before` such lines.
     async fn line_after(&self, before: usize, part: &str) -> anyhow::Result<()> {
         let what = format!("a log line with `{part}`");
-        wait::until(&what, SOON, async || (self.lines_with(part) > before).then_some(())).await
+        wait::until(&what, TIMEOUT, async || (self.lines_with(part) > before).then_some(())).await
     }
 }
 
 #[tokio::test]
 async fn the_peer_port_closes_on_what_is_no_peer_and_allocates_nothing_for_it() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
-    let mut report = Report::of("peer port");
+    let mut report = Report::new("peer port");
     let addr = cluster.node(1).peer.clone();
     let mut silent = TcpStream::connect(&addr).await?;
     let before = peaks(&mut cluster)?;
     for (name, bytes, reason) in plain_cases() {
-        report.same(name, reason, closes(&cluster, &Way::Plain, &bytes, reason).await);
+        report.expect_eq(name, reason, expect_close(&cluster, &Transport::Plain, &bytes, reason).await);
     }
     let token = cluster.command(&["token", "create"], "").await?.trim().to_owned();
-    let stranger = stranger(&token)?;
-    for (name, bytes, reason) in stray_cases() {
-        report.same(name, reason, closes(&cluster, &stranger, &bytes, reason).await);
+    let joiner = joiner(&token)?;
+    for (name, bytes, reason) in tls_cases() {
+        report.expect_eq(name, reason, expect_close(&cluster, &joiner, &bytes, reason).await);
     }
-    let lie = stray_of(u32::MAX, b"");
-    let liars = (0..LIARS).map(|_| stranger.open_and_write(&addr, &lie));
-    let liars = futures_util::future::try_join_all(liars).await?;
-    for mut liar in liars {
-        until_closed(&mut liar, SOON).await?;
+    let oversized = message_with_length(u32::MAX, b"");
+    let connections = (0..OVERSIZED_CONNECTIONS).map(|_| joiner.open_and_write(&addr, &oversized));
+    let connections = futures_util::future::try_join_all(connections).await?;
+    for mut connection in connections {
+        until_closed(&mut connection, TIMEOUT).await?;
     }
-    let member = Member::join(&cluster, token, stranger).await?;
-    for (name, hello, wanted) in member.hellos() {
-        report.holds(name, wanted, member.reason(&member.way, &hello).await);
+    let member = Member::join(&cluster, token, joiner).await?;
+    for (name, hello, expected) in member.hellos() {
+        report.expect_contains(name, expected, member.reason(&member.transport, &hello).await);
     }
     let hello = link_hello(member.cluster, member.node, NodeId(1));
-    let (name, wanted) = ("a member's link without its certificate", "the certificate does not belong to this node");
-    report.same(name, wanted, member.reason(&member.stranger, &hello).await);
+    let (name, expected) = ("a member's link without its certificate", "the certificate does not belong to this node");
+    report.expect_eq(name, expected, member.reason(&member.joiner, &hello).await);
     let refused = format!("WrongVersion {{ version: {VERSION_MAX} }}");
-    let told = format!("{refused} {refused}");
-    report.same("builds that are too old or too new", &told, member.of_an_old_build().await);
+    let both_refused = format!("{refused} {refused}");
+    report.expect_eq("builds that are too old or too new", &both_refused, member.incompatible_build_replies().await);
     for (name, bytes, reason) in link_cases() {
-        report.same(name, reason, member.closes(&cluster, &bytes, reason).await);
+        report.expect_eq(name, reason, member.expect_close(&cluster, &bytes, reason).await);
     }
     let name = "the longest frame, announced and not sent";
-    report.same(name, "closed by this side", member.announces(FRAME_BYTES_MAX as u32).await);
+    report.expect_eq(name, "closed by this side", member.announce_frame(FRAME_BYTES_MAX as u32).await);
     let name = "a call of garbage, which is answered and leaves the link open";
-    report.same(name, "failed to decode a request", member.garbage_call(&cluster).await);
+    report.expect_eq(name, "failed to decode a request", member.garbage_call(&cluster).await);
     check_growth(&mut cluster, before)?;
-    let closed = until_closed(&mut silent, SILENCE).await;
+    let closed = until_closed(&mut silent, IDLE_TIMEOUT).await;
     // The node closes the socket before it writes the log line.
     let log = Log { cluster: &cluster };
     log.line_after(0, "handshake timed out").await?;
     let logged = log.lines_with("handshake timed out");
-    report.same("silence", "1 line", closed.map(|()| format!("{logged} line")));
+    report.expect_eq("silence", "1 line", closed.map(|()| format!("{logged} line")));
     check_still_serves(&cluster).await?;
-    report.end(8)
+    report.finish(8)
 }
 
-fn stray_of(length: u32, body: &[u8]) -> Vec<u8> {
+fn message_with_length(length: u32, body: &[u8]) -> Vec<u8> {
     [&MAGIC[..], &length.to_le_bytes(), body].concat()
 }
 
 fn message_of(body: &[u8]) -> Vec<u8> {
-    stray_of(body.len() as u32, body)
+    message_with_length(body.len() as u32, body)
 }
 
 /// Connects as a joining machine does. It needs only the pins, which are in every join token.
-fn stranger(token: &str) -> anyhow::Result<Way> {
+fn joiner(token: &str) -> anyhow::Result<Transport> {
     let pins = token.split('.').skip(2).map(|pin| pin.parse::<Pin>().map_err(anyhow::Error::msg));
     let connector = joiner_config(pins.collect::<Result<_, _>>()?)?;
-    Ok(Way::Tls(connector, ServerName::try_from("any.internal")?))
+    Ok(Transport::Tls(connector, ServerName::try_from("any.internal")?))
 }
 
-/// Input without TLS: name, bytes, and what the node logs when it closes.
+/// Returns the cases without TLS: name, bytes, and the reason that the node logs when it closes.
 fn plain_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
     let hello = message_of(&codec::encode(&link_hello(1, NodeId(2), NodeId(1))));
     let garbage: Vec<u8> = (0..4_000u32).map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
@@ -145,31 +145,35 @@ fn plain_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
     ]
 }
 
-/// Input over TLS: name, bytes, and what the node logs when it closes.
-fn stray_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
-    let no_peer = "not an everdesk peer: wrong first bytes";
+/// Returns the cases over TLS: name, bytes, and the reason that the node logs when it closes.
+fn tls_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
+    let not_a_peer = "not an everdesk peer: wrong first bytes";
     let hello = codec::encode(&link_hello(1, NodeId(2), NodeId(1)));
     let (mut foreign_tag, mut flipped, mut longer) = (hello.clone(), hello.clone(), hello.clone());
     foreign_tag[0] += 1;
     flipped[1] = 9;
     longer.push(0);
-    let lower: Vec<u8> = stray_of(4, b"xxxx").iter().map(u8::to_ascii_lowercase).collect();
+    let lower: Vec<u8> = message_with_length(4, b"xxxx").iter().map(u8::to_ascii_lowercase).collect();
     let garbage: Vec<u8> = (0..4_000u32).map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
     vec![
-        ("garbage", garbage, no_peer),
-        ("HTTP", b"GET /v1/ws HTTP/1.1\r\nHost: x\r\n\r\n".to_vec(), no_peer),
-        ("the magic in lower case", lower, no_peer),
+        ("garbage", garbage, not_a_peer),
+        ("HTTP", b"GET /v1/ws HTTP/1.1\r\nHost: x\r\n\r\n".to_vec(), not_a_peer),
+        ("the magic in lower case", lower, not_a_peer),
         (
             "a length of 4 GiB",
-            stray_of(u32::MAX, b"x"),
+            message_with_length(u32::MAX, b"x"),
             "handshake message of 4294967295 bytes is longer than the limit of 32768",
         ),
         (
             "a length just above the limit",
-            stray_of(HELLO_BYTES_MAX as u32 + 1, &[0; HELLO_BYTES_MAX + 1]),
+            message_with_length(HELLO_BYTES_MAX as u32 + 1, &[0; HELLO_BYTES_MAX + 1]),
             "handshake message of 32769 bytes is longer than the limit of 32768",
         ),
-        ("half a handshake", stray_of(hello.len() as u32, &hello[..hello.len() / 2]), "connection lost: early eof"),
+        (
+            "half a handshake",
+            message_with_length(hello.len() as u32, &hello[..hello.len() / 2]),
+            "connection lost: early eof",
+        ),
         ("half the magic", MAGIC[..4].to_vec(), "connection lost: early eof"),
         ("an empty handshake", message_of(b""), "invalid handshake message: no bytes"),
         ("a message of another kind", message_of(&foreign_tag), "tag 41 where 40 was expected"),
@@ -178,7 +182,7 @@ fn stray_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
     ]
 }
 
-/// Input after a valid handshake: name, bytes, and what the node logs when it closes.
+/// Returns the cases after a valid handshake: name, bytes, and the reason that the node logs when it closes.
 fn link_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
     let unknown_kind = message(99, b"");
     let mut too_long = message(7, b"abc");
@@ -189,7 +193,7 @@ fn link_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
             u32::MAX.to_le_bytes().to_vec(),
             "frame of 4294967295 bytes is longer than the limit of 25165824",
         ),
-        ("a message kind that is not there", unknown_kind, "unknown message kind 99"),
+        ("an unknown message kind", unknown_kind, "unknown message kind 99"),
         ("a message longer than its frame", too_long, "frame is truncated"),
         ("a frame that ends in a message's head", [&3u32.to_le_bytes()[..], b"abc"].concat(), "frame is truncated"),
     ]
@@ -210,13 +214,13 @@ fn link_hello(cluster: u128, node: NodeId, to: NodeId) -> Hello {
 }
 
 /// Sends bytes and waits until the node has closed the connection and logged the reason.
-async fn closes(cluster: &Cluster, way: &Way, bytes: &[u8], reason: &str) -> anyhow::Result<String> {
+async fn expect_close(cluster: &Cluster, transport: &Transport, bytes: &[u8], reason: &str) -> anyhow::Result<String> {
     let log = Log { cluster };
     let before = log.lines_with(reason);
-    let mut stream = way.open_and_write(&cluster.node(1).peer, bytes).await?;
-    // Ends the input, so that the node does not wait for the rest of what is cut short.
+    let mut stream = transport.open_and_write(&cluster.node(1).peer, bytes).await?;
+    // Shut down the write side, so that the node does not wait for the rest of a truncated message.
     let _ = stream.shutdown().await;
-    until_closed(&mut stream, SOON).await?;
+    until_closed(&mut stream, TIMEOUT).await?;
     log.line_after(before, reason).await?;
     Ok(reason.to_owned())
 }
@@ -235,12 +239,12 @@ async fn read_reply(stream: &mut Stream) -> anyhow::Result<HelloReply> {
     let reading = async {
         let mut head = [0; MAGIC.len()];
         stream.read_exact(&mut head).await?;
-        ensure!(head == MAGIC, "an answer that starts with {head:?}");
+        ensure!(head == MAGIC, "the reply starts with {head:?}");
         let mut body = vec![0; stream.read_u32_le().await? as usize];
         stream.read_exact(&mut body).await?;
         Ok(codec::decode(&body)?)
     };
-    tokio::time::timeout(SOON, reading).await.context("no answer to the handshake")?
+    tokio::time::timeout(TIMEOUT, reading).await.context("no reply to the handshake")?
 }
 
 /// A machine that has joined the cluster, and then sends malformed input.
@@ -251,30 +255,30 @@ struct Member {
     token: String,
     address: NodeAddress,
     certificate_request: Vec<u8>,
-    stranger: Way,
+    joiner: Transport,
     /// Connects with the member's certificate.
-    way: Way,
+    transport: Transport,
 }
 
 impl Member {
     /// Joins with a token, as a node would. Nothing listens at its addresses.
-    async fn join(cluster: &Cluster, token: String, stranger: Way) -> anyhow::Result<Member> {
-        let nowhere = || Ok::<_, anyhow::Error>(format!("127.0.0.1:{}", free_port()?));
-        let address = NodeAddress { peer: nowhere()?, client: nowhere()?, admin: nowhere()? };
+    async fn join(cluster: &Cluster, token: String, joiner: Transport) -> anyhow::Result<Member> {
+        let unused_address = || Ok::<_, anyhow::Error>(format!("127.0.0.1:{}", free_port()?));
+        let address = NodeAddress { peer: unused_address()?, client: unused_address()?, admin: unused_address()? };
         let addr = cluster.node(1).peer.clone();
-        let way = stranger.clone();
+        let transport = joiner.clone();
         let key = new_key()?;
         let certificate_request = request(&key)?;
         let (cluster, node) = (0, NodeId(0));
-        let mut member = Member { addr, cluster, node, token, address, certificate_request, stranger, way };
+        let mut member = Member { addr, cluster, node, token, address, certificate_request, joiner, transport };
         match member.ask(&member.join_hello(&member.token, 1, member.certificate_request.clone())).await? {
             HelloReply::Enrolled { cluster, node, certificate, issuer, trusted, .. } => {
                 (member.cluster, member.node) = (cluster, node);
                 let credentials = Credentials { key, certificate, issuer, trusted, authority: None };
                 let (connector, name) = Identities::new(ClusterId(cluster), &credentials)?.connector(NodeId(1))?;
-                member.way = Way::Tls(connector, name);
+                member.transport = Transport::Tls(connector, name);
             }
-            other => bail!("a good token gets {other:?}"),
+            other => bail!("a valid token got {other:?}"),
         }
         Ok(member)
     }
@@ -285,9 +289,9 @@ impl Member {
         Hello::Enroll { token, request, address, certificate_request, protocol_min, protocol_max }
     }
 
-    /// Handshakes that are refused: name, handshake, and reason.
+    /// Returns the handshakes that are refused: name, handshake, and reason.
     fn hellos(&self) -> Vec<(&'static str, Hello, &'static str)> {
-        let (founder, stranger) = (NodeId(1), NodeId(77));
+        let (founder, unknown) = (NodeId(1), NodeId(77));
         let link = |cluster, node, to| link_hello(cluster, node, to);
         let (token, address) = (self.token.clone(), self.address.clone());
         let (protocol_min, protocol_max) = (VERSION_MIN, VERSION_MAX);
@@ -299,15 +303,11 @@ impl Member {
                 link(self.cluster ^ 1, self.node, founder),
                 "this node belongs to another cluster",
             ),
+            ("a link for another node", link(self.cluster, self.node, unknown), "this address belongs to another node"),
+            ("a link from a non-member", link(self.cluster, unknown, founder), "not a member of this cluster"),
+            ("a link from the node itself", link(self.cluster, founder, founder), "not a member of this cluster"),
             (
-                "a link for another node",
-                link(self.cluster, self.node, stranger),
-                "this address belongs to another node",
-            ),
-            ("a link of a stranger", link(self.cluster, stranger, founder), "not a member of this cluster"),
-            ("a link of the node itself", link(self.cluster, founder, founder), "not a member of this cluster"),
-            (
-                "a join token that was never made",
+                "an unknown join token",
                 self.join_hello("join.x", 2, self.certificate_request.clone()),
                 "unknown join token",
             ),
@@ -321,8 +321,8 @@ impl Member {
         ]
     }
 
-    /// Returns the answers to a link of a build that is too old, and to a join of one that is too new.
-    async fn of_an_old_build(&self) -> anyhow::Result<String> {
+    /// Returns the replies to a link from a build that is too old, and to a join from one that is too new.
+    async fn incompatible_build_replies(&self) -> anyhow::Result<String> {
         let (cluster, node, to) = (self.cluster, self.node, NodeId(1));
         let link = Hello::Link { cluster, node, to, incarnation: 1, protocol_min: 0, protocol_max: 0 };
         let (token, address) = (String::from("join.x"), self.address.clone());
@@ -333,20 +333,22 @@ impl Member {
     }
 
     async fn ask(&self, hello: &Hello) -> anyhow::Result<HelloReply> {
-        read_reply(&mut self.way.open_and_write(&self.addr, &message_of(&codec::encode(hello))).await?).await
+        read_reply(&mut self.transport.open_and_write(&self.addr, &message_of(&codec::encode(hello))).await?).await
     }
 
-    /// Returns why the node refuses this handshake. The node must close the connection after its answer.
-    async fn reason(&self, way: &Way, hello: &Hello) -> anyhow::Result<String> {
-        let mut stream = way.open_and_write(&self.addr, &message_of(&codec::encode(hello))).await?;
-        let HelloReply::Refused { reason } = read_reply(&mut stream).await? else { bail!("it was let in") };
-        until_closed(&mut stream, SOON).await?;
+    /// Returns why the node refuses this handshake. The node must close the connection after its reply.
+    async fn reason(&self, transport: &Transport, hello: &Hello) -> anyhow::Result<String> {
+        let mut stream = transport.open_and_write(&self.addr, &message_of(&codec::encode(hello))).await?;
+        let HelloReply::Refused { reason } = read_reply(&mut stream).await? else {
+            bail!("the handshake was accepted")
+        };
+        until_closed(&mut stream, TIMEOUT).await?;
         Ok(reason)
     }
 
     async fn link(&self) -> anyhow::Result<Stream> {
         let hello = link_hello(self.cluster, self.node, NodeId(1));
-        let mut stream = self.way.open_and_write(&self.addr, &message_of(&codec::encode(&hello))).await?;
+        let mut stream = self.transport.open_and_write(&self.addr, &message_of(&codec::encode(&hello))).await?;
         match read_reply(&mut stream).await? {
             HelloReply::Linked { .. } => Ok(stream),
             other => bail!("a member's link gets {other:?}"),
@@ -354,19 +356,19 @@ impl Member {
     }
 
     /// Sends bytes on a link, and waits until the node has closed it and logged the reason.
-    async fn closes(&self, cluster: &Cluster, bytes: &[u8], reason: &str) -> anyhow::Result<String> {
+    async fn expect_close(&self, cluster: &Cluster, bytes: &[u8], reason: &str) -> anyhow::Result<String> {
         let log = Log { cluster };
         let before = log.lines_with(reason);
         let mut stream = self.link().await?;
         stream.write_all(bytes).await?;
         stream.flush().await?;
-        until_closed(&mut stream, SOON).await?;
+        until_closed(&mut stream, TIMEOUT).await?;
         log.line_after(before, reason).await?;
         Ok(reason.to_owned())
     }
 
     /// Announces a frame of a permitted length. The node must wait for its bytes.
-    async fn announces(&self, length: u32) -> anyhow::Result<String> {
+    async fn announce_frame(&self, length: u32) -> anyhow::Result<String> {
         let mut stream = self.link().await?;
         stream.write_all(&length.to_le_bytes()).await?;
         stream.flush().await?;
@@ -375,7 +377,7 @@ impl Member {
         Ok("closed by this side".to_owned())
     }
 
-    /// Sends two calls of garbage for a shard's leader. The second one shows that the link still carries messages.
+    /// Sends two garbage calls to a shard's leader. The second one shows that the link still carries messages.
     async fn garbage_call(&self, cluster: &Cluster) -> anyhow::Result<String> {
         let (log, part) = (Log { cluster }, "failed to decode a request");
         let before = log.lines_with(part);

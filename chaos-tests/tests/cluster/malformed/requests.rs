@@ -8,14 +8,14 @@ use serde_json::{Value, json};
 
 use super::{Report, check_still_serves};
 
-/// Longest body for clients and for administrators, in bytes.
+/// The maximum body size for clients and for administrators, in bytes.
 const CLIENT_BODY_MAX: usize = 16 << 10;
 const ADMIN_BODY_MAX: usize = 256 << 10;
-/// Failed logins that one name may have per minute.
+/// The number of failed logins that one name may have per minute.
 const FAILURES_MAX: usize = 10;
 const PASSWORD: &str = "correct horse battery staple";
 
-/// Name, method and path, further headers, body, and answer. The length of the body is added.
+/// A case has a name, a method and path, extra headers, a body, and the expected response. `Content-Length` is added.
 type Case = (&'static str, &'static str, &'static str, &'static str, &'static str);
 
 const JSON: &str = "Content-Type: application/json\r\n";
@@ -25,12 +25,12 @@ const VISITORS: &str = "POST /v1/sites/demo/visitors";
 
 const FOR_CLIENTS: &[Case] = &[
     ("an unknown path", "GET /v2/everything", "", "", "404 not_found: no such path"),
-    ("a path that climbs", "GET /demo/../../etc/passwd", "", "", "404 not_found: no such path"),
-    ("a page that is not there", "GET /demo/none.js", "", "", "404 not_found: no such path"),
+    ("a path traversal", "GET /demo/../../etc/passwd", "", "", "404 not_found: no such path"),
+    ("an unknown page", "GET /demo/none.js", "", "", "404 not_found: no such path"),
     ("an unknown site", "POST /v1/sites/nowhere/visitors", "", "", "404 not_found: no such site"),
     ("a site that is not UTF-8", "POST /v1/sites/%ff%00/visitors", "", "", "404 not_found: no such site"),
     ("visitors with GET", "GET /v1/sites/demo/visitors", "", "", "405 method_not_allowed: use POST"),
-    ("visitors with words", VISITORS, JSON, "hello", "400 malformed: the body is not valid JSON"),
+    ("visitors with plain text", VISITORS, JSON, "hello", "400 malformed: the body is not valid JSON"),
     ("visitors with a list", VISITORS, JSON, "[]", "400 bad_request: the body must be an object"),
     ("visitors with a form", VISITORS, "", "a=b", "415 unsupported_media: the body must be application/json"),
     ("a login with PUT", "PUT /v1/agents/login", JSON, "{}", "405 method_not_allowed: use POST"),
@@ -65,7 +65,7 @@ const FOR_CLIENTS: &[Case] = &[
         "401 unauthorized: incorrect username or password",
     ),
     (
-        "a login of nobody",
+        "a login with an unknown name",
         LOGIN,
         JSON,
         r#"{"site":"demo","name":"nobody","password":"x"}"#,
@@ -109,8 +109,8 @@ const HANDSHAKES: &[(&str, &str, &str)] = &[
 
 /// Input that is not HTTP reaches no route, and gets a status without a body.
 const NOT_HTTP: &[(&str, &str, &str)] = &[
-    ("a line that is no request", "hello there\r\n\r\n", "400"),
-    ("a length that is no number", "POST /v1/agents/login HTTP/1.1\r\nHost: x\r\nContent-Length: ten\r\n\r\n", "400"),
+    ("an invalid request line", "hello there\r\n\r\n", "400"),
+    ("a non-numeric length", "POST /v1/agents/login HTTP/1.1\r\nHost: x\r\nContent-Length: ten\r\n\r\n", "400"),
     (
         "two lengths",
         "POST /v1/agents/login HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\n{}",
@@ -119,75 +119,88 @@ const NOT_HTTP: &[(&str, &str, &str)] = &[
 ];
 
 #[tokio::test]
-async fn malformed_requests_get_a_status_and_a_code_each() -> anyhow::Result<()> {
+async fn malformed_client_requests_get_a_status_and_an_error_code() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     cluster.add_agent("ann", PASSWORD).await?;
     let addr = &cluster.node(1).client;
-    let mut report = Report::of("HTTP for clients");
-    for &(name, line, headers, body, wanted) in FOR_CLIENTS {
-        report.same(name, wanted, ask(addr, line, headers, body).await.map(|answer| line_of(&answer)));
+    let mut report = Report::new("HTTP for clients");
+    for &(name, line, headers, body, expected) in FOR_CLIENTS {
+        report.expect_eq(name, expected, call(addr, line, headers, body).await.map(|response| describe(&response)));
     }
-    for &(name, headers, wanted) in HANDSHAKES {
+    for &(name, headers, expected) in HANDSHAKES {
         let headers = format!("{headers}Sec-WebSocket-Protocol: everdesk.v1.json\r\n");
-        let got = ask(addr, "GET /v1/ws", &headers, "").await;
-        report.holds(name, wanted, got.map(|answer| line_of(&answer)));
+        let got = call(addr, "GET /v1/ws", &headers, "").await;
+        report.expect_contains(name, expected, got.map(|response| describe(&response)));
     }
-    for &(name, bytes, wanted) in NOT_HTTP {
+    for &(name, bytes, expected) in NOT_HTTP {
         let got = Connection::open(addr).await?.raw(bytes.as_bytes()).await;
-        report.same(name, wanted, got.map(|answer| answer.status.to_string()));
+        report.expect_eq(name, expected, got.map(|response| response.status.to_string()));
     }
     let large = format!(r#"{{"site":"demo","name":"ann","password":"{}"}}"#, "x".repeat(CLIENT_BODY_MAX));
     let too_large = "413 too_large: the body is too large";
     for (name, line) in [("a login above 16 KiB", LOGIN), ("visitors above 16 KiB", VISITORS)] {
-        report.same(name, too_large, ask(addr, line, JSON, &large).await.map(|answer| line_of(&answer)));
+        report.expect_eq(name, too_large, call(addr, line, JSON, &large).await.map(|response| describe(&response)));
     }
     let chunked = format!(
         "{LOGIN} HTTP/1.1\r\nHost: x\r\n{JSON}Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{large}\r\n0\r\n\r\n",
         large.len()
     );
     let got = Connection::open(addr).await?.raw(chunked.as_bytes()).await;
-    report.same("a login above 16 KiB in chunks", too_large, got.map(|answer| line_of(&answer)));
+    report.expect_eq("a login above 16 KiB in chunks", too_large, got.map(|response| describe(&response)));
     let bomb = format!(r#"{{"x":{}"#, "[".repeat(CLIENT_BODY_MAX - 5));
-    let bomb = ask(addr, LOGIN, JSON, &bomb).await;
-    report.same("a depth bomb", "400 malformed: the body is not valid JSON", bomb.map(|answer| line_of(&answer)));
-    report.same("a crowd of logins", "401 unauthorized: incorrect username or password", crowd(addr).await);
-    report.same("an eleventh wrong password", "429 rate_limited: too many failed logins", guesses(addr).await);
+    let bomb = call(addr, LOGIN, JSON, &bomb).await;
+    report.expect_eq(
+        "a depth bomb",
+        "400 malformed: the body is not valid JSON",
+        bomb.map(|response| describe(&response)),
+    );
+    report.expect_eq(
+        "many concurrent logins",
+        "401 unauthorized: incorrect username or password",
+        concurrent_logins(addr).await,
+    );
+    report.expect_eq(
+        "an eleventh wrong password",
+        "429 rate_limited: too many failed logins",
+        login_after_failures(addr).await,
+    );
     check_still_serves(&cluster).await?;
-    report.end(10)
+    report.finish(10)
 }
 
-/// Sends more logins at once than are checked at a time. Each waits for its turn.
-async fn crowd(addr: &str) -> anyhow::Result<String> {
+/// Sends more logins at once than the node verifies concurrently. Each must wait for its turn.
+async fn concurrent_logins(addr: &str) -> anyhow::Result<String> {
     let logins = (0..24).map(|number| async move {
         let body = json!({"site": "demo", "name": format!("crowd-{number}"), "password": "x"}).to_string();
-        ask(addr, LOGIN, JSON, &body).await
+        call(addr, LOGIN, JSON, &body).await
     });
     let answers: Vec<Answer> = join_all(logins).await.into_iter().collect::<anyhow::Result<_>>()?;
-    let odd = answers.iter().find(|answer| answer.status != 401);
-    Ok(line_of(odd.or(answers.first()).context("nobody logs in")?))
+    let unexpected = answers.iter().find(|response| response.status != 401);
+    Ok(describe(unexpected.or(answers.first()).context("no login response")?))
 }
 
-/// Returns the answer to the right password after ten wrong ones. Another name can still log in.
-async fn guesses(addr: &str) -> anyhow::Result<String> {
+/// Returns the response to the correct password after ten wrong ones, and checks that another name can still log in.
+async fn login_after_failures(addr: &str) -> anyhow::Result<String> {
     let login = |name: &str, password: &str| json!({"site": "demo", "name": name, "password": password}).to_string();
     for _ in 0..FAILURES_MAX {
-        let answer = ask(addr, LOGIN, JSON, &login("guessed", "x")).await?;
-        ensure!(answer.status == 401, "a wrong password gets {}", line_of(&answer));
+        let response = call(addr, LOGIN, JSON, &login("guessed", "x")).await?;
+        ensure!(response.status == 401, "a wrong password gets {}", describe(&response));
     }
-    let answer = ask(addr, LOGIN, JSON, &login("guessed", PASSWORD)).await?;
-    let other = ask(addr, LOGIN, JSON, &login("ann", PASSWORD)).await?;
-    ensure!(other.status == 200, "another name gets {}", line_of(&other));
-    check_says_when(&answer, 1_000..=60_000)?;
-    Ok(line_of(&answer))
+    let response = call(addr, LOGIN, JSON, &login("guessed", PASSWORD)).await?;
+    let other = call(addr, LOGIN, JSON, &login("ann", PASSWORD)).await?;
+    ensure!(other.status == 200, "another name gets {}", describe(&other));
+    check_retry_after(&response, 1_000..=60_000)?;
+    Ok(describe(&response))
 }
 
-/// Checks that body and header say when to try again, and say the same.
-fn check_says_when(answer: &Answer, wait_ms: std::ops::RangeInclusive<u64>) -> anyhow::Result<()> {
-    let body: Value = serde_json::from_slice(&answer.body)?;
-    let told = body["error"]["retry_after_ms"].as_u64().with_context(|| format!("no retry_after_ms in {body}"))?;
-    ensure!(wait_ms.contains(&told), "retry_after_ms is {told}");
-    let seconds: u64 = header(&answer.head, "retry-after").context("no Retry-After")?.parse()?;
-    ensure!(seconds == told.div_ceil(1000), "{told} ms in the body, {seconds} s in the header");
+/// Checks that the body and the header give the same retry delay.
+fn check_retry_after(response: &Answer, wait_ms: std::ops::RangeInclusive<u64>) -> anyhow::Result<()> {
+    let body: Value = serde_json::from_slice(&response.body)?;
+    let retry_after_ms =
+        body["error"]["retry_after_ms"].as_u64().with_context(|| format!("no retry_after_ms in {body}"))?;
+    ensure!(wait_ms.contains(&retry_after_ms), "retry_after_ms is {retry_after_ms}");
+    let seconds: u64 = header(&response.head, "retry-after").context("no Retry-After")?.parse()?;
+    ensure!(seconds == retry_after_ms.div_ceil(1000), "{retry_after_ms} ms in the body, {seconds} s in the header");
     Ok(())
 }
 
@@ -196,7 +209,7 @@ const AGENTS: &str = "POST /admin/v1/agents";
 const NODE_1: &str = "PUT /admin/v1/nodes/n1/state";
 const DENIED: &str = "401 a valid bearer token is required";
 
-const FOR_STRANGERS: &[Case] = &[
+const UNAUTHENTICATED: &[Case] = &[
     ("no bearer", "GET /admin/v1/cluster", "", "", DENIED),
     ("a wrong bearer", "GET /admin/v1/cluster", "Authorization: Bearer admin.x\r\n", "", DENIED),
     ("another scheme", "GET /admin/v1/cluster", "Authorization: Basic YTpi\r\n", "", DENIED),
@@ -209,11 +222,11 @@ const FOR_ADMINS: &[Case] = &[
     ("an unknown path", "GET /admin/v1/none", "", "", "404 no such path"),
     ("the wrong method", "DELETE /admin/v1/cluster", "", "", "405 use GET"),
     ("the wrong method for a node", "GET /admin/v1/nodes/n1/state", "", "", "405 use PUT"),
-    ("a node that is none", "PUT /admin/v1/nodes/9/state", JSON, r#"{"state":"active"}"#, "404 no such node"),
-    ("a state that is none", NODE_1, JSON, r#"{"state":"tired"}"#, "400 state: unknown variant `tired`"),
-    ("a state for meta alone", NODE_1, JSON, r#"{"state":"removed"}"#, "400 state: unknown variant"),
+    ("an unknown node", "PUT /admin/v1/nodes/9/state", JSON, r#"{"state":"active"}"#, "404 no such node"),
+    ("an unknown state", NODE_1, JSON, r#"{"state":"tired"}"#, "400 state: unknown variant `tired`"),
+    ("an internal state", NODE_1, JSON, r#"{"state":"removed"}"#, "400 state: unknown variant"),
     (
-        "the only node drained",
+        "draining the only node",
         NODE_1,
         JSON,
         r#"{"state":"draining"}"#,
@@ -222,9 +235,9 @@ const FOR_ADMINS: &[Case] = &[
     ("a site as plain text", SITES, "", "{}", "415 the body must be application/json"),
     ("a site that is not JSON", SITES, JSON, "{", "400 Json deserialize error: EOF while parsing"),
     ("a site without a name", SITES, JSON, "{}", "400 missing field `name`"),
-    ("a site with a field too many", SITES, JSON, r#"{"name":"a","b":1}"#, "400 unknown field `b`"),
+    ("a site with an unknown field", SITES, JSON, r#"{"name":"a","b":1}"#, "400 unknown field `b`"),
     (
-        "a site without letters",
+        "a site with an empty name",
         SITES,
         JSON,
         r#"{"name":""}"#,
@@ -238,7 +251,7 @@ const FOR_ADMINS: &[Case] = &[
         "422 no such site",
     ),
     (
-        "an agent with blanks",
+        "an agent name with spaces",
         AGENTS,
         JSON,
         r#"{"site":"demo","name":"a n n","password":"long enough"}"#,
@@ -254,41 +267,41 @@ const FOR_ADMINS: &[Case] = &[
 ];
 
 #[tokio::test]
-async fn malformed_administration_is_refused_with_a_problem_each() -> anyhow::Result<()> {
+async fn malformed_admin_requests_get_a_problem_response() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).admin;
     let bearer = format!("Authorization: Bearer {}\r\n", cluster.admin_token()?);
-    let mut report = Report::of("HTTP for administration");
-    for &(name, line, headers, body, wanted) in FOR_STRANGERS {
-        report.same(name, wanted, ask(addr, line, headers, body).await.map(|answer| line_of(&answer)));
+    let mut report = Report::new("HTTP for administration");
+    for &(name, line, headers, body, expected) in UNAUTHENTICATED {
+        report.expect_eq(name, expected, call(addr, line, headers, body).await.map(|response| describe(&response)));
     }
-    for &(name, line, headers, body, wanted) in FOR_ADMINS {
-        let got = ask(addr, line, &format!("{bearer}{headers}"), body).await;
-        report.holds(name, wanted, got.map(|answer| line_of(&answer)));
+    for &(name, line, headers, body, expected) in FOR_ADMINS {
+        let got = call(addr, line, &format!("{bearer}{headers}"), body).await;
+        report.expect_contains(name, expected, got.map(|response| describe(&response)));
     }
     let large = format!(r#"{{"name":"{}"}}"#, "x".repeat(ADMIN_BODY_MAX));
-    let got = ask(addr, SITES, &format!("{bearer}{JSON}"), &large).await.map(|answer| line_of(&answer));
-    report.same("a site above 256 KiB", "413 the body is larger than 262144 bytes", got);
+    let got = call(addr, SITES, &format!("{bearer}{JSON}"), &large).await.map(|response| describe(&response));
+    report.expect_eq("a site above 256 KiB", "413 the body is larger than 262144 bytes", got);
     check_still_serves(&cluster).await?;
-    report.end(10)
+    report.finish(10)
 }
 
-async fn ask(addr: &str, line: &str, headers: &str, body: &str) -> anyhow::Result<Answer> {
+async fn call(addr: &str, line: &str, headers: &str, body: &str) -> anyhow::Result<Answer> {
     let request = format!("{line} HTTP/1.1\r\nHost: {addr}\r\n{headers}Content-Length: {}\r\n\r\n{body}", body.len());
     Connection::open(addr).await?.raw(request.as_bytes()).await
 }
 
-/// Formats an answer as `status code: message` for clients, or `status detail` for administrators.
-fn line_of(answer: &Answer) -> String {
-    let Ok(body) = serde_json::from_slice::<Value>(&answer.body) else {
-        return format!("{} {:?}", answer.status, answer.text());
+/// Formats a response as `status code: message` for clients, or as `status detail` for administrators.
+fn describe(response: &Answer) -> String {
+    let Ok(body) = serde_json::from_slice::<Value>(&response.body) else {
+        return format!("{} {:?}", response.status, response.text());
     };
     let text = |part: &Value| part.as_str().map(str::to_owned);
     let error = &body["error"];
-    let told = match (text(&error["code"]), text(&error["message"]), text(&body["detail"])) {
+    let summary = match (text(&error["code"]), text(&error["message"]), text(&body["detail"])) {
         (Some(code), Some(message), _) => format!("{code}: {message}"),
         (_, _, Some(detail)) => detail,
         _ => body.to_string(),
     };
-    format!("{} {told}", answer.status)
+    format!("{} {summary}", response.status)
 }

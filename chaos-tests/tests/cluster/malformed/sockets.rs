@@ -10,45 +10,46 @@ use proto::ids::SessionId;
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::protocol::Message;
 
-use super::{Report, SOON, check_growth, check_still_serves, line_of, peaks, say, welcome};
+use super::{Report, TIMEOUT, check_growth, check_still_serves, connect_visitor, describe, peaks, send_valid_message};
 
 /// The malformed frames in the protocol's golden files, each with its exact error.
 const REFUSED: &str = include_str!("../../../../proto/golden/client/refused.json");
-/// Has the right form, but belongs to nobody.
+/// A secret that is well-formed but was never issued.
 const SECRET: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 const TOO_LARGE: &str = "- frame_too_large: the frame is larger than 65536 bytes; closed 1009";
 const BROKEN: &str = "closed 1002";
 /// A node closes a silent socket after 5 s.
-const SILENCE: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
-async fn malformed_frames_get_an_error_each_and_the_socket_goes_on() -> anyhow::Result<()> {
+async fn malformed_frames_get_an_error_and_the_socket_stays_open() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let mut report = Report::of("WebSocket, stays open");
-    let (mut socket, visitor) = welcome(&cluster).await?;
+    let mut report = Report::new("WebSocket, stays open");
+    let (mut socket, visitor) = connect_visitor(&cluster).await?;
     let own = visitor.session.to_string();
-    for (name, frame, wanted) in OPEN {
+    for (name, frame, expected) in OPEN {
         let frame = frame.replace("OWN", &own).replace("OTHER", "00000000000000000000000000000abc");
-        report.same(name, wanted, answer_and_pong(&mut socket, frame).await);
+        report.expect_eq(name, expected, send_then_ping(&mut socket, frame).await);
     }
-    for (name, frame, wanted) in long_cases(&own) {
-        report.same(name, wanted, answer_and_pong(&mut socket, frame).await);
+    for (name, frame, expected) in long_cases(&own) {
+        report.expect_eq(name, expected, send_then_ping(&mut socket, frame).await);
     }
     let refused: Vec<Value> = serde_json::from_str(REFUSED)?;
     for case in &refused {
         let text = |key: &str| case[key].as_str().unwrap_or_default().to_owned();
         let id = if case["id"].is_null() { "-".to_owned() } else { case["id"].to_string() };
-        let wanted = format!("{id} {}: {}", text("code"), text("message"));
-        let got = answer_and_pong(&mut socket, text("frame")).await;
-        report.same(&text("name"), &wanted, got);
+        let expected = format!("{id} {}: {}", text("code"), text("message"));
+        let got = send_then_ping(&mut socket, text("frame")).await;
+        report.expect_eq(&text("name"), &expected, got);
     }
-    let answer = say(&mut socket, &visitor, 2).await?;
-    ensure!(answer["ack"]["seq"] == 1, "the socket that was told {} errors gets {answer}", report.cases);
+    let response = send_valid_message(&mut socket, &visitor, 2).await?;
+    ensure!(response["ack"]["seq"] == 1, "after {} errors, a valid send got {response}", report.cases);
     check_still_serves(&cluster).await?;
-    report.end(16 + refused.len())
+    report.finish(16 + refused.len())
 }
 
-/// Name, frame, and error, for a socket that was welcomed. `OWN` stands for the visitor's session, `OTHER` for a stranger's.
+/// Name, frame and error of each case after the welcome. `OWN` is replaced by the visitor's session, and `OTHER` by
+/// another visitor's.
 const OPEN: &[(&str, &str, &str)] = &[
     (
         "a send into a stranger's session",
@@ -90,16 +91,16 @@ const OPEN: &[(&str, &str, &str)] = &[
         r#"{"id":18446744073709551615,"shout":{}}"#,
         r#"18446744073709551615 unknown_verb: unknown verb "shout""#,
     ),
-    ("a verb of the node", r#"{"id":9,"welcome":{}}"#, r#"9 unknown_verb: unknown verb "welcome""#),
+    ("a verb that only the node sends", r#"{"id":9,"welcome":{}}"#, r#"9 unknown_verb: unknown verb "welcome""#),
     (
-        "history after what is no number",
+        "history with a non-numeric cursor",
         r#"{"id":10,"history":{"session":"OWN","after":"1"}}"#,
         "10 bad_request: history.after: expected a whole number",
     ),
     ("an id that is true", r#"{"id":true,"ping":{}}"#, "- bad_request: id: expected a whole number"),
 ];
 
-/// The same for frames that are too long to write down.
+/// Returns more such cases, whose frames are too long for literals.
 fn long_cases(own: &str) -> [(&'static str, String, &'static str); 5] {
     let send = |id: u64, text: &str| json!({"id": id, "send": {"session": own, "cid": "c", "text": text}}).to_string();
     let hello = |id: u64, token: &str, device: &str| json!({"id": id, "hello": {"token": token, "device": device}});
@@ -123,13 +124,13 @@ fn long_cases(own: &str) -> [(&'static str, String, &'static str); 5] {
     ]
 }
 
-/// Returns the answer to a frame. The same socket must then answer a ping.
-async fn answer_and_pong(socket: &mut Socket, frame: String) -> anyhow::Result<String> {
+/// Returns the response to a frame, and checks that the same socket still answers a ping.
+async fn send_then_ping(socket: &mut Socket, frame: String) -> anyhow::Result<String> {
     socket.send_text(frame).await?;
-    let came = socket.next(SOON).await?;
-    let pong = socket.ask(&json!({"id": 1_000_000, "ping": {}}), SOON, &mut Vec::new()).await?;
+    let incoming = socket.next(TIMEOUT).await?;
+    let pong = socket.ask(&json!({"id": 1_000_000, "ping": {}}), TIMEOUT, &mut Vec::new()).await?;
     ensure!(!pong["pong"].is_null(), "instead of a pong: {pong}");
-    Ok(line_of(&came))
+    Ok(describe(&incoming))
 }
 
 enum Input {
@@ -144,34 +145,34 @@ enum Input {
 }
 
 #[tokio::test]
-async fn protocol_breakers_are_told_why_and_disconnected() -> anyhow::Result<()> {
+async fn protocol_violations_close_the_socket_with_a_reason() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
     let addr = cluster.node(1).client.clone();
-    let mut report = Report::of("WebSocket, closed");
+    let mut report = Report::new("WebSocket, closed");
     // This socket stays silent. It is opened first, so that its 5 s pass during the other cases.
     let mut silent = Socket::open(&addr).await?;
     let before = peaks(&mut cluster)?;
-    for (name, input, wanted) in closed_cases() {
-        report.same(name, wanted, until_closed(Socket::open(&addr).await?, input).await);
+    for (name, input, expected) in closed_cases() {
+        report.expect_eq(name, expected, until_closed(Socket::open(&addr).await?, input).await);
     }
-    for (name, input, wanted) in closed_after_welcome() {
-        report.same(name, &wanted, until_closed(welcome(&cluster).await?.0, input).await);
+    for (name, input, expected) in closed_after_welcome() {
+        report.expect_eq(name, &expected, until_closed(connect_visitor(&cluster).await?.0, input).await);
     }
     check_growth(&mut cluster, before)?;
     let name = "a first frame that is not JSON is an error, and hello may follow";
-    report.same(name, "- malformed: the frame is not JSON", fault_then_hello(&cluster).await);
-    let told = line_of(&silent.next(SILENCE).await?);
-    let closed = line_of(&silent.next(SOON).await?);
-    report.same(
+    report.expect_eq(name, "- malformed: the frame is not JSON", fault_then_hello(&cluster).await);
+    let error = describe(&silent.next(IDLE_TIMEOUT).await?);
+    let closed = describe(&silent.next(TIMEOUT).await?);
+    report.expect_eq(
         "silence",
         "- hello_timeout: no hello frame was received within 5 seconds; closed 1008",
-        Ok(format!("{told}; {closed}")),
+        Ok(format!("{error}; {closed}")),
     );
     check_still_serves(&cluster).await?;
-    report.end(16)
+    report.finish(16)
 }
 
-/// Name, input, and everything that comes back, for a socket that has not said hello.
+/// Returns the name, input and complete expected output of each case before the hello.
 fn closed_cases() -> Vec<(&'static str, Input, &'static str)> {
     let hello = |token: String| Input::Text(json!({"id": 1, "hello": {"token": token, "device": "d"}}).to_string());
     let not_hello = "1 hello_expected: the first frame must be hello; closed 1008";
@@ -179,21 +180,21 @@ fn closed_cases() -> Vec<(&'static str, Input, &'static str)> {
     let twice = [frame(0x01, b"{\"id\":1,"), frame(0x01, b"\"ping\":{}}")].concat();
     vec![
         ("a first frame that is not hello", Input::Text(r#"{"id":1,"ping":{}}"#.to_owned()), not_hello),
-        ("a token that is none", hello("let me in".to_owned()), unauthorized),
+        ("a malformed token", hello("let me in".to_owned()), unauthorized),
         ("a token with another secret", hello(format!("v1.{}.{SECRET}", SessionId(7))), unauthorized),
-        ("a token of an agent who is not there", hello(format!("a1.a99.{SECRET}")), unauthorized),
+        ("a token of an unknown agent", hello(format!("a1.a99.{SECRET}")), unauthorized),
         ("a frame that announces 2^63 - 1 bytes", Input::Flood(u64::MAX >> 1, 0), TOO_LARGE),
         ("a frame of 1 GiB, of which 128 MiB are sent", Input::Flood(1 << 30, 128 << 20), TOO_LARGE),
         ("a frame without a mask", Input::Bytes(b"\x81\x02{}".to_vec()), BROKEN),
         ("an opcode that is reserved", Input::Bytes(head(0x83, 0)), BROKEN),
         ("a ping above 125 bytes", Input::Bytes(frame(0x89, &[b'x'; 126])), BROKEN),
-        ("a continuation of nothing", Input::Bytes(frame(0x80, b"{}")), BROKEN),
+        ("a continuation without a first fragment", Input::Bytes(frame(0x80, b"{}")), BROKEN),
         ("a new text inside a fragmented one", Input::Bytes(twice), BROKEN),
-        ("HTTP behind the upgrade", Input::Bytes(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n".to_vec()), BROKEN),
+        ("HTTP after the upgrade", Input::Bytes(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n".to_vec()), BROKEN),
     ]
 }
 
-/// The same for a socket that was welcomed.
+/// Like `closed_cases`, but for a socket that has received its welcome.
 fn closed_after_welcome() -> Vec<(&'static str, Input, String)> {
     let pieces = [frame(0x01, &[b'x'; 40_000]), frame(0x80, &[b'x'; 40_000])].concat();
     let whole = frame(0x81, b"{\"id\":1,\"p\xffng\":{}}");
@@ -234,7 +235,7 @@ fn frame(first: u8, payload: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Returns everything that comes until the socket is closed.
+/// Sends the input, and returns everything that arrives until the socket is closed.
 async fn until_closed(mut socket: Socket, input: Input) -> anyhow::Result<String> {
     match input {
         Input::Text(text) => socket.send_text(text).await?,
@@ -253,9 +254,9 @@ async fn until_closed(mut socket: Socket, input: Input) -> anyhow::Result<String
     }
     let mut lines = Vec::new();
     loop {
-        let came = socket.next(SOON).await?;
-        lines.push(line_of(&came));
-        if !matches!(came, Came::Frame(_)) {
+        let incoming = socket.next(TIMEOUT).await?;
+        lines.push(describe(&incoming));
+        if !matches!(incoming, Came::Frame(_)) {
             return Ok(lines.join("; "));
         }
     }
@@ -265,9 +266,9 @@ async fn fault_then_hello(cluster: &Cluster) -> anyhow::Result<String> {
     let visitor = everdesk_client::http::create_visitor(&cluster.node(1).client, chaos_tests::cluster::SITE).await?;
     let mut socket = Socket::open(&cluster.node(1).client).await?;
     socket.send_text("hello there".to_owned()).await?;
-    let told = line_of(&socket.next(SOON).await?);
+    let error = describe(&socket.next(TIMEOUT).await?);
     let hello = json!({"id": 1, "hello": {"token": visitor.token, "device": "d"}});
-    let answer = socket.ask(&hello, SOON, &mut Vec::new()).await?;
-    ensure!(!answer["welcome"].is_null(), "after {told}, instead of a welcome: {answer}");
-    Ok(told)
+    let response = socket.ask(&hello, TIMEOUT, &mut Vec::new()).await?;
+    ensure!(!response["welcome"].is_null(), "after {error}, instead of a welcome: {response}");
+    Ok(error)
 }

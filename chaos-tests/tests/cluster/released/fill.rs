@@ -7,17 +7,17 @@ use proto::ids::AgentId;
 use proto::model::action::Act;
 use proto::model::desk::SeatState;
 
-/// A visitor who has left the queue is marked after half a minute.
+/// A queued visitor is marked as having left after half a minute.
 const LEFT_WITHIN: Duration = Duration::from_secs(90);
 
-/// What [`demo_site`] has created.
+/// The result of [`demo_site`].
 pub struct Demo {
     pub owner: String,
     pub visitor: Returning,
     pub requests: Vec<Request>,
 }
 
-/// A visitor of the release, who comes back in today's build.
+/// A visitor of the release, who returns under the current build.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Returning {
     pub session: SessionId,
@@ -26,13 +26,13 @@ pub struct Returning {
     pub head: u64,
 }
 
-struct Filled<'a> {
+struct Filler<'a> {
     cluster: &'a Cluster,
     owner: String,
     agent: AgentId,
 }
 
-impl Filled<'_> {
+impl Filler<'_> {
     async fn set(&self, method: &str, path: &str, body: Value) -> anyhow::Result<Value> {
         let is_operators = path.starts_with("/admin/");
         let node = self.cluster.node(1);
@@ -40,7 +40,7 @@ impl Filled<'_> {
             true => (&node.admin, self.cluster.admin_token()?),
             false => (&node.client, self.owner.clone()),
         };
-        let answer = ask(address, &token, method, path, Some(&body)).await?;
+        let answer = call(address, &token, method, path, Some(&body)).await?;
         ensure!(answer.status < 300, "{method} {path}: {} {}", answer.status, answer.text());
         if answer.body.is_empty() { Ok(Value::Null) } else { json_of(&answer) }
     }
@@ -59,7 +59,7 @@ impl Filled<'_> {
             ("PUT", "/v1/settings".to_owned(), json!({ "retention_days": 3650, "archive_after_days": 30 })),
             ("PUT", "/v1/settings".to_owned(), endless_logins()),
             ("PUT", "/v1/mail".to_owned(), json!({ "sender": "Shop" })),
-            // Switched off, so that nothing is ever sent there.
+            // The webhook is disabled, so that nothing is ever sent to it.
             ("PUT", "/v1/webhooks/crm".to_owned(), json!({ "url": "https://crm.example/events", "on": false })),
             ("PUT", "/v1/rules".to_owned(), json!({ "sticky_s": 120, "routes": [{ "team": "t2", "skills": ["zh"] }] })),
             ("PUT", "/admin/v1/settings/drain_over_s".to_owned(), json!({ "value": "7" })),
@@ -69,12 +69,12 @@ impl Filled<'_> {
         Ok(())
     }
 
-    /// A conversation with nearly every kind of event, which is closed and rated. Also returns the ID of its file.
-    async fn talk(&self, ann: &Person) -> anyhow::Result<(VisitorCreated, String)> {
+    /// Creates a closed and rated conversation with nearly every kind of event. Also returns the ID of its file.
+    async fn create_conversation(&self, ann: &Person) -> anyhow::Result<(VisitorCreated, String)> {
         let (new, visitor) = Person::visitor(self.cluster, 0).await?;
         let session = new.session;
         visitor.client.send(session, "我的订单在哪里？ 🙂").await?;
-        ann.wait("the conversation", |told| told.holder(session).filter(|agent| *agent == self.agent)).await?;
+        ann.wait("the conversation", |received| received.holder(session).filter(|agent| *agent == self.agent)).await?;
         let answer = ann.client.send(session, "On its way <b>now</b>").await?;
         let events = format!("/v1/conversations/{session}/events");
         for act in [
@@ -111,19 +111,19 @@ impl Filled<'_> {
 
 /// Creates an owner, rules, keys, a closed conversation, and a waiting one whose visitor has left.
 pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
-    let (agent, owner) = person(cluster, SITE, "ann", "owner").await?;
-    let filled = Filled { cluster, owner: owner.clone(), agent };
-    filled.rules().await?;
-    let key = key(&cluster.node(1).client, &owner, "crm", &["conversations:read", "desk:read"]).await?;
-    filled.set("POST", "/admin/v1/api-tokens", json!({ "name": "ci", "role": "viewer" })).await?;
+    let (agent, owner) = add_account(cluster, SITE, "ann", "owner").await?;
+    let filler = Filler { cluster, owner: owner.clone(), agent };
+    filler.rules().await?;
+    let key = create_key(&cluster.node(1).client, &owner, "crm", &["conversations:read", "desk:read"]).await?;
+    filler.set("POST", "/admin/v1/api-tokens", json!({ "name": "ci", "role": "viewer" })).await?;
     let ann = Person::start(Config::new(cluster.clients_from(0), owner.clone(), Party::Agent(agent)));
-    let (first, file) = filled.talk(&ann).await?;
+    let (first, file) = filler.create_conversation(&ann).await?;
     ann.client.seat(SeatState::Away).await?;
     let (waiting, other) = Person::visitor(cluster, 0).await?;
     other.client.send(waiting.session, "anybody there?").await?;
     drop((ann, other));
 
-    let get = async |path: &str| done_by_any(cluster, &owner, "GET", path, None).await;
+    let get = async |path: &str| call_ok(cluster, &owner, "GET", path, None).await;
     let has_left = async || {
         let is_offline = get("/v1/desk").await.ok()?["seats"][0]["state"] == "offline";
         let line = get(&format!("/v1/inbox/lines?sessions={}", waiting.session)).await.ok()?;
@@ -132,7 +132,7 @@ pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
     wait::until("the agent and the visitor have left", LEFT_WITHIN, has_left).await?;
 
     let session = first.session;
-    let mut requests = filled.requests(&key, [session, waiting.session])?;
+    let mut requests = filler.requests(&key, [session, waiting.session])?;
     requests.push(Request::new(&owner, format!("/v1/files/{session}/{file}")));
     let head = get(&format!("/v1/conversations/{session}")).await?["head"].as_u64().context("no head")?;
     let visitor = Returning { session, visitor: first.visitor.to_string(), token: first.token, head };

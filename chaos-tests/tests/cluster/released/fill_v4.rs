@@ -1,5 +1,5 @@
 //! Fills a release with the features of format version 4, in the sites `shop` and `vault`.
-//! Invariant: no timer is left that changes a recorded answer later, and nothing waits to be sent.
+//! Invariant: no remaining timer changes a recorded response later, and nothing is waiting to be sent.
 
 use super::secrets::{Secrets, totp_code};
 use super::*;
@@ -49,7 +49,7 @@ pub async fn all(cluster: Cluster) -> anyhow::Result<Filled> {
 }
 
 async fn add_site(cluster: Cluster, name: &'static str) -> anyhow::Result<Shop> {
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": name })).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": name })).await?;
     let shop = Shop::on(cluster, name).await?;
     shop.put("/v1/settings", endless_logins()).await?;
     shop.add_entries().await?;
@@ -57,8 +57,8 @@ async fn add_site(cluster: Cluster, name: &'static str) -> anyhow::Result<Shop> 
 }
 
 async fn upload(shop: &Shop, path: &str, file: &[u8]) -> anyhow::Result<()> {
-    let answer = shop.upload(path, file).await?;
-    ensure!(answer.status == 200, "{path}: {}", answer.text());
+    let response = shop.upload(path, file).await?;
+    ensure!(response.status == 200, "{path}: {}", response.text());
     Ok(())
 }
 
@@ -106,7 +106,7 @@ async fn bots(shop: &Shop) -> anyhow::Result<()> {
     let variants = json!([{ "name": "old", "percent": 0 }, { "name": "new", "percent": 100, "bot": "helper" }]);
     shop.put("/v1/experiments/welcome", json!({ "goal": "purchase", "variants": variants })).await?;
     let buyer = shop.visitor().await?;
-    let as_buyer = |path, body| done_by_any(&shop.cluster, &buyer.created.token, "POST", path, Some(body));
+    let as_buyer = |path, body| call_ok(&shop.cluster, &buyer.created.token, "POST", path, Some(body));
     as_buyer("/v1/visitors/experiments", json!({})).await?;
     shop.ask(&buyer, "When are you open?").await?;
     shop.ask(&buyer, "Is the kettle dishwasher safe?")
@@ -152,7 +152,7 @@ async fn customers(shop: &Shop) -> anyhow::Result<()> {
 /// An account and a conversation on every platform, with a received file, a failed reply, an edit and a receipt.
 async fn channels(shop: &Shop) -> anyhow::Result<()> {
     let nodes = shop.cluster.clients_from(0);
-    let writer = key(&nodes[0], &shop.owner.token, "replies", &["conversations:write"]).await?;
+    let writer = create_key(&nodes[0], &shop.owner.token, "replies", &["conversations:write"]).await?;
     for kind in KINDS {
         let (mock, account) = (Mock::start(kind).await?, format!("/v1/channel-accounts/{}", kind.name()));
         shop.put(&account, mock.account()).await?;
@@ -161,7 +161,7 @@ async fn channels(shop: &Shop) -> anyhow::Result<()> {
         let inbox = shop.wait_for(&inbox, |inbox| inbox["lines"][0].is_object()).await?;
         let events =
             format!("/v1/conversations/{}/events", inbox["lines"][0]["session"].as_str().context("no session")?);
-        let reply = || done_by_any(&shop.cluster, &writer, "POST", &events, Some(json!({ "text": "Sorry" })));
+        let reply = || call_ok(&shop.cluster, &writer, "POST", &events, Some(json!({ "text": "Sorry" })));
         reply().await?;
         wait_for_text(shop, &events, r#""state":"sent""#).await?;
         if kind == Kind::Telegram {
@@ -196,7 +196,7 @@ async fn email(shop: &Shop) -> anyhow::Result<()> {
     let account = json!({ "platform": "email", "fields": { "address": "support@shop.example" } });
     shop.put("/v1/channel-accounts/support", account).await?;
     let address = &shop.cluster.node(1).client;
-    let key = key(address, &shop.owner.token, "mail", &["mail:receive", "conversations:write"]).await?;
+    let key = create_key(address, &shop.owner.token, "mail", &["mail:receive", "conversations:write"]).await?;
     let bearer = format!("Bearer {key}");
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
     let email = b"From: ada@example.org\r\nTo: support@shop.example\r\nSubject: Order 7\r\n\
@@ -204,7 +204,7 @@ async fn email(shop: &Shop) -> anyhow::Result<()> {
     let received = Connection::open(address).await?.request("POST", "/v1/mail/inbound/mime", &headers, email).await?;
     let path = format!("/v1/conversations/{}", json_of(&received)?["session"].as_str().context(received.text())?);
     let events = format!("{path}/events");
-    done_by_any(&shop.cluster, &key, "POST", &events, Some(json!({ "text": "It has left." }))).await?;
+    call_ok(&shop.cluster, &key, "POST", &events, Some(json!({ "text": "It has left." }))).await?;
     // Replies by email are collected for a while before they are sent.
     let is_sent = async || shop.get(&events).await.ok()?.to_string().contains("platform_id").then_some(());
     wait::until("the reply is sent", 4 * WITHIN, is_sent).await?;
@@ -228,7 +228,8 @@ async fn plugins(shop: &Shop) -> anyhow::Result<()> {
     visitor.send("4111").await.map(drop)
 }
 
-/// Single sign-on settings, and the agent `tom` with an authenticator app and a passkey. Returns his token and the app's secret.
+/// Single sign-on settings, and the agent `tom` with an authenticator app and a passkey. Returns his token and the
+/// app's secret.
 async fn sign_in(shop: &Shop) -> anyhow::Result<(String, String)> {
     let provider = Mock::start(Kind::Api).await?;
     let url = &provider.url;
@@ -240,8 +241,8 @@ async fn sign_in(shop: &Shop) -> anyhow::Result<(String, String)> {
         "public_url": "https://chat.shop.example", "create_agents_for": "shop.example" });
     shop.put("/v1/sign-in", json!({ "require_second_factor": false, "sso": sso, "client_secret": SECRET })).await?;
 
-    let (_, token) = person(&shop.cluster, shop.site, "tom", "agent").await?;
-    let as_tom = |method, path, body| done_by_any(&shop.cluster, &token, method, path, Some(body));
+    let (_, token) = add_account(&shop.cluster, shop.site, "tom", "agent").await?;
+    let as_tom = |method, path, body| call_ok(&shop.cluster, &token, method, path, Some(body));
     let confirmed = as_tom("POST", "/v1/me/sign-in/confirm", json!({ "password": PASSWORD })).await?;
     let secret = confirmed["totp"]["secret"].as_str().context("no secret")?;
     let body = json!({ "confirmation": confirmed["confirmation"], "code": totp_code(secret)? });
@@ -263,22 +264,23 @@ fn passkey(challenge: &Value) -> anyhow::Result<Value> {
         "authenticator_data": encode(&authenticator), "public_key": encode(&public_key) }))
 }
 
-/// Alerts, a quota, settings with revisions, and a second factor for the admin password. Returns the secret of that factor.
+/// Alerts, a quota, settings with revisions, and a second factor for the admin password. Returns the secret of that
+/// factor.
 async fn operators(shop: &Shop) -> anyhow::Result<String> {
     let cluster = &shop.cluster;
     // Later nodes run without `--webhook-allow`, so they never connect to this address.
     let receiver = Mock::start(Kind::Api).await?;
     let alert = json!({ "format": "feishu", "url": receiver.url, "secret": SECRET });
-    operate(cluster, "PUT", "/admin/v1/alerts/ops", &alert).await?;
-    operate(cluster, "PUT", "/admin/v1/sites/shop/quota", &json!({ "mib": 512 })).await?;
-    operate(cluster, "PUT", "/admin/v1/settings/peer_cipher", &json!({ "value": "sm4" })).await?;
+    admin_call(cluster, "PUT", "/admin/v1/alerts/ops", &alert).await?;
+    admin_call(cluster, "PUT", "/admin/v1/sites/shop/quota", &json!({ "mib": 512 })).await?;
+    admin_call(cluster, "PUT", "/admin/v1/settings/peer_cipher", &json!({ "value": "sm4" })).await?;
     shop.put("/v1/settings", json!({ "archive_after_days": 90, "login_idle_days": 0, "login_max_days": 0 })).await?;
 
-    operate(cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
-    let prepared = operate(cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;
+    admin_call(cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
+    let prepared = admin_call(cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;
     let secret = prepared["totp"]["secret"].as_str().context("no secret")?;
     let body = json!({ "setup": prepared["setup"], "code": totp_code(secret)? });
-    operate(cluster, "PUT", "/admin/v1/totp", &body).await?;
+    admin_call(cluster, "PUT", "/admin/v1/totp", &body).await?;
     Ok(secret.to_owned())
 }
 
@@ -325,7 +327,7 @@ async fn end_to_end(vault: &Shop, signing: &SigningKey) -> anyhow::Result<(Sessi
     agent_keys.decrypt(&site_secrets, &question)?;
     let owner = Party::Agent(vault.owner.id);
     let agent = Person::start(Config::new(vault.cluster.clients_from(0), vault.owner.token.clone(), owner));
-    agent.wait("the assignment", |told| told.holder(session)).await?;
+    agent.wait("the assignment", |received| received.holder(session)).await?;
     agent.client.send_content(session, agent_keys.encrypt(&site_secrets, &secrets::REPLY.into())?).await?;
     visitor.client.close(session).await?;
     Ok((session, keys, device))
@@ -338,7 +340,7 @@ async fn identify_while_encrypted(vault: &Shop, signing: &SigningKey) -> anyhow:
     keys.start_conversation(&site_key(&vault.cluster.node(1).client, vault.site).await?)?;
     visitor.person.client.send_content(visitor.session, keys.encrypt(&"Hello".into())?).await?;
 
-    let created = done_by_any(&vault.cluster, &vault.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
+    let created = call_ok(&vault.cluster, &vault.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
     let secret = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
     let claims = json!({ "sub": "u1", "aud": vault.site, "exp": now_ms()? / 1_000 + 600, "jti": "1" });
     let parts = [json!({ "alg": "HS256" }), claims].map(|part| part.to_string().into_bytes());
@@ -346,7 +348,7 @@ async fn identify_while_encrypted(vault: &Shop, signing: &SigningKey) -> anyhow:
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &secret), signed.as_bytes());
     let token = format!("{signed}.{}", Base64UrlUnpadded::encode_string(signature.as_ref()));
     let body = json!({ "identity": { "token": token }, "was": visitor.created.token });
-    let own = done_by_any(&vault.cluster, "", "POST", "/v1/sites/vault/visitors", Some(body)).await?;
+    let own = call_ok(&vault.cluster, "", "POST", "/v1/sites/vault/visitors", Some(body)).await?;
     let session = own["session"].as_str().context("no session")?;
     vault.wait_for(&format!("/v1/conversations/{session}"), |view| view["encrypted"] == true).await?;
     vault.post(&format!("/v1/conversations/{session}/close"), json!({})).await?;

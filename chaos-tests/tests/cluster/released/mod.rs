@@ -1,5 +1,5 @@
-//! Tests that today's build opens the data of each release, completely and with the credentials of that time.
-//! Invariant: `chaos-tests/released/vN` is what the build of version N wrote and answered. Nobody edits it.
+//! Tests that the current build opens all data of each release, and accepts the credentials that the release issued.
+//! Invariant: `chaos-tests/released/vN` holds what the build of version N wrote and returned, and is never edited.
 
 /// Records a release with the release's own build.
 mod record;
@@ -14,8 +14,8 @@ mod secrets;
 /// Compares routes, commands, metrics, variables and socket frames with those of a release.
 mod surface;
 
-use crate::asks::{ask, json_of};
-use crate::rest_api::{PASSWORD, done_by_any, key, operate, person};
+use crate::requests::{call, json_of};
+use crate::rest_api::{PASSWORD, add_account, admin_call, call_ok, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::person::Person;
@@ -44,16 +44,16 @@ struct Request {
     path: String,
 }
 
-/// A request to the release, and its answer.
+/// A request to the release, and its response.
 #[derive(Debug, Serialize, Deserialize)]
 struct Recorded {
     #[serde(flatten)]
     request: Request,
     answer: Value,
-    /// The answer after a restore, if it differs. Backups leave out secrets.
+    /// The response after a restore, if it differs. Backups omit secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restored: Option<Value>,
-    /// When the data behind the answer may expire.
+    /// The time at which the data behind the response may expire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     until_ms: Option<u64>,
 }
@@ -63,7 +63,7 @@ impl Request {
         Request { operators: path.starts_with("/admin/"), token: token.to_owned(), path }
     }
 
-    /// One request for each word of `paths`.
+    /// Returns one request for each word of `paths`.
     fn each(token: &str, prefix: &str, paths: &str) -> Vec<Request> {
         paths.split_whitespace().map(|path| Request::new(token, format!("{prefix}{path}"))).collect()
     }
@@ -72,7 +72,7 @@ impl Request {
     async fn send(&self, cluster: &Cluster) -> anyhow::Result<Value> {
         let node = cluster.node(1);
         let address = if self.operators { &node.admin } else { &node.client };
-        let answer = ask(address, &self.token, "GET", &self.path, None).await?;
+        let answer = call(address, &self.token, "GET", &self.path, None).await?;
         ensure!(answer.status == 200, "{}: {} {}", self.path, answer.status, answer.text());
         Ok(json_of(&answer).unwrap_or_else(|_| answer.text().into()))
     }
@@ -96,8 +96,9 @@ fn endless_logins() -> Value {
     json!({ "login_idle_days": 0, "login_max_days": 0 })
 }
 
-/// Fields that may differ although nothing is lost: signed URLs, the node's address, values that hold only for a moment, and explanations.
-const PASSING: [&str; 10] = [
+/// Fields that may differ although nothing is lost: signed URLs, the node's address, transient values, and
+/// explanations.
+const VOLATILE_FIELDS: [&str; 10] = [
     "cluster_page",
     "url",
     "thumbnail",
@@ -110,13 +111,13 @@ const PASSING: [&str; 10] = [
     "about",
 ];
 
-/// Collects what `before` had and `now` lacks or has changed. Additions are no loss.
-fn lost(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
+/// Collects the values of `before` that are missing or changed in `now`. Additions are ignored.
+fn collect_losses(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
     match (before, now) {
         (Value::Object(before), Value::Object(now)) => {
-            for (name, value) in before.iter().filter(|(name, _)| !PASSING.contains(&name.as_str())) {
+            for (name, value) in before.iter().filter(|(name, _)| !VOLATILE_FIELDS.contains(&name.as_str())) {
                 match now.get(name) {
-                    Some(is) => lost(value, is, &format!("{at}.{name}"), out),
+                    Some(current) => collect_losses(value, current, &format!("{at}.{name}"), out),
                     None => out.push(format!("{at}.{name} is gone")),
                 }
             }
@@ -126,7 +127,7 @@ fn lost(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
             if before.len() == now.len() || at == "/admin/v1/settings.settings" && before.len() < now.len() =>
         {
             for (number, (before, now)) in before.iter().zip(now).enumerate() {
-                lost(before, now, &format!("{at}[{number}]"), out);
+                collect_losses(before, now, &format!("{at}[{number}]"), out);
             }
         }
         // An event cursor counts the events of all sites, and a timer of another site may add one.
@@ -146,7 +147,7 @@ fn is_same_or_later_cursor(before: &str, now: &str) -> bool {
 
 fn differences(before: &Value, now: &Value, path: &str) -> String {
     let mut out = Vec::new();
-    lost(before, now, path, &mut out);
+    collect_losses(before, now, path, &mut out);
     out.join("\n")
 }
 
@@ -154,7 +155,7 @@ pub fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
     extract(&released(version), into)
 }
 
-/// Starts today's build on the data directory of a release.
+/// Starts the current build on the data directory of a release.
 pub async fn start(version: u16) -> anyhow::Result<Cluster> {
     let cluster = Cluster::empty(&[])?;
     unpack(version, cluster.dir())?;
@@ -201,10 +202,10 @@ async fn restore(folder: &Path) -> anyhow::Result<Cluster> {
     run(cluster).await
 }
 
-/// Checks that everything that a release stored is there, and that the credentials that it issued are valid.
+/// Checks that all data of a release is present, and that the credentials that it issued are valid.
 /// The same must hold after the upgrade is finalized.
-async fn check_whole(mut cluster: Cluster, folder: &Path, answers: &[Recorded]) -> anyhow::Result<()> {
-    ensure!(answers.len() > 20, "only {} answers were kept", answers.len());
+async fn check_complete(mut cluster: Cluster, folder: &Path, answers: &[Recorded]) -> anyhow::Result<()> {
+    ensure!(answers.len() > 20, "only {} responses were recorded", answers.len());
     compare(&cluster, answers).await?;
     if finalize(&cluster).await? {
         compare(&cluster, answers).await.context("after the upgrade was finalized")?;
@@ -214,11 +215,11 @@ async fn check_whole(mut cluster: Cluster, folder: &Path, answers: &[Recorded]) 
     }
 
     // The release's visitor comes back, and the session continues after its old head.
-    let was: fill::Returning = read(folder, "visitor.json")?;
-    let visitor = Party::Visitor(was.visitor.parse()?);
-    let person = Person::start(Config::new(cluster.clients_from(0), was.token, visitor));
-    let ack = tokio::time::timeout(WITHIN, person.client.send(was.session, "I am back")).await??;
-    ensure!(ack.seq > was.head, "seq {} behind head {}", ack.seq, was.head);
+    let returning: fill::Returning = read(folder, "visitor.json")?;
+    let visitor = Party::Visitor(returning.visitor.parse()?);
+    let person = Person::start(Config::new(cluster.clients_from(0), returning.token, visitor));
+    let ack = tokio::time::timeout(WITHIN, person.client.send(returning.session, "I am back")).await??;
+    ensure!(ack.seq > returning.head, "seq {} is not after head {}", ack.seq, returning.head);
     person.check()
 }
 
@@ -227,7 +228,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
         let is_expired = now_ms()? >= until_ms.unwrap_or(u64::MAX);
         let mut last = String::new();
         // The search index is rebuilt first.
-        let whole = wait::until(&request.path, WITHIN, async || {
+        let matched = wait::until(&request.path, WITHIN, async || {
             last = match request.send(cluster).await {
                 Ok(_) if is_expired => String::new(),
                 Ok(now) => differences(answer, &now, &request.path),
@@ -235,7 +236,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
             };
             last.is_empty().then_some(())
         });
-        whole.await.context(last)?;
+        matched.await.context(last)?;
     }
     Ok(())
 }
@@ -244,7 +245,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
 async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
     let mut has_finalized = false;
     let finalized = wait::until("every shard has the newest version", WITHIN, async || {
-        let status = operate(cluster, "GET", "/admin/v1/upgrade", &Value::Null).await.ok()?;
+        let status = admin_call(cluster, "GET", "/admin/v1/upgrade", &Value::Null).await.ok()?;
         if status["next"].is_u64() {
             has_finalized |= cluster.command(&["admin", "upgrade", "finalize"], "").await.is_ok();
         }
@@ -255,12 +256,12 @@ async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
     Ok(has_finalized)
 }
 
-async fn opens_whole(folder: &Path) -> anyhow::Result<()> {
+async fn check_opens(folder: &Path) -> anyhow::Result<()> {
     let answers: Vec<Recorded> = read(folder, "answers.json")?;
-    check_whole(run(unpack_cluster(folder)?).await?, folder, &answers).await
+    check_complete(run(unpack_cluster(folder)?).await?, folder, &answers).await
 }
 
-async fn restores_whole(folder: &Path) -> anyhow::Result<()> {
+async fn check_restores(folder: &Path) -> anyhow::Result<()> {
     let (cluster, mut answers) = (restore(folder).await?, read::<Vec<Recorded>>(folder, "answers.json")?);
     for recorded in &mut answers {
         recorded.answer = recorded.restored.take().unwrap_or(recorded.answer.take());
@@ -269,48 +270,48 @@ async fn restores_whole(folder: &Path) -> anyhow::Result<()> {
             recorded.request.token = cluster.admin_token()?;
         }
     }
-    check_whole(cluster, folder, &answers).await
+    check_complete(cluster, folder, &answers).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
-    opens_whole(&released(1)).await
+async fn first_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
+    check_opens(&released(1)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_second_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
+async fn second_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
     let (cluster, mut answers) = (start(3).await?, read::<Vec<Recorded>>(&released(3), "answers.json")?);
     // This data has the default rules, under which the recorded login expires after 30 days.
     let login = http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?;
-    done_by_any(&cluster, &login.token, "PUT", "/v1/settings", Some(endless_logins())).await?;
+    call_ok(&cluster, &login.token, "PUT", "/v1/settings", Some(endless_logins())).await?;
     for Recorded { answer, .. } in answers.iter_mut().filter(|recorded| recorded.request.path == "/v1/settings") {
         (answer["login_idle_days"], answer["login_max_days"]) = (json!(0), json!(0));
     }
-    check_whole(cluster, &released(3), &answers).await
+    check_complete(cluster, &released(3), &answers).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_third_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
-    opens_whole(&released(4)).await
+async fn third_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
+    check_opens(&released(4)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_third_release_s_encrypted_data_opens_whole() -> anyhow::Result<()> {
-    opens_whole(&released(4).join("encrypted")).await
+async fn third_release_encrypted_data_opens() -> anyhow::Result<()> {
+    check_opens(&released(4).join("encrypted")).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_third_release_s_backup_restores_whole() -> anyhow::Result<()> {
-    restores_whole(&released(4)).await
+async fn third_release_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(4)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_third_release_s_encrypted_backup_restores_whole() -> anyhow::Result<()> {
-    restores_whole(&released(4).join("encrypted")).await
+async fn third_release_encrypted_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(4).join("encrypted")).await
 }
 
 #[test]
-fn a_lost_field_or_entry_is_noticed_and_an_added_one_is_not() {
+fn differences_report_lost_values_and_ignore_added_ones() {
     let found = |before: Value, now: Value| differences(&before, &now, "x").lines().count();
     let before = serde_json::json!({ "a": 1, "list": [{ "b": 2 }], "url": "/1" });
     assert_eq!(found(before.clone(), serde_json::json!({ "a": 1, "list": [{ "b": 2, "c": 3 }], "new": 4 })), 0);

@@ -1,4 +1,5 @@
-//! Records the data, answers and public names of a release. Run it in a checkout of the release, with its binary and Debian's `pebble`:
+//! Records the data, responses and public names of a release. Run it in a checkout of the release, with its binary and
+//! Debian's `pebble`:
 //! `EVERDESK_BIN=BINARY EVERDESK_RELEASED_OUT=DIRECTORY cargo nextest run --run-ignored only -E 'test(keep_a_release)'`
 //! Invariant: every server that the node contacts is a mock on loopback.
 
@@ -8,11 +9,11 @@ use crate::https::pebble::Pebble;
 use chaos_tests::smtp::SmtpServer;
 
 const CERTIFICATE_VALID_S: u64 = 100 * 365 * 86_400;
-/// The time for a certificate's order, or for a move to the archive.
+/// The time allowed for ordering a certificate, or for a move to the archive.
 const BACKGROUND_WITHIN: Duration = Duration::from_secs(120);
-/// Nodes keep the figures of reports for 400 days.
+/// Nodes keep report data for 400 days.
 const REPORTS_COMPARED_MS: u64 = 390 * 86_400_000;
-/// Counters for the last days, and measurements. They are not recorded.
+/// Counters for recent days, and measurements. They are not recorded.
 const RECENT: [&str; 4] = ["tokens_today", "answered", "handed_off", "used_bytes"];
 
 fn out_directory() -> anyhow::Result<PathBuf> {
@@ -58,7 +59,7 @@ async fn keep_a_release_s_encrypted_data() -> anyhow::Result<()> {
 
     let demo = fill::demo_site(&cluster).await?;
     let settings = json!({ "archive_files_after_hours": 0, "archive_after_days": 1 });
-    done_by_any(&cluster, &demo.owner, "PUT", "/v1/settings", Some(settings)).await?;
+    call_ok(&cluster, &demo.owner, "PUT", "/v1/settings", Some(settings)).await?;
     let is_archived = async || {
         let objects = at_rest::StoredFile::list(&archive).ok()?.into_iter();
         let session = demo.visitor.session.to_string();
@@ -84,12 +85,12 @@ async fn back_up(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.command(&["backup", "create", &cluster.dir().join("backups").display().to_string()], "").await.map(drop)
 }
 
-/// Stops the node and packs its files. Then records the release's answers from a copy of them, and from their backup.
+/// Stops the node and packs its files. Then records the release's responses from a copy of them, and from their backup.
 async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Result<()> {
     cluster.process(1).context("not running")?.terminate(WITHIN).await?;
     std::fs::create_dir_all(out)?;
     std::fs::rename(&cluster.node(1).data_dir, cluster.dir().join("data"))?;
-    // A node creates the excluded files again.
+    // A node recreates the excluded files.
     let packed = Command::new("tar")
         .args(
             ["search", "bots", "everdesk.lock", "db/LOG*", "db/OPTIONS-*"].map(|name| format!("--exclude=data/{name}")),
@@ -100,14 +101,14 @@ async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Res
         .arg(cluster.dir())
         .args(["data", "backups", "archive"].into_iter().filter(|name| cluster.dir().join(name).exists()))
         .status()?;
-    ensure!(packed.success(), "tar has failed");
+    ensure!(packed.success(), "tar failed");
 
     let (opened, restored) = (run(unpack_cluster(out)?).await?, restore(out).await?);
     let mut lines = Vec::new();
     for request in demo.requests {
         let token = if request.operators { restored.admin_token()? } else { request.token.clone() };
-        let answer = complete_answer(&opened, &request).await?;
-        let after_restore = complete_answer(&restored, &Request { token, ..request.clone() }).await?;
+        let answer = complete_response(&opened, &request).await?;
+        let after_restore = complete_response(&restored, &Request { token, ..request.clone() }).await?;
         let restored = Some(after_restore).filter(|after| !differences(&answer, after, "").is_empty());
         let until_ms = request.path.contains("/report").then_some(now_ms()? + REPORTS_COMPARED_MS);
         lines.push(serde_json::to_string(&Recorded { request, answer, restored, until_ms })?);
@@ -116,8 +117,8 @@ async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Res
     Ok(std::fs::write(out.join("visitor.json"), serde_json::to_vec_pretty(&demo.visitor)?)?)
 }
 
-/// Waits until the search index and the bots' models are rebuilt, and returns the answer.
-async fn complete_answer(cluster: &Cluster, request: &Request) -> anyhow::Result<Value> {
+/// Waits until the search index and the bots' models are rebuilt, and returns the response.
+async fn complete_response(cluster: &Cluster, request: &Request) -> anyhow::Result<Value> {
     let mut last = String::new();
     let complete = wait::until(&request.path, WITHIN, async || {
         let answer = request.send(cluster).await;

@@ -1,4 +1,4 @@
-//! Tests the stored data of a release that no answer shows: secrets, keys, modules and the HTTPS certificate.
+//! Tests the stored data of a release that no response shows: secrets, keys, modules and the HTTPS certificate.
 
 use super::*;
 use crate::https::{DOMAIN, LISTEN_FLAGS};
@@ -13,7 +13,7 @@ use totp_rs::{Builder, Secret};
 pub const QUESTION: &str = "What is my balance?";
 pub const REPLY: &str = "It is 17 euros.";
 
-/// What the people of the recorded cluster have kept.
+/// The credentials and keys that the users of the recorded cluster have kept.
 #[derive(Serialize, Deserialize)]
 pub struct Secrets {
     pub shop_owner: String,
@@ -33,7 +33,7 @@ pub fn totp_code(secret: &str) -> anyhow::Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_third_release_s_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
+async fn third_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
     // The node orders from an authority that never responds, so it can serve only the stored certificate.
     let authority = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let directory = format!("https://{}/dir", authority.local_addr()?);
@@ -53,15 +53,16 @@ async fn the_third_release_s_secrets_work_after_the_upgrade() -> anyhow::Result<
 async fn check_second_factors(cluster: &Cluster, secrets: &Secrets) -> anyhow::Result<()> {
     let node = cluster.node(1);
     let login = json!({ "site": "shop", "name": "tom", "password": PASSWORD });
-    let refusal = json_of(&ask(&node.client, "", "POST", "/v1/agents/login", Some(&login)).await?)?;
+    let refusal = json_of(&call(&node.client, "", "POST", "/v1/agents/login", Some(&login)).await?)?;
     let code = json!({ "ticket": refusal["ticket"], "code": totp_code(&secrets.agent_totp)? });
-    done_by_any(cluster, "", "POST", "/v1/agents/login/code", Some(code)).await?;
+    call_ok(cluster, "", "POST", "/v1/agents/login/code", Some(code)).await?;
 
     let basic = format!("Basic {}", Base64::encode_string(format!("admin:{PASSWORD}").as_bytes()));
     let code = totp_code(&secrets.operator_totp)?;
     let headers = [("Authorization", basic.as_str()), ("Everdesk-Code", &code)];
-    let answer = Connection::open(&node.admin).await?.request("POST", "/admin/v1/totp/sign-in", &headers, b"").await?;
-    ensure!(json_of(&answer)?["token"].is_string(), "{}", answer.text());
+    let response =
+        Connection::open(&node.admin).await?.request("POST", "/admin/v1/totp/sign-in", &headers, b"").await?;
+    ensure!(json_of(&response)?["token"].is_string(), "{}", response.text());
     Ok(())
 }
 
@@ -72,7 +73,7 @@ async fn check_extensions(cluster: &Cluster, owner: &str) -> anyhow::Result<()> 
 
     let question = json!({ "text": "These boots pinch" });
     let is_answered = async || {
-        let test = done_by_any(cluster, owner, "POST", "/v1/bots/from-file/test", Some(question.clone())).await.ok()?;
+        let test = call_ok(cluster, owner, "POST", "/v1/bots/from-file/test", Some(question.clone())).await.ok()?;
         (test["step"] == "knowledge").then_some(())
     };
     wait::until("the bot answers with its model file", WITHIN, is_answered).await?;

@@ -1,5 +1,7 @@
-//! Tests that the routes, fields, commands, flags, metrics, variables and socket frames of a release still exist. Additions are allowed.
-//! Invariant: what a program sent to the release is still accepted, and what it read is still returned.
+//! Tests that the routes, fields, commands, flags, metrics, variables and socket frames of a release still exist.
+//! Additions are allowed.
+//! Invariant: a request that the release accepted is still accepted, and the fields that it returned are still
+//! returned.
 
 use super::*;
 use chaos_tests::http;
@@ -23,10 +25,10 @@ fn routes(document: &Value) -> BTreeSet<String> {
             }
             let body = &operation["requestBody"]["content"]["application/json"]["schema"];
             fields(document, body, &format!("{route} takes"), 0, &mut out);
-            for (status, answer) in operation["responses"].as_object().into_iter().flatten() {
+            for (status, response) in operation["responses"].as_object().into_iter().flatten() {
                 if status.starts_with('2') {
                     out.insert(format!("{route} answers {status}"));
-                    let schema = &answer["content"]["application/json"]["schema"];
+                    let schema = &response["content"]["application/json"]["schema"];
                     fields(document, schema, &format!("{route} gives"), 0, &mut out);
                 }
             }
@@ -41,8 +43,8 @@ fn fields(document: &Value, schema: &Value, at: &str, depth: usize, out: &mut BT
         return;
     }
     if let Some(path) = schema["$ref"].as_str() {
-        let form = document.pointer(path.trim_start_matches('#')).unwrap_or(&Value::Null);
-        return fields(document, form, at, depth + 1, out);
+        let referenced = document.pointer(path.trim_start_matches('#')).unwrap_or(&Value::Null);
+        return fields(document, referenced, at, depth + 1, out);
     }
     for part in ["allOf", "oneOf", "anyOf"].iter().flat_map(|name| schema[*name].as_array().into_iter().flatten()) {
         fields(document, part, at, depth + 1, out);
@@ -52,9 +54,9 @@ fn fields(document: &Value, schema: &Value, at: &str, depth: usize, out: &mut BT
     }
     fields_of_items(document, schema, at, depth, out);
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-        let place = format!("{at} .{name}");
-        out.insert(place.clone());
-        fields(document, field, &place, depth + 1, out);
+        let field_path = format!("{at} .{name}");
+        out.insert(field_path.clone());
+        fields(document, field, &field_path, depth + 1, out);
     }
 }
 
@@ -97,13 +99,13 @@ async fn commands(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
 
 /// Returns the names and types of the metrics in `/metrics`.
 async fn metrics(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
-    let answer = http::get(&cluster.node(1).client, "/metrics", &[]).await?;
-    let text = answer.text();
+    let response = http::get(&cluster.node(1).client, "/metrics", &[]).await?;
+    let text = response.text();
     let types = text.lines().filter_map(|line| line.strip_prefix("# TYPE "));
     Ok(types.map(str::to_owned).collect())
 }
 
-/// Returns the environment variables for production. Tests of the node keep the reference equal to the code.
+/// Returns the environment variables for production. The node's tests keep the reference page in sync with the code.
 fn variables() -> anyhow::Result<BTreeSet<String>> {
     let page = std::fs::read_to_string("../docs/CONFIGURATION.md")?;
     let (production, _) = page.split_once("### Testing").context("no section about testing")?;
@@ -118,11 +120,11 @@ fn socket() -> BTreeSet<String> {
     lists.into_iter().flat_map(|(kind, names)| names.iter().map(move |name| format!("{kind} {name}"))).collect()
 }
 
-async fn all(cluster: &Cluster) -> anyhow::Result<[BTreeSet<String>; 6]> {
+async fn current_names(cluster: &Cluster) -> anyhow::Result<[BTreeSet<String>; 6]> {
     let node = cluster.node(1);
-    let of = async |address: &str, path: &str| json_of(&http::get(address, path, &[]).await?);
-    let site = routes(&of(&node.client, "/v1/openapi.json").await?);
-    let operators = routes(&of(&node.admin, "/openapi.json").await?);
+    let fetch = async |address: &str, path: &str| json_of(&http::get(address, path, &[]).await?);
+    let site = routes(&fetch(&node.client, "/v1/openapi.json").await?);
+    let operators = routes(&fetch(&node.admin, "/openapi.json").await?);
     Ok([site, operators, commands(cluster).await?, metrics(cluster).await?, variables()?, socket()])
 }
 
@@ -138,8 +140,8 @@ fn recorded(file: &str, versions: impl Iterator<Item = u16>) -> anyhow::Result<B
 /// Writes the names that are new in a release to `out`.
 pub async fn keep(out: &Path) -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let version = operate(&cluster, "GET", "/admin/v1/upgrade", &Value::Null).await?["version"].as_u64();
-    for (file, names) in FILES.iter().zip(all(&cluster).await?) {
+    let version = admin_call(&cluster, "GET", "/admin/v1/upgrade", &Value::Null).await?["version"].as_u64();
+    for (file, names) in FILES.iter().zip(current_names(&cluster).await?) {
         let earlier = recorded(file, RELEASES.into_iter().filter(|release| Some(u64::from(*release)) < version))?;
         let lines: Vec<&str> = names.difference(&earlier).flat_map(|name| [name.as_str(), "\n"]).collect();
         std::fs::write(out.join(file), lines.concat())?;
@@ -148,14 +150,14 @@ pub async fn keep(out: &Path) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn programs_of_every_release_find_all_that_they_use() -> anyhow::Result<()> {
+async fn public_names_of_every_release_still_exist() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let mut gone = Vec::new();
-    for (file, now) in FILES.iter().zip(all(&cluster).await?) {
+    let mut removed = Vec::new();
+    for (file, now) in FILES.iter().zip(current_names(&cluster).await?) {
         let before = recorded(file, RELEASES.into_iter())?;
         ensure!(before.len() > 20, "{file} is nearly empty");
-        gone.extend(before.difference(&now).map(|line| format!("{file}: {line}")));
+        removed.extend(before.difference(&now).map(|line| format!("{file}: {line}")));
     }
-    ensure!(gone.is_empty(), "released programs lose:\n{}", gone.join("\n"));
+    ensure!(removed.is_empty(), "released names were removed:\n{}", removed.join("\n"));
     Ok(())
 }

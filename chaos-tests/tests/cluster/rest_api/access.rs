@@ -1,4 +1,4 @@
-//! Tests which roles, scopes and tenants may use each route. The cases are made from the table of routes.
+//! Tests which roles, scopes and tenants may use each route. The cases are generated from the route table.
 
 use super::*;
 use crate::bots::plugins;
@@ -20,18 +20,18 @@ const ROLES: [(AgentRole, &str); 5] = [
 
 /// Keys cannot use this route, whatever their scopes: an invitation comes from a person.
 const NOT_FOR_KEYS: &str = "conversations invite";
-/// Routes for people in a conversation that is theirs.
-const IN_ONE_S_OWN: [&str; 2] = ["conversations read", "conversations typing"];
-/// Routes by which agents change their own entries, and supervisors those for everybody.
-const OWN_OR_OF_ALL: [&str; 4] = ["canned set", "canned remove", "views set", "views remove"];
+/// Routes that an agent may use only in their own conversation.
+const OWN_CONVERSATION_ONLY: [&str; 2] = ["conversations read", "conversations typing"];
+/// Routes with which agents change their personal entries, and supervisors change the shared ones.
+const PERSONAL_OR_SHARED: [&str; 4] = ["canned set", "canned remove", "views set", "views remove"];
 
 /// The route that ends every login of its caller.
 const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
-/// Routes that end the logins of the agent in the path. No other route could be tried as that agent afterwards.
+/// Routes that end the logins of the agent in the path. No other route could be tested as that agent afterward.
 const ENDS_AGENT: [&str; 4] = ["agents suspend", "agents remove", "agents log-out", "agents reset-factors"];
 
-/// Ids and names that exist at the first site.
-struct There {
+/// IDs and names that exist in the first site.
+struct Resources {
     session: String,
     visitor: String,
     agent: AgentId,
@@ -40,9 +40,9 @@ struct There {
 }
 
 /// Makes the name of each new agent unique.
-static MADE: AtomicU64 = AtomicU64::new(0);
+static NAME_COUNTER: AtomicU64 = AtomicU64::new(0);
 
-impl There {
+impl Resources {
     fn path(&self, route: &Route<Access>) -> String {
         let name = if route.path.starts_with("/v1/keys") { "crm-key" } else { "crm" };
         let path = route.path.replace("{session}", &self.session).replace("{agent}", &self.agent.to_string());
@@ -74,14 +74,14 @@ impl There {
             "conversations take" => json!({ "conversation": 1 }),
             "conversations read" => json!({ "read": 1 }),
             "conversations typing" => json!({ "on": true }),
-            "me set-push" => crate::asks::push_subscription(&self.receiver.url()),
+            "me set-push" => crate::requests::push_subscription(&self.receiver.url()),
             "me set-seat" => json!({ "state": "busy" }),
             "desk dry-run" => json!({}),
             "desk set-rules" => json!({ "sticky_s": 77 }),
             "teams set" => json!({ "name": "by somebody else" }),
             "seats set" => json!({ "capacity": 77 }),
             "agents add" => {
-                json!({ "name": format!("mallory-{}", MADE.fetch_add(1, Ordering::Relaxed)) })
+                json!({ "name": format!("mallory-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed)) })
             }
             "agents set-role" => json!({ "role": "agent" }),
             "agents suspend" => json!({ "suspended": true }),
@@ -153,8 +153,8 @@ pub fn sign_in_body(words: &str) -> Option<Value> {
     })
 }
 
-/// Returns everything that the site's owner can see.
-async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
+/// Returns a snapshot of everything that the site's owner can see.
+async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow::Result<String> {
     let mut seen = String::new();
     for path in [
         "/v1/desk".to_owned(),
@@ -180,21 +180,21 @@ async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
         "/v1/knowledge?limit=200".to_owned(),
         "/v1/connectors".to_owned(),
         "/v1/channel-accounts".to_owned(),
-        format!("/v1/agents/{}/profile", there.agent),
-        format!("/v1/conversations/{}", there.session),
-        format!("/v1/conversations/{}/events", there.session),
+        format!("/v1/agents/{}/profile", resources.agent),
+        format!("/v1/conversations/{}", resources.session),
+        format!("/v1/conversations/{}/events", resources.session),
     ] {
-        let answer = ask(addr, owner, "GET", &path, None).await?;
-        ensure!(answer.status == 200, "{path}: {}", answer.text());
-        seen.push_str(&answer.text());
+        let response = call(addr, owner, "GET", &path, None).await?;
+        ensure!(response.status == 200, "{path}: {}", response.text());
+        seen.push_str(&response.text());
     }
     Ok(seen)
 }
 
-/// Two sites, and a credential for everybody who could ask.
-struct Everybody {
+/// Two sites, and a credential for every kind of caller.
+struct Callers {
     cluster: Cluster,
-    there: There,
+    resources: Resources,
     people: BTreeMap<AgentRole, String>,
     visitor: String,
     every_scope: String,
@@ -204,26 +204,26 @@ struct Everybody {
     foreign_key: String,
 }
 
-impl Everybody {
-    async fn start() -> anyhow::Result<Everybody> {
+impl Callers {
+    async fn start() -> anyhow::Result<Callers> {
         let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
         let addr = cluster.node(1).client.clone();
-        operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+        admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
         let (mut people, mut agents) = (BTreeMap::new(), BTreeMap::new());
         for (role, name) in ROLES {
-            let (agent, token) = person(&cluster, SITE, &format!("demo-{name}"), name).await?;
+            let (agent, token) = add_account(&cluster, SITE, &format!("demo-{name}"), name).await?;
             people.insert(role, token);
             agents.insert(role, agent);
         }
         let owner = people[&AgentRole::Owner].clone();
         let visitor = http::create_visitor(&addr, SITE).await?;
-        let there = There {
+        let resources = Resources {
             session: visitor.session.to_string(),
             visitor: visitor.visitor.to_string(),
             agent: agents[&AgentRole::Agent],
             receiver: Receiver::start("127.0.0.1").await?,
         };
-        let url = format!("{}/demo-hook", there.receiver.url());
+        let url = format!("{}/demo-hook", resources.receiver.url());
         for (method, path, body) in [
             ("PUT", "/v1/teams/t2", json!({ "name": "demo-team" })),
             ("PUT", "/v1/webhooks/crm", json!({ "url": url })),
@@ -241,24 +241,24 @@ impl Everybody {
             ("PUT", "/v1/experiments/crm", experiment("demo-variant")),
             ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {
-            let made = ask(&addr, &owner, method, path, Some(&body)).await?;
-            ensure!(made.status < 300, "{path}: {}", made.text());
+            let created = call(&addr, &owner, method, path, Some(&body)).await?;
+            ensure!(created.status < 300, "{path}: {}", created.text());
         }
         wait_for_bots(&cluster, &owner).await?;
         plugins::upload(&addr, &owner, "crm", &plugins::module("i64.const 0", &[])?).await?;
         let names: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
-        let every_scope = key(&addr, &owner, "demo-all", &names).await?;
+        let every_scope = create_key(&addr, &owner, "demo-all", &names).await?;
         let mut lacking = BTreeMap::new();
         for (_, lacks) in SCOPES {
             let others: Vec<&str> = names.iter().copied().filter(|name| *name != lacks).collect();
             let name = format!("demo-not-{}", lacks.replace(':', "-"));
-            lacking.insert(lacks, key(&addr, &owner, &name, &others).await?);
+            lacking.insert(lacks, create_key(&addr, &owner, &name, &others).await?);
         }
         // The other tenant has the highest role, and a key with every scope.
-        let (_, foreign_owner) = person(&cluster, "shop", "eve", "owner").await?;
-        let foreign_key = key(&addr, &foreign_owner, "all", &names).await?;
+        let (_, foreign_owner) = add_account(&cluster, "shop", "eve", "owner").await?;
+        let foreign_key = create_key(&addr, &foreign_owner, "all", &names).await?;
         let visitor = visitor.token;
-        Ok(Everybody { cluster, there, people, visitor, every_scope, lacking, foreign_owner, foreign_key })
+        Ok(Callers { cluster, resources, people, visitor, every_scope, lacking, foreign_owner, foreign_key })
     }
 
     fn addr(&self) -> &str {
@@ -279,7 +279,7 @@ impl Everybody {
             ("an operator", self.cluster.admin_token()?, 401),
         ];
         for (role, name) in ROLES {
-            if !route.access.allows(&Who::Agent { agent: self.there.agent, role }) {
+            if !route.access.allows(&Who::Agent { agent: self.resources.agent, role }) {
                 denied.push((name, self.people[&role].clone(), 403));
             }
         }
@@ -291,94 +291,99 @@ impl Everybody {
     }
 
     /// Sends a request with every credential that the route must deny. Returns those that were not denied.
-    async fn ask_denied(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
-        let (path, body) = (self.there.path(route), self.there.body(route));
+    async fn check_denied(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
+        let (path, body) = (self.resources.path(route), self.resources.body(route));
         let mut wrong = Vec::new();
-        for (who, token, expected) in self.denied(route)? {
-            let answer = ask(self.addr(), &token, route.method.name(), &path, body.as_ref()).await?;
-            let kind = plain::header(&answer.head, "content-type");
-            if answer.status != expected || kind != Some("application/problem+json") {
-                wrong.push(format!("{} as {who}: {} {kind:?}", route.words, answer.status));
+        for (caller, token, expected) in self.denied(route)? {
+            let response = call(self.addr(), &token, route.method.name(), &path, body.as_ref()).await?;
+            let kind = plain::header(&response.head, "content-type");
+            if response.status != expected || kind != Some("application/problem+json") {
+                wrong.push(format!("{} as {caller}: {} {kind:?}", route.words, response.status));
             }
         }
         Ok(wrong)
     }
 
-    /// Sends a request as the other tenant. A name that both sites can have is the tenant's own, and what only this site has is not found.
-    async fn ask_foreign(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
-        let path = self.there.path(route);
+    /// Sends a request as the other tenant. A name that both sites can have refers to the tenant's own, and anything
+    /// that only this site has is not found.
+    async fn check_foreign(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
+        let path = self.resources.path(route);
         let has = |part: &str| route.path.contains(part);
-        let makes = route.words.ends_with(" set") || route.words.ends_with(" remove");
-        let is_named = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !makes;
+        let is_upsert = route.words.ends_with(" set") || route.words.ends_with(" remove");
+        let is_named = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !is_upsert;
         let mut wrong = Vec::new();
         if route.words == ENDS_OWN_LOGINS {
             return Ok(wrong);
         }
-        for (who, token) in [("a foreign owner", &self.foreign_owner), ("a foreign key", &self.foreign_key)] {
-            let body = self.there.body(route);
-            let answer = ask(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
-            let may = match who {
+        for (caller, token) in [("a foreign owner", &self.foreign_owner), ("a foreign key", &self.foreign_key)] {
+            let body = self.resources.body(route);
+            let response = call(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
+            let is_allowed = match caller {
                 "a foreign owner" => route.access.role.is_some(),
                 _ => route.access.scope != Scope::Nothing,
             };
-            let is_right = match (may, is_named) {
-                (false, _) => answer.status == 403,
+            let is_expected = match (is_allowed, is_named) {
+                (false, _) => response.status == 403,
                 // Only the upload of a module creates a plug-in, and this file is empty.
-                (true, _) if route.words == "plugins upload" => answer.status == 422,
-                (true, _) if route.words == "plugins set" => answer.status == 404,
-                (true, true) => answer.status == 404,
+                (true, _) if route.words == "plugins upload" => response.status == 422,
+                (true, _) if route.words == "plugins set" => response.status == 404,
+                (true, true) => response.status == 404,
                 // The old password is wrong.
-                (true, false) if matches!(route.words, "me set-password" | "me set-email") => answer.status == 422,
-                (true, false) if sign_in_body(route.words).is_some() => answer.status == 422,
-                (true, false) if has("{device}") => answer.status == 404,
+                (true, false) if matches!(route.words, "me set-password" | "me set-email") => response.status == 422,
+                (true, false) if sign_in_body(route.words).is_some() => response.status == 422,
+                (true, false) if has("{device}") => response.status == 404,
                 // The keys are empty.
-                (true, false) if route.words.starts_with("end-to-end add") => answer.status == 400,
-                // The body is no e-mail.
-                (true, false) if route.words == "mail receive" => answer.status == 400,
+                (true, false) if route.words.starts_with("end-to-end add") => response.status == 400,
+                // The body is not an email.
+                (true, false) if route.words == "mail receive" => response.status == 400,
                 // The file is empty.
-                (true, false) if route.words == "knowledge import" => answer.status == 422,
-                (true, false) => answer.status < 300,
+                (true, false) if route.words == "knowledge import" => response.status == 422,
+                (true, false) => response.status < 300,
             };
-            if !is_right || answer.text().contains("demo-") || answer.text().contains(&self.there.session) {
-                wrong.push(format!("{} as {who}: {} {}", route.words, answer.status, answer.text()));
+            if !is_expected || response.text().contains("demo-") || response.text().contains(&self.resources.session) {
+                wrong.push(format!("{} as {caller}: {} {}", route.words, response.status, response.text()));
             }
         }
         Ok(wrong)
     }
 
     /// Sends a request with credentials that the route allows. It may fail for other reasons, but must not be denied.
-    async fn ask_allowed(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
-        let least = route.access.role;
-        let people = least.map(|least| [("the least role", self.people[&least].as_str()), ("the owner", self.owner())]);
-        let mut askers: Vec<_> = people.into_iter().flatten().collect();
+    async fn check_allowed(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
+        let min_role = route.access.role;
+        let people =
+            min_role.map(|min_role| [("the least role", self.people[&min_role].as_str()), ("the owner", self.owner())]);
+        let mut allowed: Vec<_> = people.into_iter().flatten().collect();
         if route.access.scope.name().is_some() && route.words != NOT_FOR_KEYS {
-            askers.push(("a key", self.every_scope.as_str()));
+            allowed.push(("a key", self.every_scope.as_str()));
         }
         let mut wrong = Vec::new();
-        let spare = format!("spare-{}", MADE.fetch_add(1, Ordering::Relaxed));
-        let (spare, spares_token) = person(&self.cluster, SITE, &spare, "agent").await?;
+        let spare = format!("spare-{}", NAME_COUNTER.fetch_add(1, Ordering::Relaxed));
+        let (spare, spare_token) = add_account(&self.cluster, SITE, &spare, "agent").await?;
         if route.words == ENDS_OWN_LOGINS {
-            askers = vec![("somebody else", spares_token.as_str())];
+            allowed = vec![("somebody else", spare_token.as_str())];
         }
-        for (who, token) in askers {
-            let (mut path, mut body) = (self.there.path(route), self.there.body(route));
+        for (caller, token) in allowed {
+            let (mut path, mut body) = (self.resources.path(route), self.resources.body(route));
             if ENDS_AGENT.contains(&route.words) {
-                path = path.replace(&self.there.agent.to_string(), &spare.to_string());
+                path = path.replace(&self.resources.agent.to_string(), &spare.to_string());
             }
-            if who == "the least role" && least == Some(AgentRole::Agent) && OWN_OR_OF_ALL.contains(&route.words) {
+            if caller == "the least role"
+                && min_role == Some(AgentRole::Agent)
+                && PERSONAL_OR_SHARED.contains(&route.words)
+            {
                 // Agents may only change their own entries.
                 match &mut body {
                     Some(body) => body["mine"] = json!(true),
                     None => path.push_str("?mine=true"),
                 }
             }
-            let answer = ask(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
-            let is_known = answer.status == route.success.0 || route.refusals().contains(&answer.status);
-            // The conversation belongs to somebody else or to nobody, which has nothing to do with roles.
-            let is_of_others = IN_ONE_S_OWN.contains(&route.words)
-                && ["is not yours", "not assigned to you"].iter().any(|part| answer.text().contains(part));
-            if !is_known || matches!(answer.status, 401 | 403) && !is_of_others {
-                wrong.push(format!("{} is for {who}: {} {}", route.words, answer.status, answer.text()));
+            let response = call(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
+            let is_known = response.status == route.success.0 || route.refusals().contains(&response.status);
+            // The conversation is assigned to another agent or to none, which is unrelated to roles.
+            let is_not_assigned = OWN_CONVERSATION_ONLY.contains(&route.words)
+                && ["is not yours", "not assigned to you"].iter().any(|part| response.text().contains(part));
+            if !is_known || matches!(response.status, 401 | 403) && !is_not_assigned {
+                wrong.push(format!("{} must allow {caller}: {} {}", route.words, response.status, response.text()));
             }
         }
         Ok(wrong)
@@ -386,22 +391,22 @@ impl Everybody {
 }
 
 #[tokio::test]
-async fn every_route_is_for_its_roles_and_scopes_and_never_for_another_tenant() -> anyhow::Result<()> {
-    let everybody = Everybody::start().await?;
-    let before = all(everybody.addr(), everybody.owner(), &everybody.there).await?;
+async fn every_route_enforces_roles_scopes_and_tenant_isolation() -> anyhow::Result<()> {
+    let callers = Callers::start().await?;
+    let before = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
     let (mut wrong, mut denied) = (Vec::new(), 0);
     for route in table() {
-        let body = everybody.there.body(&route);
-        ensure!(route.body.is_some() == body.is_some(), "{}: say what its body is", route.words);
-        denied += everybody.denied(&route)?.len() + 2;
-        wrong.extend(everybody.ask_denied(&route).await?);
-        wrong.extend(everybody.ask_foreign(&route).await?);
+        let body = callers.resources.body(&route);
+        ensure!(route.body.is_some() == body.is_some(), "{}: add a sample body to `Resources::body`", route.words);
+        denied += callers.denied(&route)?.len() + 2;
+        wrong.extend(callers.check_denied(&route).await?);
+        wrong.extend(callers.check_foreign(&route).await?);
     }
-    println!("{denied} pairs of route and credential denied, or kept to their own site");
-    let after = all(everybody.addr(), everybody.owner(), &everybody.there).await?;
-    ensure!(after == before, "somebody else changed the site:\n{before}\n{after}");
+    println!("{denied} pairs of route and credential were denied or confined to their own site");
+    let after = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
+    ensure!(after == before, "a denied caller changed the site:\n{before}\n{after}");
     for route in table() {
-        wrong.extend(everybody.ask_allowed(&route).await?);
+        wrong.extend(callers.check_allowed(&route).await?);
     }
     ensure!(wrong.is_empty(), "{wrong:#?}");
     Ok(())

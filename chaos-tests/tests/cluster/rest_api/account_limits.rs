@@ -1,4 +1,4 @@
-//! Tests the limits on passwords, logins, API keys and personal entries, and what ends with an agent's removal.
+//! Tests the limits on passwords, logins, API keys and personal entries, and what is deleted when an agent is removed.
 
 use super::*;
 use chaos_tests::cluster::rss_bytes_of;
@@ -9,11 +9,11 @@ use std::time::Duration;
 #[tokio::test]
 async fn a_new_key_adds_agents_but_cannot_get_a_login() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (olga, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let scopes = ["conversations:read", "people:write"];
-    let key = key(&cluster.node(1).client, &owner, "hr", &scopes).await?;
-    let made = done_by_any(&cluster, &key, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
-    let ben = made["agent"].as_str().context("no agent")?;
+    let key = create_key(&cluster.node(1).client, &owner, "hr", &scopes).await?;
+    let created = call_ok(&cluster, &key, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
+    let ben = created["agent"].as_str().context("no agent")?;
     for (method, path, body) in [
         ("POST", "/v1/agents".to_owned(), Some(json!({ "name": "eve", "password": PASSWORD }))),
         ("POST", format!("/v1/agents/{ben}/link"), None),
@@ -21,19 +21,19 @@ async fn a_new_key_adds_agents_but_cannot_get_a_login() -> anyhow::Result<()> {
         ("DELETE", format!("/v1/agents/{olga}"), None),
         ("POST", "/v1/keys".to_owned(), Some(json!({ "name": "more", "scopes": ["conversations:read"] }))),
     ] {
-        let answer = ask_any(&cluster, &key, method, &path, body).await?;
-        ensure!(answer.status == 403, "{method} {path}: {} {}", answer.status, answer.text());
+        let response = call_any(&cluster, &key, method, &path, body).await?;
+        ensure!(response.status == 403, "{method} {path}: {} {}", response.status, response.text());
     }
     ensure!(http::login(&cluster.node(1).client, SITE, "ben", "").await.is_err());
-    let listed = done_by_any(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0].clone();
+    let listed = call_ok(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0].clone();
     ensure!(listed["can_set_passwords"] == false && listed["scopes"] == json!(scopes), "{listed}");
-    let me = done_by_any(&cluster, &key, "GET", "/v1/me", None).await?;
+    let me = call_ok(&cluster, &key, "GET", "/v1/me", None).await?;
     ensure!(me["key"]["scopes"] == listed["scopes"], "{me}");
     Ok(())
 }
 
 #[tokio::test]
-async fn a_refused_login_is_one_short_log_line() -> anyhow::Result<()> {
+async fn refused_login_logs_one_short_line() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let name = format!("x\nINFO forged \u{1b}[2J{}", "y".repeat(10_000));
     ensure!(http::login(&cluster.node(1).client, SITE, &name, PASSWORD).await.is_err());
@@ -47,22 +47,22 @@ async fn a_refused_login_is_one_short_log_line() -> anyhow::Result<()> {
 async fn every_way_to_set_a_password_refuses_a_common_one() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (node, operator, weak) = (cluster.node(1), cluster.admin_token()?, "password1");
-    let refuses = async |addr: &str, token: &str, method: &str, path: &str, body: Value| {
-        let answer = ask(addr, token, method, path, Some(&body)).await?;
-        ensure!(answer.status == 422 && answer.text().contains("easy to guess"), "{path}: {}", answer.text());
+    let expect_refusal = async |addr: &str, token: &str, method: &str, path: &str, body: Value| {
+        let response = call(addr, token, method, path, Some(&body)).await?;
+        ensure!(response.status == 422 && response.text().contains("easy to guess"), "{path}: {}", response.text());
         Ok(())
     };
     let link = std::fs::read_to_string(node.data_dir.join("setup-link"))?;
     let setup = json!({ "link": link, "site": SITE, "name": "olga", "password": weak });
-    refuses(&node.client, "", "POST", "/v1/setup", setup).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let (ann, _) = person(&cluster, SITE, "ann", "agent").await?;
+    expect_refusal(&node.client, "", "POST", "/v1/setup", setup).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
     let link = password_links::create_link(&cluster, &owner, ann).await?;
-    refuses(&node.client, "", "POST", "/v1/agents/password", json!({ "link": link, "password": weak })).await?;
-    refuses(&node.client, &owner, "POST", "/v1/agents", json!({ "name": "ben", "password": weak })).await?;
-    refuses(&node.client, &owner, "PUT", "/v1/me/password", json!({ "old": PASSWORD, "new": weak })).await?;
+    expect_refusal(&node.client, "", "POST", "/v1/agents/password", json!({ "link": link, "password": weak })).await?;
+    expect_refusal(&node.client, &owner, "POST", "/v1/agents", json!({ "name": "ben", "password": weak })).await?;
+    expect_refusal(&node.client, &owner, "PUT", "/v1/me/password", json!({ "old": PASSWORD, "new": weak })).await?;
     let agent = json!({ "site": SITE, "name": "ben", "password": weak });
-    refuses(&node.admin, &operator, "POST", "/admin/v1/agents", agent).await?;
+    expect_refusal(&node.admin, &operator, "POST", "/admin/v1/agents", agent).await?;
     let renewed = cluster.command(&["admin", "credentials", "renew", "password", "--secret-stdin"], weak).await;
     ensure!(renewed.is_err_and(|error| format!("{error:#}").contains("easy to guess")));
     Ok(())
@@ -71,11 +71,11 @@ async fn every_way_to_set_a_password_refuses_a_common_one() -> anyhow::Result<()
 #[tokio::test]
 async fn adding_many_agents_at_once_needs_bounded_memory() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let pid = cluster.pids()[0];
     let (before, mut peak) = (rss_bytes_of(pid), 0);
     let body = |number: u32| Some(json!({ "name": format!("n{number}"), "password": PASSWORD }));
-    let adds = try_join_all((0..50).map(|number| done_by_any(&cluster, &owner, "POST", "/v1/agents", body(number))));
+    let adds = try_join_all((0..50).map(|number| call_ok(&cluster, &owner, "POST", "/v1/agents", body(number))));
     let mut adds = std::pin::pin!(adds);
     let added = loop {
         peak = peak.max(rss_bytes_of(pid));
@@ -92,18 +92,18 @@ async fn adding_many_agents_at_once_needs_bounded_memory() -> anyhow::Result<()>
 #[tokio::test]
 async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let put = async |token: &str, number: usize, mine: bool| {
         let body = json!({ "text": "x".repeat(8_000), "mine": mine });
-        ask_any(&cluster, token, "PUT", &format!("/v1/canned/r{number}"), Some(body)).await
+        call_any(&cluster, token, "PUT", &format!("/v1/canned/r{number}"), Some(body)).await
     };
-    let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
+    let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
     for number in 0..16 {
-        ensure!(put(&anns, number, true).await?.status == 200);
+        ensure!(put(&ann_token, number, true).await?.status == 200);
     }
-    let refused = put(&anns, 16, true).await?;
+    let refused = put(&ann_token, 16, true).await?;
     ensure!(refused.status == 422 && refused.text().contains("personal entries"), "{}", refused.text());
-    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
     // These fit only if ann's replies were deleted.
     for number in 0..125 {
         ensure!(put(&owner, number, false).await?.status == 200, "reply {number}");
@@ -114,16 +114,16 @@ async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Resu
 #[tokio::test]
 async fn each_agent_has_a_share_of_the_saved_views() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let put = async |token: &str, number: usize, mine: bool| {
         let body = json!({ "filters": { "q": "refund" }, "mine": mine });
-        ask_any(&cluster, token, "PUT", &format!("/v1/views/v{number}"), Some(body)).await
+        call_any(&cluster, token, "PUT", &format!("/v1/views/v{number}"), Some(body)).await
     };
-    let (_, anns) = person(&cluster, SITE, "ann", "agent").await?;
+    let (_, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
     for number in 0..200 {
-        ensure!(put(&anns, number, true).await?.status == 200, "view {number}");
+        ensure!(put(&ann_token, number, true).await?.status == 200, "view {number}");
     }
-    let refused = put(&anns, 200, true).await?;
+    let refused = put(&ann_token, 200, true).await?;
     ensure!(refused.status == 422 && refused.text().contains("200 personal entries"), "{}", refused.text());
     ensure!(put(&owner, 0, true).await?.status == 200 && put(&owner, 0, false).await?.status == 200);
     Ok(())
@@ -131,41 +131,41 @@ async fn each_agent_has_a_share_of_the_saved_views() -> anyhow::Result<()> {
 
 #[tokio::test]
 async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()> {
-    check_profile_ends(async |cluster, ann| {
-        let (_, owner) = person(cluster, SITE, "olga", "owner").await?;
-        done_by_any(cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await
+    check_profile_removed(async |cluster, ann| {
+        let (_, owner) = add_account(cluster, SITE, "olga", "owner").await?;
+        call_ok(cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await
     })
     .await
 }
 
 #[tokio::test]
 async fn an_erased_site_that_is_reopened_shows_no_former_agent() -> anyhow::Result<()> {
-    check_profile_ends(async |cluster, _| {
-        operate(cluster, "DELETE", &format!("/admin/v1/sites/{SITE}"), &Value::Null).await?;
-        operate(cluster, "PUT", &format!("/admin/v1/sites/{SITE}/closed"), &json!({ "closed": false })).await
+    check_profile_removed(async |cluster, _| {
+        admin_call(cluster, "DELETE", &format!("/admin/v1/sites/{SITE}"), &Value::Null).await?;
+        admin_call(cluster, "PUT", &format!("/admin/v1/sites/{SITE}/closed"), &json!({ "closed": false })).await
     })
     .await
 }
 
 /// Checks that an agent's name and picture are public until `remove` has run.
-async fn check_profile_ends(
+async fn check_profile_removed(
     remove: impl AsyncFnOnce(&Cluster, AgentId) -> anyhow::Result<Value>,
 ) -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
-    done_by_any(&cluster, &anns, "PUT", "/v1/me/profile", Some(json!({ "name": "Fern" }))).await?;
-    let bearer = format!("Bearer {anns}");
+    let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+    call_ok(&cluster, &ann_token, "PUT", "/v1/me/profile", Some(json!({ "name": "Fern" }))).await?;
+    let bearer = format!("Bearer {ann_token}");
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "image/png")];
     let mut connection = Connection::open(&cluster.node(1).client).await?;
     let profile = json_of(&connection.request("PUT", "/v1/me/picture", &headers, &attachments::png(4, 4)).await?)?;
     let picture = profile["picture"].as_str().context("no picture")?;
     let widget = format!("/v1/sites/{SITE}/widget");
-    let get = async |path: &str| ask_any(&cluster, "", "GET", path, None).await;
+    let get = async |path: &str| call_any(&cluster, "", "GET", path, None).await;
     ensure!(get(picture).await?.status == 200 && get(&widget).await?.text().contains("Fern"));
 
     remove(&cluster, ann).await?;
     ensure!(get(picture).await?.status == 404, "the picture is still served");
     let is_unnamed =
         async || get(&widget).await.ok().filter(|view| view.status == 200 && !view.text().contains("Fern")).map(drop);
-    wait::until("the widget names nobody", SOON, is_unnamed).await
+    wait::until("the widget no longer names the agent", SOON, is_unnamed).await
 }

@@ -1,4 +1,5 @@
-//! Tests that a change of an account ends its access at every node while a leader dies: sockets, streams, long polls and tokens.
+//! Tests that an account change revokes access on every node, even during a failover: sockets, streams, long polls and
+//! tokens.
 
 use super::desk::Desk;
 use super::*;
@@ -10,17 +11,18 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// How long somebody may still be served after the answer. On two idle cores it took less than 0.2 s, and busy ones need more.
-const OUT_WITHIN: Duration = Duration::from_secs(5);
+/// How long a revoked user may still be served after the response. On two idle cores it takes less than 0.2 s, and busy
+/// ones need more.
+const REVOKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens a stream of the site's events.
 async fn stream(addr: &str, token: &str) -> anyhow::Result<TcpStream> {
     let mut socket = TcpStream::connect(addr).await?;
-    let asked = format!(
+    let request = format!(
         "GET /v1/events?after=now HTTP/1.1\r\nHost: {addr}\r\nAuthorization: Bearer {token}\r\nAccept: text/event-stream\r\n\
          Connection: close\r\n\r\n"
     );
-    socket.write_all(asked.as_bytes()).await?;
+    socket.write_all(request.as_bytes()).await?;
     let mut head = [0; 12];
     tokio::time::timeout(SOON, socket.read_exact(&mut head)).await??;
     ensure!(&head == b"HTTP/1.1 200", "{}", String::from_utf8_lossy(&head));
@@ -28,64 +30,64 @@ async fn stream(addr: &str, token: &str) -> anyhow::Result<TcpStream> {
 }
 
 /// Reads until the stream ends.
-async fn ended(mut stream: TcpStream) -> anyhow::Result<()> {
+async fn read_to_end(mut stream: TcpStream) -> anyhow::Result<()> {
     let mut part = [0; 4096];
     while stream.read(&mut part).await? > 0 {}
     Ok(())
 }
 
-async fn is_out(person: &Person) -> anyhow::Result<()> {
-    let told = wait::until("the socket is told to go", OUT_WITHIN, async || person.told.lock().broken.clone());
-    let told = told.await?;
-    ensure!(told == "unauthorized", "{told}");
+async fn expect_disconnected(person: &Person) -> anyhow::Result<()> {
+    let error = wait::until("the socket is closed", REVOKE_TIMEOUT, async || person.told.lock().broken.clone());
+    let error = error.await?;
+    ensure!(error == "unauthorized", "{error}");
     Ok(())
 }
 
 impl Desk {
     async fn status(&self, node: u64, token: &str) -> anyhow::Result<u16> {
-        Ok(ask(&self.cluster.node(node).client, token, "GET", "/v1/me", None).await?.status)
+        Ok(call(&self.cluster.node(node).client, token, "GET", "/v1/me", None).await?.status)
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_agent_is_out_at_every_node_while_a_leader_dies() -> anyhow::Result<()> {
+async fn removed_agent_loses_access_on_every_node_during_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
-    let (sam, token) = person(&desk.cluster, SITE, "sam", "supervisor").await?;
+    let (sam, token) = add_account(&desk.cluster, SITE, "sam", "supervisor").await?;
     let leader = desk.cluster.overview().await?;
     let shard = u64::from(Target::Agent(sam).shard(leader.data_shards().count() as u32).0);
     let leads = |node: &u64| leader.led_by(*node).contains(&shard);
-    let dies = (1..=3).find(leads).context("nobody leads the agent's shard")?;
-    let left: Vec<u64> = (1..=3).filter(|node| *node != dies).collect();
+    let victim = (1..=3).find(leads).context("the agent's shard has no leader")?;
+    let remaining: Vec<u64> = (1..=3).filter(|node| *node != victim).collect();
     let (mut sockets, mut streams) = (Vec::new(), Vec::new());
-    for node in &left {
+    for node in &remaining {
         let address = desk.cluster.node(*node).client.clone();
         sockets.push(Person::start(Config::new(vec![address.clone()], token.clone(), Party::Agent(sam))));
         streams.push(stream(&address, &token).await?);
     }
     for socket in &sockets {
-        socket.wait("a seat", |told| told.seat.clone()).await?;
+        socket.wait("a seat", |received| received.seat.clone()).await?;
     }
-    desk.cluster.kill(dies);
+    desk.cluster.kill(victim);
     let removed = wait::until("sam is removed", SOON, async || {
-        let node = &desk.cluster.node(left[0]).client;
-        let answer = ask(node, &desk.owner, "DELETE", &format!("/v1/agents/{sam}"), None).await.ok()?;
-        (answer.status == 204).then_some(Instant::now())
+        let node = &desk.cluster.node(remaining[0]).client;
+        let response = call(node, &desk.owner, "DELETE", &format!("/v1/agents/{sam}"), None).await.ok()?;
+        (response.status == 204).then_some(Instant::now())
     });
     let since = removed.await?;
-    for node in &left {
-        wait::until("the token is refused", OUT_WITHIN, async || {
+    for node in &remaining {
+        wait::until("the token is refused", REVOKE_TIMEOUT, async || {
             (desk.status(*node, &token).await.ok()? == 401).then_some(())
         })
         .await?;
     }
     for socket in &sockets {
-        is_out(socket).await?;
+        expect_disconnected(socket).await?;
     }
     for stream in streams {
-        tokio::time::timeout(OUT_WITHIN, ended(stream)).await.context("a stream goes on")??;
+        tokio::time::timeout(REVOKE_TIMEOUT, read_to_end(stream)).await.context("a stream stays open")??;
     }
-    println!("out at {} nodes {:?} after the answer", left.len(), since.elapsed());
-    let agents = desk.done(&desk.owner, "GET", "/v1/agents", None).await?;
+    println!("access revoked on {} nodes {:?} after the response", remaining.len(), since.elapsed());
+    let agents = desk.call_ok(&desk.owner, "GET", "/v1/agents", None).await?;
     ensure!(!agents.to_string().contains("\"sam\""), "{agents}");
     Ok(())
 }
@@ -94,73 +96,74 @@ async fn a_removed_agent_is_out_at_every_node_while_a_leader_dies() -> anyhow::R
 async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let address = desk.cluster.node(1).client.clone();
-    let logins = desk.done(&desk.anns, "GET", "/v1/me/logins", None).await?;
+    let logins = desk.call_ok(&desk.ann_token, "GET", "/v1/me/logins", None).await?;
     let all = logins["logins"].as_array().context("no logins")?;
     ensure!(all.len() == 2 && all.iter().filter(|login| login["current"] == true).count() == 1, "{logins}");
     let other = all.iter().find(|login| login["current"] == false).context("one login")?;
     let path = format!("/v1/me/logins/{}", other["login"].as_str().context("no name")?);
-    desk.done(&desk.anns, "DELETE", &path, None).await?;
-    is_out(&desk.ann).await?;
-    ensure!(desk.status(3, &desk.anns).await? == 200, "the other login stays");
+    desk.call_ok(&desk.ann_token, "DELETE", &path, None).await?;
+    expect_disconnected(&desk.ann).await?;
+    ensure!(desk.status(3, &desk.ann_token).await? == 200, "the other login must stay valid");
 
     let new = "a longer passphrase";
     let wrong = json!({ "old": "not this one", "new": new });
-    ensure!(desk.ask(&desk.anns, "PUT", "/v1/me/password", Some(wrong)).await?.status == 422);
+    ensure!(desk.call(&desk.ann_token, "PUT", "/v1/me/password", Some(wrong)).await?.status == 422);
     let right = json!({ "old": PASSWORD, "new": new });
-    let now = desk.done(&desk.anns, "PUT", "/v1/me/password", Some(right)).await?;
+    let now = desk.call_ok(&desk.ann_token, "PUT", "/v1/me/password", Some(right)).await?;
     let token = now["token"].as_str().context("no token")?.to_owned();
     for node in 1..=3 {
-        wait::until("the old token is refused and the new one is not", OUT_WITHIN, async || {
-            let both = (desk.status(node, &desk.anns).await.ok()?, desk.status(node, &token).await.ok()?);
+        wait::until("the old token is refused and the new one is not", REVOKE_TIMEOUT, async || {
+            let both = (desk.status(node, &desk.ann_token).await.ok()?, desk.status(node, &token).await.ok()?);
             (both == (401, 200)).then_some(())
         })
         .await?;
     }
-    ensure!(http::login(&address, SITE, "ann", PASSWORD).await.is_err(), "the old password is void");
-    http::login(&address, SITE, "Ann", new).await.context("letter case has no meaning in a name")?;
+    ensure!(http::login(&address, SITE, "ann", PASSWORD).await.is_err(), "the old password must be invalid");
+    http::login(&address, SITE, "Ann", new).await.context("names must be case-insensitive")?;
 
-    // An invited colleague sets a password by a link, which works once.
-    let made = desk.done(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
-    let ben = made["agent"].as_str().context("no agent")?.to_owned();
-    let taken = desk.ask(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "BEN", "password": new }))).await?;
-    ensure!(taken.status == 409, "nobody is changed by adding somebody: {}", taken.text());
-    let link = desk.done(&desk.owner, "POST", &format!("/v1/agents/{ben}/link"), None).await?;
+    // An invited colleague sets a password through a link, which works once.
+    let created = desk.call_ok(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
+    let ben = created["agent"].as_str().context("no agent")?.to_owned();
+    let taken = desk.call(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "BEN", "password": new }))).await?;
+    ensure!(taken.status == 409, "adding an agent must not change an existing one: {}", taken.text());
+    let link = desk.call_ok(&desk.owner, "POST", &format!("/v1/agents/{ben}/link"), None).await?;
     let choose = json!({ "link": link["link"], "password": PASSWORD });
-    let first = ask(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
+    let first = call(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
     ensure!(first.status == 200, "{}", first.text());
-    let again = ask(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
+    let again = call(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
     ensure!(again.status == 422, "{} {}", again.status, again.text());
     http::login(&address, SITE, "ben", PASSWORD).await?;
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_becomes_a_viewer_hands_conversations_to_colleagues() -> anyhow::Result<()> {
+async fn demotion_to_viewer_reassigns_conversations() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 0).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let ann = desk.ann.wait("it is ann's", |told| told.holder(session)).await?;
-    person(&desk.cluster, SITE, "bob", "agent").await?;
-    let (bob, bobs) = Person::agent(&desk.cluster, "bob", PASSWORD, 2).await?;
-    bobs.wait("a seat", |told| told.seat.clone()).await?;
+    let ann = desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    add_account(&desk.cluster, SITE, "bob", "agent").await?;
+    let (bob, bob_console) = Person::agent(&desk.cluster, "bob", PASSWORD, 2).await?;
+    bob_console.wait("a seat", |received| received.seat.clone()).await?;
     let role = json!({ "role": "viewer" });
-    desk.done(&desk.owner, "PUT", &format!("/v1/agents/{ann}/role"), Some(role)).await?;
-    is_out(&desk.ann).await?;
-    bobs.wait("it is bob's", |told| told.holder(session).filter(|agent| *agent == bob)).await?;
-    ensure!(desk.status(2, &desk.anns).await? == 200, "a viewer reads");
-    let said = json!({ "text": "still me" });
-    let answer = desk.ask(&desk.anns, "POST", &format!("/v1/conversations/{session}/events"), Some(said)).await?;
-    ensure!(answer.status == 403, "{}", answer.text());
+    desk.call_ok(&desk.owner, "PUT", &format!("/v1/agents/{ann}/role"), Some(role)).await?;
+    expect_disconnected(&desk.ann).await?;
+    bob_console.wait("bob is assigned", |received| received.holder(session).filter(|agent| *agent == bob)).await?;
+    ensure!(desk.status(2, &desk.ann_token).await? == 200, "a viewer must still be able to read");
+    let message = json!({ "text": "still me" });
+    let response =
+        desk.call(&desk.ann_token, "POST", &format!("/v1/conversations/{session}/events"), Some(message)).await?;
+    ensure!(response.status == 403, "{}", response.text());
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_about_a_conversation_is_true_when_it_comes() -> anyhow::Result<()> {
+async fn take_transfer_and_close_return_the_updated_conversation() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
-    let (boss, token) = person(&desk.cluster, SITE, "boss", "supervisor").await?;
+    let (boss, token) = add_account(&desk.cluster, SITE, "boss", "supervisor").await?;
     let (_, console) = Person::agent(&desk.cluster, "boss", PASSWORD, 0).await?;
-    console.wait("a seat", |told| told.seat.clone()).await?;
+    console.wait("a seat", |received| received.seat.clone()).await?;
     console.client.seat(proto::model::desk::SeatState::Busy).await?;
     desk.ann.client.seat(proto::model::desk::SeatState::Busy).await?;
     for _ in 0..8 {
@@ -168,57 +171,58 @@ async fn an_answer_about_a_conversation_is_true_when_it_comes() -> anyhow::Resul
         visitor.client.send(new.session, "hello").await?;
         let path = format!("/v1/conversations/{}", new.session);
         let take = Some(json!({ "conversation": 1 }));
-        let taken = wait::until("it waits at the desk", SOON, async || {
-            let answer = desk.ask(&token, "POST", &format!("{path}/take"), take.clone()).await.ok()?;
-            if answer.status == 200 { json_of(&answer).ok() } else { None }
+        let taken = wait::until("the conversation is queued", SOON, async || {
+            let response = desk.call(&token, "POST", &format!("{path}/take"), take.clone()).await.ok()?;
+            if response.status == 200 { json_of(&response).ok() } else { None }
         });
         let taken = taken.await?;
         ensure!(taken["agent"] == json!(boss.to_string()) && taken["state"] == "open", "{taken}");
-        let to_ann = json!({ "agent": ann_of(&desk).await? });
-        let given = desk.done(&token, "POST", &format!("{path}/transfer"), Some(to_ann)).await?;
-        ensure!(given["agent"] == json!(ann_of(&desk).await?), "{given}");
+        let to_ann = json!({ "agent": ann_id(&desk).await? });
+        let transferred = desk.call_ok(&token, "POST", &format!("{path}/transfer"), Some(to_ann)).await?;
+        ensure!(transferred["agent"] == json!(ann_id(&desk).await?), "{transferred}");
         // A supervisor can take over even with a full seat, and can close at once.
-        let back =
-            desk.done(&token, "POST", &format!("{path}/transfer"), Some(json!({ "agent": boss.to_string() }))).await?;
+        let back = desk
+            .call_ok(&token, "POST", &format!("{path}/transfer"), Some(json!({ "agent": boss.to_string() })))
+            .await?;
         ensure!(back["agent"] == json!(boss.to_string()), "{back}");
-        let closed = desk.done(&token, "POST", &format!("{path}/close"), Some(json!({}))).await?;
+        let closed = desk.call_ok(&token, "POST", &format!("{path}/close"), Some(json!({}))).await?;
         ensure!(closed["state"] == "closed", "{closed}");
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_closed_site_lets_nobody_in_and_opens_with_all_that_was_said() -> anyhow::Result<()> {
+async fn closed_site_rejects_everyone_and_reopens_with_its_history() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
-    let key = key(&desk.cluster.node(1).client, &desk.owner, "crm", &["conversations:read"]).await?;
+    let key = create_key(&desk.cluster.node(1).client, &desk.owner, "crm", &["conversations:read"]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     visitor.client.send(new.session, "hello").await?;
-    desk.ann.wait("it is ann's", |told| told.holder(new.session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
     let path = format!("/admin/v1/sites/{SITE}/closed");
-    operate(&desk.cluster, "PUT", &path, &json!({ "closed": true })).await?;
-    is_out(&desk.ann).await?;
+    admin_call(&desk.cluster, "PUT", &path, &json!({ "closed": true })).await?;
+    expect_disconnected(&desk.ann).await?;
     let visitors = format!("/v1/sites/{SITE}/visitors");
-    let doors = [(&*desk.owner, "GET", "/v1/me", 401), (&*key, "GET", "/v1/me", 401), ("", "POST", &*visitors, 403)];
+    let cases = [(&*desk.owner, "GET", "/v1/me", 401), (&*key, "GET", "/v1/me", 401), ("", "POST", &*visitors, 403)];
     for node in 1..=3 {
         let address = &desk.cluster.node(node).client;
-        for (token, method, path, status) in doors {
-            wait::until("the door is closed", OUT_WITHIN, async || {
-                (ask(address, token, method, path, None).await.ok()?.status == status).then_some(())
+        for (token, method, path, status) in cases {
+            wait::until("the request is refused", REVOKE_TIMEOUT, async || {
+                (call(address, token, method, path, None).await.ok()?.status == status).then_some(())
             })
             .await
             .with_context(|| format!("{method} {path} at node {node}"))?;
         }
     }
-    ensure!(desk.ask("", "GET", "/demo/", None).await?.status == 404, "the demo goes with its site");
+    ensure!(desk.call("", "GET", "/demo/", None).await?.status == 404, "the demo page must close with its site");
     for node in 1..=3 {
         let no_sockets = async || (desk.cluster.sockets(node).await.ok()?["count"] == 0).then_some(());
-        wait::until("every socket of the site is closed", OUT_WITHIN, no_sockets).await?;
+        wait::until("every socket of the site is closed", REVOKE_TIMEOUT, no_sockets).await?;
     }
-    let waits = tokio::time::timeout(Duration::from_secs(1), visitor.client.send(new.session, "anybody?")).await;
-    ensure!(waits.is_err(), "something was taken: {waits:?}");
-    operate(&desk.cluster, "PUT", &path, &json!({ "closed": false })).await?;
+    let sent = tokio::time::timeout(Duration::from_secs(1), visitor.client.send(new.session, "anybody?")).await;
+    ensure!(sent.is_err(), "a closed site accepted a message: {sent:?}");
+    admin_call(&desk.cluster, "PUT", &path, &json!({ "closed": false })).await?;
     visitor.client.send(new.session, "back again").await?;
-    let events = desk.done(&desk.owner, "GET", &format!("/v1/conversations/{}/events", new.session), None).await?;
+    let events = desk.call_ok(&desk.owner, "GET", &format!("/v1/conversations/{}/events", new.session), None).await?;
     for text in ["hello", "anybody?", "back again"] {
         ensure!(events.to_string().matches(text).count() == 1, "{text}: {events}");
     }
@@ -226,107 +230,108 @@ async fn a_closed_site_lets_nobody_in_and_opens_with_all_that_was_said() -> anyh
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_erased_site_has_nothing_left_and_other_sites_keep_all() -> anyhow::Result<()> {
+async fn erasing_a_site_deletes_its_data_and_spares_other_sites() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
-    key(&desk.cluster.node(1).client, &desk.owner, "crm", &["conversations:read"]).await?;
-    desk.done(&desk.owner, "PUT", "/v1/teams/t1", Some(json!({ "name": "Sales" }))).await?;
-    desk.done(&desk.owner, "PUT", "/v1/canned/hi", Some(json!({ "text": "Good day" }))).await?;
+    create_key(&desk.cluster.node(1).client, &desk.owner, "crm", &["conversations:read"]).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/teams/t1", Some(json!({ "name": "Sales" }))).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/canned/hi", Some(json!({ "text": "Good day" }))).await?;
     let mut sessions = Vec::new();
     for _ in 0..3 {
         let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
         visitor.client.send(new.session, "a secret").await?;
         sessions.push(new.session);
     }
-    operate(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
-    let (_, others) = person(&desk.cluster, "other", "sid", "owner").await?;
-    desk.done(&others, "PUT", "/v1/canned/hi", Some(json!({ "text": "Hello" }))).await?;
+    admin_call(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    let (_, other_owner) = add_account(&desk.cluster, "other", "sid", "owner").await?;
+    desk.call_ok(&other_owner, "PUT", "/v1/canned/hi", Some(json!({ "text": "Hello" }))).await?;
 
-    let erased = operate(&desk.cluster, "DELETE", &format!("/admin/v1/sites/{SITE}"), &Value::Null).await?;
+    let erased = admin_call(&desk.cluster, "DELETE", &format!("/admin/v1/sites/{SITE}"), &Value::Null).await?;
     ensure!(erased == json!({ "erased": 3, "next": null }), "{erased}");
-    is_out(&desk.ann).await?;
-    let admin = async |path: &str| operate(&desk.cluster, "GET", path, &Value::Null).await;
+    expect_disconnected(&desk.ann).await?;
+    let admin = async |path: &str| admin_call(&desk.cluster, "GET", path, &Value::Null).await;
     let agents = admin(&format!("/admin/v1/agents?site={SITE}")).await?;
     ensure!(agents["agents"] == json!([]), "{agents}");
     for session in sessions {
         let found = admin(&format!("/admin/v1/sessions/{session}")).await?;
-        // The last event tells that all before it were erased.
+        // The last event records that all earlier ones were erased.
         ensure!(found["erased"].as_u64().map(|erased| erased + 1) == found["head"].as_u64(), "{found}");
         ensure!(found["state"] == "closed" && found["conversation"].is_null(), "{found}");
     }
-    let left = admin(&format!("/admin/v1/sites/{SITE}/desk")).await?;
-    ensure!(left["teams"] == json!([]) && left["queued"] == 0, "{left}");
-    let kept = desk.done(&others, "GET", "/v1/canned", None).await?;
+    let remaining = admin(&format!("/admin/v1/sites/{SITE}/desk")).await?;
+    ensure!(remaining["teams"] == json!([]) && remaining["queued"] == 0, "{remaining}");
+    let kept = desk.call_ok(&other_owner, "GET", "/v1/canned", None).await?;
     ensure!(kept["canned"][0]["text"] == "Hello", "{kept}");
 
-    // Whoever opens the site again finds it empty.
-    operate(&desk.cluster, "PUT", &format!("/admin/v1/sites/{SITE}/closed"), &json!({ "closed": false })).await?;
-    let (_, olga) = person(&desk.cluster, SITE, "olga2", "owner").await?;
+    // The site is empty when it is reopened.
+    admin_call(&desk.cluster, "PUT", &format!("/admin/v1/sites/{SITE}/closed"), &json!({ "closed": false })).await?;
+    let (_, olga) = add_account(&desk.cluster, SITE, "olga2", "owner").await?;
     for list in ["canned", "keys"] {
-        let found = desk.done(&olga, "GET", &format!("/v1/{list}"), None).await?;
+        let found = desk.call_ok(&olga, "GET", &format!("/v1/{list}"), None).await?;
         ensure!(found[list] == json!([]), "{found}");
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_supervisor_has_no_say_over_conversations_of_another_site() -> anyhow::Result<()> {
+async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
-    operate(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    admin_call(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
     let address = desk.cluster.node(1).client.clone();
     let mut supervisors = Vec::new();
     for (site, name) in [("other", "sid"), (SITE, "sue")] {
-        let (agent, token) = person(&desk.cluster, site, name, "supervisor").await?;
+        let (agent, token) = add_account(&desk.cluster, site, name, "supervisor").await?;
         let person = Person::start(Config::new(vec![address.clone()], token, Party::Agent(agent)));
-        person.wait("a seat", |told| told.seat.clone()).await?;
+        person.wait("a seat", |received| received.seat.clone()).await?;
         supervisors.push((agent, person));
     }
-    let [(sid, sids), (sue, sues)] = &supervisors[..] else { anyhow::bail!("two supervisors") };
+    let [(sid, sid_console), (sue, sue_console)] = &supervisors[..] else { anyhow::bail!("two supervisors") };
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let ann = visitor.wait("it is somebody's", |told| told.holder(session)).await?;
+    let ann = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
     let seen = visitor.told.lock().events.last().context("no event")?.seq;
-    let is_refused = |answer: Result<(), ClientError>| matches!(answer, Err(ClientError::Refused(_)));
-    ensure!(is_refused(sids.client.close_seen(session, seen).await), "closed from another site");
-    ensure!(is_refused(sids.client.transfer(session, TransferTo::Agent(*sid)).await), "taken to another site");
-    let holder = if ann == *sue { sues } else { &desk.ann };
-    ensure!(is_refused(holder.client.transfer(session, TransferTo::Agent(*sid)).await), "given to another site");
+    let is_refused = |result: Result<(), ClientError>| matches!(result, Err(ClientError::Refused(_)));
+    ensure!(is_refused(sid_console.client.close_seen(session, seen).await), "closed from another site");
+    ensure!(is_refused(sid_console.client.transfer(session, TransferTo::Agent(*sid)).await), "taken to another site");
+    let holder = if ann == *sue { sue_console } else { &desk.ann };
+    ensure!(is_refused(holder.client.transfer(session, TransferTo::Agent(*sid)).await), "transferred to another site");
     visitor.client.send(session, "still there?").await?;
-    ensure!(visitor.told.lock().holder(session) == Some(ann), "somebody else has it");
+    ensure!(visitor.told.lock().holder(session) == Some(ann), "the assignment changed");
     // Supervisors of the same site may close it.
-    sues.client.close_seen(session, seen).await?;
-    let is_closed =
-        |told: &Told| told.events.iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(());
-    visitor.wait("it is closed", is_closed).await
+    sue_console.client.close_seen(session, seen).await?;
+    let is_closed = |received: &Told| {
+        received.events.iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
+    };
+    visitor.wait("the conversation is closed", is_closed).await
 }
 
-async fn ann_of(desk: &Desk) -> anyhow::Result<String> {
-    let me = desk.done(&desk.anns, "GET", "/v1/me", None).await?;
+async fn ann_id(desk: &Desk) -> anyhow::Result<String> {
+    let me = desk.call_ok(&desk.ann_token, "GET", "/v1/me", None).await?;
     Ok(me["agent"]["agent"].as_str().context("no agent")?.to_owned())
 }
 
 #[tokio::test]
 async fn a_site_keeps_an_owner() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (olga, token) = person(&cluster, SITE, "olga", "owner").await?;
+    let (olga, token) = add_account(&cluster, SITE, "olga", "owner").await?;
     let addr = &cluster.node(1).client;
     let role = format!("/v1/agents/{olga}/role");
     let agent = format!("/v1/agents/{olga}");
-    let leaves = [
+    let demotions = [
         ("PUT", role.clone(), Some(json!({ "role": "admin" }))),
         ("PUT", format!("{agent}/suspended"), Some(json!({ "suspended": true }))),
         ("DELETE", agent, None),
     ];
-    for (method, path, body) in &leaves {
-        let answer = ask(addr, &token, method, path, body.as_ref()).await?;
+    for (method, path, body) in &demotions {
+        let response = call(addr, &token, method, path, body.as_ref()).await?;
         ensure!(
-            answer.status == 422 && answer.text().contains("must have an owner"),
+            response.status == 422 && response.text().contains("must have an owner"),
             "{method} {path}: {}",
-            answer.text()
+            response.text()
         );
     }
-    person(&cluster, SITE, "ned", "owner").await?;
-    let answer = ask(addr, &token, "PUT", &role, Some(&json!({ "role": "admin" }))).await?;
-    ensure!(answer.status == 200, "{}", answer.text());
+    add_account(&cluster, SITE, "ned", "owner").await?;
+    let response = call(addr, &token, "PUT", &role, Some(&json!({ "role": "admin" }))).await?;
+    ensure!(response.status == 200, "{}", response.text());
     Ok(())
 }

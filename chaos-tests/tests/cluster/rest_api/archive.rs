@@ -1,5 +1,6 @@
-//! Tests of the archive on real nodes. Archived conversations read as before while leaders die, and erased ones are deleted there.
-//! An archive that is not available does not hold up people who write.
+//! Tests of the archive on real nodes. Archived conversations read as before, even after failovers, and erased ones are
+//! deleted from it.
+//! An unavailable archive does not block new messages.
 
 use super::*;
 use proto::client::HistoryFrom;
@@ -9,48 +10,48 @@ use std::time::Duration;
 
 /// The length of a day for the archive, in seconds.
 const DAY_S: u64 = 2;
-/// Closed conversations. With so many, every shard has one.
-const TALKS: usize = 10;
+/// The number of closed conversations, which is enough for every shard to have one.
+const CLOSED_CHATS: usize = 10;
 /// The content of a file.
 const FILE: &[u8] = b"\x00 neither text nor an image";
-/// Long, because the archive begins its rounds at times of its own.
-pub(super) const MOVED_WITHIN: Duration = Duration::from_secs(120);
+/// This is long, because the archive starts its rounds on its own schedule.
+pub(super) const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A site whose conversations are closed, except for one.
 struct Desk {
     cluster: Cluster,
     owner: String,
     ann: Person,
-    anns: String,
-    talks: Vec<(SessionId, VisitorId, Person)>,
+    ann_token: String,
+    chats: Vec<(SessionId, VisitorId, Person)>,
 }
 
 impl Desk {
-    async fn start(place: &str) -> anyhow::Result<Desk> {
-        Self::start_of(3, place).await
+    async fn start(location: &str) -> anyhow::Result<Desk> {
+        Self::start_nodes(3, location).await
     }
 
-    async fn start_of(nodes: usize, place: &str) -> anyhow::Result<Desk> {
+    async fn start_nodes(nodes: usize, location: &str) -> anyhow::Result<Desk> {
         let day = DAY_S.to_string();
-        let cluster = Cluster::start_with(nodes, &["--retention-day-s", &day, "--archive", place]).await?;
-        let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-        let (_, anns) = person(&cluster, SITE, "ann", "agent").await?;
+        let cluster = Cluster::start_with(nodes, &["--retention-day-s", &day, "--archive", location]).await?;
+        let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+        let (_, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 1 % nodes).await?;
-        let mut desk = Desk { cluster, owner, ann, anns, talks: Vec::new() };
-        for nth in 0..=TALKS {
-            let talk = desk.talk(nth).await?;
-            desk.talks.push(talk);
+        let mut desk = Desk { cluster, owner, ann, ann_token, chats: Vec::new() };
+        for nth in 0..=CLOSED_CHATS {
+            let chat = desk.start_chat(nth).await?;
+            desk.chats.push(chat);
         }
-        for (session, ..) in &desk.talks[..TALKS] {
+        for (session, ..) in &desk.chats[..CLOSED_CHATS] {
             desk.ann.client.close(*session).await?;
         }
         Ok(desk)
     }
 
-    async fn talk(&self, nth: usize) -> anyhow::Result<(SessionId, VisitorId, Person)> {
+    async fn start_chat(&self, nth: usize) -> anyhow::Result<(SessionId, VisitorId, Person)> {
         let (new, visitor) = Person::visitor(&self.cluster, nth % self.cluster.members().count()).await?;
         visitor.client.send(new.session, format!("我想申请退款，订单号是 secret{nth}")).await?;
-        self.ann.wait("it is ann's", |told| told.holder(new.session)).await?;
+        self.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
         for n in 0..6 {
             self.ann.client.send(new.session, format!("您好，订单 {n} 正在处理，请稍等。One moment, please.")).await?;
             visitor.client.send(new.session, format!("Thank you, and where is parcel {n} of secret{nth}?")).await?;
@@ -58,9 +59,10 @@ impl Desk {
         Ok((new.session, new.visitor, visitor))
     }
 
-    /// Returns what one node gives out of a session, or `None` when it cannot answer just now.
+    /// Returns a session's events, transcript, export and search hits from one node, or `None` if it is unavailable at
+    /// the moment.
     async fn read(&self, node: u64, nth: usize) -> anyhow::Result<Option<Vec<String>>> {
-        let (session, visitor, _) = &self.talks[nth];
+        let (session, visitor, _) = &self.chats[nth];
         let mut all = Vec::new();
         for path in [
             format!("/v1/conversations/{session}/events?limit=200"),
@@ -68,58 +70,62 @@ impl Desk {
             format!("/v1/visitors/{visitor}/export"),
             format!("/v1/search?q=secret{nth}"),
         ] {
-            let answer = ask(&self.cluster.node(node).client, &self.owner, "GET", &path, None).await?;
-            match answer.status {
-                // The answer also says how far the index is behind, which differs each time.
-                200 if path.contains("search") => all.push(json_of(&answer)?["hits"].to_string()),
-                200 => all.push(String::from_utf8_lossy(&answer.body).into_owned()),
+            let response = call(&self.cluster.node(node).client, &self.owner, "GET", &path, None).await?;
+            match response.status {
+                // The response also reports how far the index is behind, which differs each time.
+                200 if path.contains("search") => all.push(json_of(&response)?["hits"].to_string()),
+                200 => all.push(String::from_utf8_lossy(&response.body).into_owned()),
                 503 => return Ok(None),
-                other => anyhow::bail!("{path}: {other} {}", answer.text()),
+                other => anyhow::bail!("{path}: {other} {}", response.text()),
             }
         }
         Ok(Some(all))
     }
 
-    /// Reads a session from every node. All must give the same.
+    /// Reads a session from every node, and checks that all return the same.
     async fn read_everywhere(&self, nth: usize) -> anyhow::Result<Vec<String>> {
         let seven_hits = |all: &Vec<String>| all[3].matches("\"seq\"").count() == 7;
         let mut known: Option<Vec<String>> = None;
         for node in 1..=3 {
-            let read = wait::until("all is found", MOVED_WITHIN, async || {
+            let read = wait::until("the search finds all messages", ARCHIVE_TIMEOUT, async || {
                 self.read(node, nth).await.ok().flatten().filter(seven_hits)
             });
             let read = read.await.with_context(|| format!("session {nth} at node {node}"))?;
-            ensure!(known.as_ref().is_none_or(|known| *known == read), "node {node} says {read:?}, not {known:?}");
+            ensure!(
+                known.as_ref().is_none_or(|known| *known == read),
+                "node {node} returned {read:?}, expected {known:?}"
+            );
             known = Some(read);
         }
-        known.context("there are nodes")
+        known.context("no nodes")
     }
 
-    /// Sends a file in an open conversation, and has files archived at once. Returns the file's path.
+    /// Sends a file in an open conversation, and configures files to be archived at once. Returns the file's path.
     async fn send_file(&self, nth: usize) -> anyhow::Result<String> {
-        let session = self.talks[nth].0;
+        let session = self.chats[nth].0;
         let path = format!("/v1/conversations/{session}/attachments?name=a.bin");
-        let told = super::attachments::uploaded(&self.cluster.node(1).client, &self.anns, &path, "", FILE).await?;
-        let id = super::attachments::id_of(&told)?;
+        let upload =
+            super::attachments::uploaded(&self.cluster.node(1).client, &self.ann_token, &path, "", FILE).await?;
+        let id = super::attachments::id_of(&upload)?;
         self.ann.client.send_files(session, "a file", vec![id]).await?;
         let body = json!({ "archive_files_after_hours": 0 });
-        done_by_any(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
+        call_ok(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
         Ok(format!("/v1/files/{session}/{id}"))
     }
 
     async fn archive_after(&self, days: u32) -> anyhow::Result<()> {
         let body = json!({ "archive_after_days": days });
-        let set = wait::until("it is set", SOON, async || {
-            let answer =
-                ask(&self.cluster.node(1).client, &self.owner, "PUT", "/v1/settings", Some(&body)).await.ok()?;
-            (answer.status == 200).then(|| json_of(&answer).ok()).flatten()
+        let set = wait::until("the setting is stored", SOON, async || {
+            let response =
+                call(&self.cluster.node(1).client, &self.owner, "PUT", "/v1/settings", Some(&body)).await.ok()?;
+            (response.status == 200).then(|| json_of(&response).ok()).flatten()
         });
         ensure!(set.await?["archive_after_days"] == days);
         Ok(())
     }
 }
 
-/// Returns the objects of a session below a directory.
+/// Returns the objects of a session under a directory.
 pub(super) fn objects_of(dir: &Path, session: SessionId) -> Vec<PathBuf> {
     files(dir).into_iter().filter(|path| path.to_string_lossy().contains(&session.to_string())).collect()
 }
@@ -136,84 +142,82 @@ pub(super) fn files(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-async fn until_moved(dir: &Path, sessions: &[SessionId]) -> anyhow::Result<()> {
+async fn wait_until_archived(dir: &Path, sessions: &[SessionId]) -> anyhow::Result<()> {
     let all = async || sessions.iter().all(|session| !objects_of(dir, *session).is_empty()).then_some(());
-    wait::until("all are moved", MOVED_WITHIN, all).await
+    wait::until("all sessions are archived", ARCHIVE_TIMEOUT, all).await
 }
 
-/// Creates a directory with the mark of an archive, as an operator does.
-pub(super) fn marked(dir: PathBuf) -> anyhow::Result<PathBuf> {
+/// Creates a directory with the archive's marker file, as an operator does.
+pub(super) fn create_archive(dir: PathBuf) -> anyhow::Result<PathBuf> {
     std::fs::create_dir(&dir)?;
     std::fs::write(dir.join("everdesk-archive"), "")?;
     Ok(dir)
 }
 
 #[tokio::test]
-async fn what_was_moved_to_the_archive_reads_as_before_at_every_node_whoever_dies_and_is_erased_there()
--> anyhow::Result<()> {
+async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
-    let dir = marked(home.path().join("archive"))?;
-    let mut desk = Desk::start(dir.to_str().context("a path")?).await?;
-    let sessions: Vec<SessionId> = desk.talks[..TALKS].iter().map(|(session, ..)| *session).collect();
+    let dir = create_archive(home.path().join("archive"))?;
+    let mut desk = Desk::start(dir.to_str().context("the path is not UTF-8")?).await?;
+    let sessions: Vec<SessionId> = desk.chats[..CLOSED_CHATS].iter().map(|(session, ..)| *session).collect();
     let mut before = Vec::new();
-    for nth in 0..TALKS {
+    for nth in 0..CLOSED_CHATS {
         before.push(desk.read_everywhere(nth).await?);
     }
     desk.archive_after(1).await?;
-    // Leaders die while conversations are moved.
+    // Kill leaders while conversations are being archived.
     for nth in [0, 3, 6] {
         tokio::time::sleep(Duration::from_millis(700)).await;
         let leader = desk.cluster.leader_of(sessions[nth]).await.unwrap_or(2);
         desk.cluster.kill(leader);
         desk.cluster.restart(&[leader]).await?;
     }
-    until_moved(&dir, &sessions).await?;
-    ensure!(objects_of(&dir, desk.talks[TALKS].0).is_empty(), "one is open");
+    wait_until_archived(&dir, &sessions).await?;
+    ensure!(objects_of(&dir, desk.chats[CLOSED_CHATS].0).is_empty(), "an open conversation was archived");
     for (nth, before) in before.iter().enumerate() {
         let now = desk.read_everywhere(nth).await?;
         ensure!(now == *before, "session {nth}: {now:?}, not {before:?}");
     }
-    // An interrupted move may leave objects that nothing refers to. They are deleted, so that each session has one object.
-    let one_each = wait::until("what is left over goes", MOVED_WITHIN, async || {
+    // An interrupted move may leave unreferenced objects. They are deleted, so that each session has one object.
+    let one_each = wait::until("unreferenced objects are deleted", ARCHIVE_TIMEOUT, async || {
         sessions.iter().all(|session| objects_of(&dir, *session).len() == 1).then_some(())
     });
     one_each.await?;
 
-    // An erased visitor's conversation is deleted in the archive too.
-    let (erased, visitor, _) = &desk.talks[2];
-    let gone = wait::until("it is erased", SOON, async || {
+    // An erased visitor's conversation is deleted from the archive too.
+    let (erased, visitor, _) = &desk.chats[2];
+    let gone = wait::until("the visitor is erased", SOON, async || {
         let path = format!("/v1/visitors/{visitor}");
-        let answer = ask(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
-        (answer.status == 200).then_some(())
+        let response = call(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
+        (response.status == 200).then_some(())
     });
     gone.await?;
     let empty = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", MOVED_WITHIN, empty).await?;
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await?;
     let path = format!("/v1/conversations/{erased}/events?limit=200");
-    let answer = ask(&desk.cluster.node(1).client, &desk.owner, "GET", &path, None).await?;
-    ensure!(answer.status == 200 && !answer.text().contains("secret2"), "{}", answer.text());
+    let response = call(&desk.cluster.node(1).client, &desk.owner, "GET", &path, None).await?;
+    ensure!(response.status == 200 && !response.text().contains("secret2"), "{}", response.text());
 
-    // A visitor comes back, and the session continues behind its last event.
-    let (session, _, visitor) = &desk.talks[4];
+    // A visitor returns, and the session continues after its last event.
+    let (session, _, visitor) = &desk.chats[4];
     visitor.client.send(*session, "back again").await?;
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
-    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "no gap: {seen:?}");
+    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap: {seen:?}");
     ensure!(format!("{seen:?}").contains("parcel 5 of secret4"), "{seen:?}");
     Ok(())
 }
 
 #[tokio::test]
-async fn while_the_archive_is_away_people_talk_and_its_readers_are_told_and_erasure_follows_later() -> anyhow::Result<()>
-{
+async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
-    let (dir, away) = (marked(home.path().join("archive"))?, home.path().join("away"));
-    let mut desk = Desk::start(dir.to_str().context("a path")?).await?;
-    let sessions: Vec<SessionId> = desk.talks[..TALKS].iter().map(|(session, ..)| *session).collect();
+    let (dir, away) = (create_archive(home.path().join("archive"))?, home.path().join("away"));
+    let mut desk = Desk::start(dir.to_str().context("the path is not UTF-8")?).await?;
+    let sessions: Vec<SessionId> = desk.chats[..CLOSED_CHATS].iter().map(|(session, ..)| *session).collect();
     let before = desk.read_everywhere(1).await?;
     desk.archive_after(1).await?;
-    until_moved(&dir, &sessions).await?;
-    // The archive goes away once its objects are in use. The nodes are restarted, so that none has an object in memory.
-    wait::until("they are named", MOVED_WITHIN, async || {
+    wait_until_archived(&dir, &sessions).await?;
+    // Remove the archive once its objects are in use, and restart the nodes so that none has an object cached.
+    wait::until("the archived session is readable", ARCHIVE_TIMEOUT, async || {
         desk.read(1, 1).await.ok().flatten().filter(|now| *now == before)
     })
     .await?;
@@ -224,33 +228,35 @@ async fn while_the_archive_is_away_people_talk_and_its_readers_are_told_and_eras
     }
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[1]);
     for node in 1..=3 {
-        let told = wait::until("it says so", SOON, async || {
-            let answer = ask(&desk.cluster.node(node).client, &desk.owner, "GET", &path, None).await.ok()?;
-            answer.text().contains("in the archive").then_some(answer.status)
+        let status = wait::until("the node reports the archive outage", SOON, async || {
+            let response = call(&desk.cluster.node(node).client, &desk.owner, "GET", &path, None).await.ok()?;
+            response.text().contains("in the archive").then_some(response.status)
         });
-        ensure!(told.await? == 503);
+        ensure!(status.await? == 503);
     }
-    // People who write do not notice it, neither in an open conversation nor in an archived one.
-    let (open, _, visitor) = &desk.talks[TALKS];
+    // Sending still works, both in an open conversation and in an archived one.
+    let (open, _, visitor) = &desk.chats[CLOSED_CHATS];
     visitor.client.send(*open, "still here").await?;
     desk.ann.client.send(*open, "so am I").await?;
-    let (old, _, visitor) = &desk.talks[3];
+    let (old, _, visitor) = &desk.chats[3];
     visitor.client.send(*old, "back again").await?;
     // Erasing needs no access to the objects. They are deleted when the archive is back.
-    let (erased, of_it, _) = &desk.talks[1];
-    let gone = wait::until("it is erased", SOON, async || {
-        let path = format!("/v1/visitors/{of_it}");
-        let answer = ask(&desk.cluster.node(2).client, &desk.owner, "DELETE", &path, None).await.ok()?;
-        (answer.status == 200).then_some(())
+    let (erased, erased_visitor, _) = &desk.chats[1];
+    let gone = wait::until("the visitor is erased", SOON, async || {
+        let path = format!("/v1/visitors/{erased_visitor}");
+        let response = call(&desk.cluster.node(2).client, &desk.owner, "DELETE", &path, None).await.ok()?;
+        (response.status == 200).then_some(())
     });
     gone.await?;
     ensure!(!objects_of(&away, *erased).is_empty());
-    // Replaces whatever is in its place now by the archive.
+    // Put the archive back, replacing whatever is at its path.
     drop(std::fs::remove_dir_all(&dir));
     std::fs::rename(&away, &dir)?;
     let empty = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", MOVED_WITHIN, empty).await?;
-    let read = wait::until("the others are read again", MOVED_WITHIN, async || desk.read(3, 5).await.ok().flatten());
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await?;
+    let read = wait::until("other sessions are readable again", ARCHIVE_TIMEOUT, async || {
+        desk.read(3, 5).await.ok().flatten()
+    });
     ensure!(read.await?[0].contains("parcel 5 of secret5"));
     Ok(())
 }
@@ -258,45 +264,47 @@ async fn while_the_archive_is_away_people_talk_and_its_readers_are_told_and_eras
 #[tokio::test]
 async fn a_lost_object_holds_up_neither_the_search_nor_the_readers_of_others() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
-    let dir = marked(home.path().join("archive"))?;
-    let mut desk = Desk::start_of(1, dir.to_str().context("a path")?).await?;
-    let sessions: Vec<SessionId> = desk.talks[..TALKS].iter().map(|(session, ..)| *session).collect();
+    let dir = create_archive(home.path().join("archive"))?;
+    let mut desk = Desk::start_nodes(1, dir.to_str().context("the path is not UTF-8")?).await?;
+    let sessions: Vec<SessionId> = desk.chats[..CLOSED_CHATS].iter().map(|(session, ..)| *session).collect();
     desk.archive_after(1).await?;
-    until_moved(&dir, &sessions).await?;
+    wait_until_archived(&dir, &sessions).await?;
     // An object is written before the session refers to it.
-    let referred = wait::until("all sessions refer to one object each", MOVED_WITHIN, async || {
+    let referred = wait::until("all sessions refer to one object each", ARCHIVE_TIMEOUT, async || {
         let moved = desk.cluster.figure(1, "chat_archive_moved_total").await.ok()?;
-        (moved >= TALKS as f64 && sessions.iter().all(|session| objects_of(&dir, *session).len() == 1)).then_some(())
+        (moved >= CLOSED_CHATS as f64 && sessions.iter().all(|session| objects_of(&dir, *session).len() == 1))
+            .then_some(())
     });
     referred.await?;
-    // Without its index, the node has to read all words again, and one object is missing.
+    // Without its index, the node has to reindex all texts while one object is missing.
     desk.cluster.kill(1);
     for object in objects_of(&dir, sessions[2]) {
         std::fs::remove_file(object)?;
     }
     std::fs::remove_dir_all(desk.cluster.node(1).data_dir.join("search"))?;
     desk.cluster.restart(&[1]).await?;
-    for nth in [0, 1, 3, TALKS - 1] {
-        let found = wait::until("it is found again", MOVED_WITHIN, async || {
+    for nth in [0, 1, 3, CLOSED_CHATS - 1] {
+        let found = wait::until("the session is indexed again", ARCHIVE_TIMEOUT, async || {
             desk.read(1, nth).await.ok().flatten().filter(|read| read[3].matches("\"seq\"").count() == 7)
         });
         found.await.with_context(|| format!("session {nth}"))?;
     }
-    let at = &desk.cluster.node(1).client;
-    // The index may still have its texts: it began to read before the node had applied the last entries of its log again.
-    let hits = ask(at, &desk.owner, "GET", "/v1/search?q=secret2", None).await?;
+    let addr = &desk.cluster.node(1).client;
+    // The index may still have the lost texts, because indexing began before the node had reapplied the last entries of
+    // its log.
+    let hits = call(addr, &desk.owner, "GET", "/v1/search?q=secret2", None).await?;
     ensure!(hits.status == 200, "{}", hits.text());
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[2]);
-    ensure!(ask(at, &desk.owner, "GET", &path, None).await?.status == 503, "people are told that it is away");
-    ensure!(desk.cluster.figure(1, "chat_archive_lost_total").await? == 1.0, "it is told once");
+    ensure!(call(addr, &desk.owner, "GET", &path, None).await?.status == 503, "a lost object must return 503");
+    ensure!(desk.cluster.figure(1, "chat_archive_lost_total").await? == 1.0, "the loss must be counted once");
     Ok(())
 }
 
 /// Returns the names of all objects in a store that needs no signature.
-async fn stored() -> anyhow::Result<String> {
-    let endpoint = std::env::var("AWS_ENDPOINT_URL").context("where the store is")?;
+async fn list_s3_objects() -> anyhow::Result<String> {
+    let endpoint = std::env::var("AWS_ENDPOINT_URL").context("AWS_ENDPOINT_URL is not set")?;
     let addr = endpoint.trim_start_matches("http://");
-    Ok(ask(addr, "", "GET", "/desk?list-type=2&prefix=archive/", None).await?.text())
+    Ok(call(addr, "", "GET", "/desk?list-type=2&prefix=archive/", None).await?.text())
 }
 
 #[tokio::test]
@@ -307,16 +315,16 @@ async fn old_conversations_and_files_go_to_an_s3_compatible_store_and_are_read_a
         return Ok(());
     }
     let mut desk = Desk::start("s3://desk/archive").await?;
-    let sessions: Vec<SessionId> = desk.talks[..TALKS].iter().map(|(session, ..)| *session).collect();
+    let sessions: Vec<SessionId> = desk.chats[..CLOSED_CHATS].iter().map(|(session, ..)| *session).collect();
     let before = desk.read_everywhere(6).await?;
-    let file = desk.send_file(TALKS).await?;
+    let file = desk.send_file(CLOSED_CHATS).await?;
     desk.archive_after(1).await?;
     let all = async || {
-        let names = stored().await.ok()?;
+        let names = list_s3_objects().await.ok()?;
         let has = |session: SessionId| names.contains(&session.to_string());
-        (sessions.iter().all(|session| has(*session)) && has(desk.talks[TALKS].0)).then_some(())
+        (sessions.iter().all(|session| has(*session)) && has(desk.chats[CLOSED_CHATS].0)).then_some(())
     };
-    wait::until("all are in the store", MOVED_WITHIN, all).await?;
+    wait::until("all are in the store", ARCHIVE_TIMEOUT, all).await?;
     for node in 1..=3 {
         desk.cluster.kill(node);
         desk.cluster.restart(&[node]).await?;
@@ -324,18 +332,18 @@ async fn old_conversations_and_files_go_to_an_s3_compatible_store_and_are_read_a
     ensure!(desk.read_everywhere(6).await? == before);
     for node in 1..=3 {
         let read = wait::until("the file is read", SOON, async || {
-            super::attachments::get(&desk.cluster.node(node).client, &desk.anns, &file).await.ok()
+            super::attachments::get(&desk.cluster.node(node).client, &desk.ann_token, &file).await.ok()
         });
         let read = read.await?;
         ensure!(read.status == 200 && read.body == FILE, "{}", read.status);
     }
-    let (erased, visitor, _) = &desk.talks[6];
-    let gone = wait::until("it is erased", SOON, async || {
+    let (erased, visitor, _) = &desk.chats[6];
+    let gone = wait::until("the visitor is erased", SOON, async || {
         let path = format!("/v1/visitors/{visitor}");
-        let answer = ask(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
-        (answer.status == 200).then_some(())
+        let response = call(&desk.cluster.node(3).client, &desk.owner, "DELETE", &path, None).await.ok()?;
+        (response.status == 200).then_some(())
     });
     gone.await?;
-    let empty = async || (!stored().await.ok()?.contains(&erased.to_string())).then_some(());
-    wait::until("its object is deleted", MOVED_WITHIN, empty).await
+    let empty = async || (!list_s3_objects().await.ok()?.contains(&erased.to_string())).then_some(());
+    wait::until("its object is deleted", ARCHIVE_TIMEOUT, empty).await
 }

@@ -1,7 +1,8 @@
-//! Tests of archived files on real nodes. They read as before while leaders die, and recalled or erased ones are deleted in the archive.
-//! An archive that is not available holds up only those who read from it.
+//! Tests of archived files on real nodes. They read as before, even after failovers, and recalled or erased ones are
+//! deleted from the archive.
+//! An unavailable archive affects only the requests that read from it.
 
-use super::archive::{MOVED_WITHIN, files, marked, objects_of};
+use super::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
 use super::attachments::{get, id_of, noise, png, uploaded};
 use super::*;
 use chaos_tests::http::header;
@@ -11,7 +12,7 @@ use proto::model::action::Act;
 use std::path::{Path, PathBuf};
 
 /// One visitor with an open conversation.
-struct Talk {
+struct Chat {
     session: SessionId,
     visitor: VisitorId,
     token: String,
@@ -25,29 +26,29 @@ struct Desk {
     dir: PathBuf,
 }
 
-/// The parts of an answer that must stay the same.
+/// The parts of a response that must stay the same.
 #[derive(Debug, PartialEq)]
-struct Given {
+struct Download {
     headers: Vec<Option<String>>,
     body: Vec<u8>,
 }
 
 impl Desk {
     async fn start(nodes: usize, home: &Path) -> anyhow::Result<Desk> {
-        let dir = marked(home.join("archive"))?;
-        let place = dir.to_str().context("a path")?;
-        let cluster = Cluster::start_with(nodes, &["--retention-day-s", "2", "--archive", place]).await?;
-        let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-        person(&cluster, SITE, "ann", "agent").await?;
+        let dir = create_archive(home.join("archive"))?;
+        let location = dir.to_str().context("the path is not UTF-8")?;
+        let cluster = Cluster::start_with(nodes, &["--retention-day-s", "2", "--archive", location]).await?;
+        let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+        add_account(&cluster, SITE, "ann", "agent").await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
         Ok(Desk { cluster, owner, ann, dir })
     }
 
-    async fn talk(&self, nth: usize) -> anyhow::Result<Talk> {
+    async fn start_chat(&self, nth: usize) -> anyhow::Result<Chat> {
         let (new, person) = Person::visitor(&self.cluster, nth).await?;
         person.client.send(new.session, "hello").await?;
-        self.ann.wait("it is ann's", |told| told.holder(new.session)).await?;
-        Ok(Talk { session: new.session, visitor: new.visitor, token: new.token, person })
+        self.ann.wait("ann is assigned", |status| status.holder(new.session)).await?;
+        Ok(Chat { session: new.session, visitor: new.visitor, token: new.token, person })
     }
 
     fn addr(&self, node: u64) -> &str {
@@ -56,34 +57,34 @@ impl Desk {
 
     async fn move_files_after(&self, hours: Value) -> anyhow::Result<()> {
         let body = json!({ "archive_files_after_hours": hours });
-        let set = done_by_any(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
+        let set = call_ok(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
         ensure!(set["archive_files_after_hours"] == hours, "{set}");
         Ok(())
     }
 
     /// Uploads a file and sends a message with it.
-    async fn send(&self, talk: &Talk, name: &str, bytes: &[u8]) -> anyhow::Result<(AttachmentId, u64)> {
+    async fn send(&self, chat: &Chat, name: &str, bytes: &[u8]) -> anyhow::Result<(AttachmentId, u64)> {
         let path = format!("/v1/attachments?name={name}");
-        let id = id_of(&uploaded(self.addr(1), &talk.token, &path, "", bytes).await?)?;
-        let ack = talk.person.client.send_files(talk.session, name, vec![id]).await?;
+        let id = id_of(&uploaded(self.addr(1), &chat.token, &path, "", bytes).await?)?;
+        let ack = chat.person.client.send_files(chat.session, name, vec![id]).await?;
         Ok((id, ack.seq))
     }
 
-    async fn given(&self, node: u64, path: &str) -> anyhow::Result<Given> {
-        let answer = wait::until("it is read", SOON, async || {
-            get(self.addr(node), &self.owner, path).await.ok().filter(|answer| answer.status != 503)
+    async fn download(&self, node: u64, path: &str) -> anyhow::Result<Download> {
+        let response = wait::until("the file is downloaded", SOON, async || {
+            get(self.addr(node), &self.owner, path).await.ok().filter(|response| response.status != 503)
         });
-        let answer = answer.await?;
-        ensure!(answer.status == 200, "{path} at n{node}: {} {}", answer.status, answer.text());
+        let response = response.await?;
+        ensure!(response.status == 200, "{path} at n{node}: {} {}", response.status, response.text());
         let names =
             ["content-type", "content-length", "content-disposition", "cache-control", "content-security-policy"];
-        let headers = names.iter().map(|name| header(&answer.head, name).map(str::to_owned)).collect();
-        Ok(Given { headers, body: answer.body })
+        let headers = names.iter().map(|name| header(&response.head, name).map(str::to_owned)).collect();
+        Ok(Download { headers, body: response.body })
     }
 
-    /// Waits until the nodes have moved this many files. A node that was restarted counts anew.
-    async fn until_moved(&self, files: f64) -> anyhow::Result<()> {
-        let moved = wait::until("the files are moved", MOVED_WITHIN, async || {
+    /// Waits until the nodes have archived this many files. A node's counter resets when it restarts.
+    async fn wait_until_archived(&self, files: f64) -> anyhow::Result<()> {
+        let moved = wait::until("the files are moved", ARCHIVE_TIMEOUT, async || {
             let mut sum = 0.0;
             for node in self.cluster.members() {
                 sum += self.cluster.figure(node.number, "chat_archive_files_moved_total").await.ok()?;
@@ -93,18 +94,17 @@ impl Desk {
         moved.await
     }
 
-    async fn until_gone(&self, session: SessionId, left: usize) -> anyhow::Result<()> {
+    async fn wait_for_objects(&self, session: SessionId, left: usize) -> anyhow::Result<()> {
         let gone = async || (objects_of(&self.dir, session).len() == left).then_some(());
-        wait::until("the objects are deleted", MOVED_WITHIN, gone).await
+        wait::until("the objects are deleted", ARCHIVE_TIMEOUT, gone).await
     }
 }
 
 #[tokio::test]
-async fn files_in_the_archive_read_as_before_at_every_node_whoever_dies_and_are_recalled_and_erased_there()
--> anyhow::Result<()> {
+async fn archived_files_survive_a_failover_and_can_be_deleted() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let mut desk = Desk::start(3, home.path()).await?;
-    let (one, two) = (desk.talk(0).await?, desk.talk(1).await?);
+    let (one, two) = (desk.start_chat(0).await?, desk.start_chat(1).await?);
     let large = noise(9, (3 << 20) + 4_321);
     let (image, _) = desk.send(&one, "image.png", &png(400, 300)).await?;
     let (dump, _) = desk.send(&one, "dump.bin", &large).await?;
@@ -118,92 +118,92 @@ async fn files_in_the_archive_read_as_before_at_every_node_whoever_dies_and_are_
     ];
     let mut before = Vec::new();
     for path in &paths {
-        before.push(desk.given(1, path).await?);
+        before.push(desk.download(1, path).await?);
     }
     ensure!(before[3].body == large);
-    ensure!(files(&desk.dir).len() == 1, "nobody has asked for that");
+    ensure!(files(&desk.dir).len() == 1, "files were archived although archiving is off");
     desk.move_files_after(json!(0)).await?;
-    desk.until_moved(3.0).await?;
+    desk.wait_until_archived(3.0).await?;
     ensure!(objects_of(&desk.dir, one.session).len() == 3, "an image, its thumbnail, and a file");
     ensure!(objects_of(&desk.dir, two.session).len() == 1);
     for node in 1..=3 {
         for (path, before) in paths.iter().zip(&before) {
-            ensure!(desk.given(node, path).await? == *before, "{path} at n{node} is not as before");
+            ensure!(desk.download(node, path).await? == *before, "{path} on n{node} has changed");
         }
     }
-    // The session is open. The next leader knows where the bytes are.
+    // The session is open, and the next leader must know where the bytes are.
     let leader = desk.cluster.leader_of(one.session).await?;
     desk.cluster.kill(leader);
     let other = leader % 3 + 1;
     for (path, before) in paths.iter().zip(&before) {
-        ensure!(desk.given(other, path).await? == *before, "{path} is not as before");
+        ensure!(desk.download(other, path).await? == *before, "{path} has changed");
     }
     desk.cluster.restart(&[leader]).await?;
-    // A recalled file is deleted in the archive, and the others stay.
+    // A recalled file is deleted from the archive, and the others stay.
     let (wrong, seq) = desk.send(&one, "wrong.bin", &noise(5, 70_000)).await?;
-    let there = wait::until("it is moved", MOVED_WITHIN, async || {
+    let archived = wait::until("the file is archived", ARCHIVE_TIMEOUT, async || {
         (objects_of(&desk.dir, one.session).len() == 4).then_some(())
     });
-    there.await?;
+    archived.await?;
     one.person.client.act(one.session, Act::Recall { seq }).await?;
-    desk.until_gone(one.session, 3).await?;
+    desk.wait_for_objects(one.session, 3).await?;
     let path = format!("/v1/files/{}/{wrong}", one.session);
     for node in 1..=3 {
         let status = get(desk.addr(node), &desk.owner, &path).await?.status;
-        ensure!(status == 404, "it was taken back: {status}");
+        ensure!(status == 404, "a recalled file returned {status}");
     }
     // The files of an erased visitor are deleted too.
     desk.ann.client.close(two.session).await?;
     let erase = format!("/v1/visitors/{}", two.visitor);
     let erased = wait::until("the visitor is erased", SOON, async || {
-        let answer = ask(desk.addr(2), &desk.owner, "DELETE", &erase, None).await.ok()?;
-        (answer.status == 200).then_some(())
+        let response = call(desk.addr(2), &desk.owner, "DELETE", &erase, None).await.ok()?;
+        (response.status == 200).then_some(())
     });
     erased.await?;
-    desk.until_gone(two.session, 0).await?;
+    desk.wait_for_objects(two.session, 0).await?;
     ensure!(get(desk.addr(3), &desk.owner, &paths[4]).await?.status == 404);
-    ensure!(desk.given(other, &paths[3]).await? == before[3]);
+    ensure!(desk.download(other, &paths[3]).await? == before[3]);
     check_same_state(&desk.cluster).await
 }
 
 #[tokio::test]
-async fn while_the_place_of_files_is_away_people_go_on_sending_some_and_its_readers_are_told() -> anyhow::Result<()> {
+async fn archive_outage_fails_downloads_but_not_uploads() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let away = home.path().join("away");
     let mut desk = Desk::start(1, home.path()).await?;
-    let talk = desk.talk(0).await?;
-    let (first, _) = desk.send(&talk, "first.bin", &noise(1, 300_000)).await?;
+    let chat = desk.start_chat(0).await?;
+    let (first, _) = desk.send(&chat, "first.bin", &noise(1, 300_000)).await?;
     desk.move_files_after(json!(0)).await?;
-    desk.until_moved(1.0).await?;
+    desk.wait_until_archived(1.0).await?;
     std::fs::rename(&desk.dir, &away)?;
-    // After a restart the node has no file in memory, and the rows with the bytes are gone.
+    // After a restart the node has no file cached, and the rows with the bytes are gone.
     desk.cluster.kill(1);
     desk.cluster.restart(&[1]).await?;
-    let path = |id: AttachmentId| format!("/v1/files/{}/{id}", talk.session);
-    let told = wait::until("it says so", SOON, async || {
-        let answer = get(desk.addr(1), &desk.owner, &path(first)).await.ok()?;
-        answer.text().contains("in the archive").then_some(answer.status)
+    let path = |id: AttachmentId| format!("/v1/files/{}/{id}", chat.session);
+    let status = wait::until("the node reports the archive outage", SOON, async || {
+        let response = get(desk.addr(1), &desk.owner, &path(first)).await.ok()?;
+        response.text().contains("in the archive").then_some(response.status)
     });
-    ensure!(told.await? == 503);
-    let (second, _) = desk.send(&talk, "second.bin", &noise(2, 300_000)).await?;
-    desk.ann.client.send(talk.session, "got it").await?;
-    ensure!(desk.given(1, &path(second)).await?.body == noise(2, 300_000), "it is in the shard");
-    // A directory in the archive's place has no mark, so the node writes nothing there.
+    ensure!(status.await? == 503);
+    let (second, _) = desk.send(&chat, "second.bin", &noise(2, 300_000)).await?;
+    desk.ann.client.send(chat.session, "got it").await?;
+    ensure!(desk.download(1, &path(second)).await?.body == noise(2, 300_000), "the file must be served from the shard");
+    // A new directory at the archive's path has no marker file, so the node writes nothing there.
     ensure!(files(&desk.dir).is_empty());
     drop(std::fs::remove_dir_all(&desk.dir));
     std::fs::rename(&away, &desk.dir)?;
-    let all = wait::until("the second one is moved, too", MOVED_WITHIN, async || {
-        (objects_of(&desk.dir, talk.session).len() == 2).then_some(())
+    let all = wait::until("the second file is archived too", ARCHIVE_TIMEOUT, async || {
+        (objects_of(&desk.dir, chat.session).len() == 2).then_some(())
     });
     all.await?;
-    desk.until_moved(1.0).await?;
+    desk.wait_until_archived(1.0).await?;
     for (id, seed) in [(first, 1), (second, 2)] {
-        ensure!(desk.given(1, &path(id)).await?.body == noise(seed, 300_000));
+        ensure!(desk.download(1, &path(id)).await?.body == noise(seed, 300_000));
     }
     // When archiving is switched off, new files stay in the shard, and archived ones can still be read.
     desk.move_files_after(Value::Null).await?;
-    let (third, _) = desk.send(&talk, "third.bin", b"three").await?;
-    ensure!(desk.given(1, &path(third)).await?.body == b"three");
-    ensure!(desk.given(1, &path(first)).await?.body == noise(1, 300_000));
+    let (third, _) = desk.send(&chat, "third.bin", b"three").await?;
+    ensure!(desk.download(1, &path(third)).await?.body == b"three");
+    ensure!(desk.download(1, &path(first)).await?.body == noise(1, 300_000));
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! Tests of attachments on real nodes, some of which die: an uploaded file is there at every node, byte for byte, and only for those who may read it.
+//! Tests of attachments on real nodes, some of which are killed. An uploaded file is available unchanged on every node,
+//! and only to authorized readers.
 
 use super::*;
 use chaos_tests::http::{Connection, header};
@@ -30,7 +31,7 @@ fn crc32(bytes: &[u8]) -> u32 {
     })
 }
 
-/// Returns a grey PNG with a comment that says where it was taken.
+/// Returns a gray PNG with a comment that contains a location.
 pub(super) fn png(width: u32, height: u32) -> Vec<u8> {
     let part = |kind: &[u8], body: &[u8]| {
         let both = [kind, body].concat();
@@ -52,8 +53,8 @@ pub(super) fn png(width: u32, height: u32) -> Vec<u8> {
         (a, (a + b) % 65_521)
     });
     packed.extend((b << 16 | a).to_be_bytes());
-    let place = part(b"tEXt", b"Comment\0taken at 52.52N 13.40E");
-    [b"\x89PNG\r\n\x1a\n", &part(b"IHDR", &head)[..], &place, &part(b"IDAT", &packed), &part(b"IEND", b"")].concat()
+    let location = part(b"tEXt", b"Comment\0taken at 52.52N 13.40E");
+    [b"\x89PNG\r\n\x1a\n", &part(b"IHDR", &head)[..], &location, &part(b"IDAT", &packed), &part(b"IEND", b"")].concat()
 }
 
 pub(super) async fn get(addr: &str, token: &str, path: &str) -> anyhow::Result<Answer> {
@@ -79,51 +80,51 @@ async fn upload(addr: &str, token: &str, path: &str, key: &str, bytes: &[u8]) ->
 pub(super) async fn upload_status(cluster: &Cluster, token: &str, name: &str) -> anyhow::Result<u16> {
     let path = format!("/v1/attachments?name={}", name.replace(' ', "%20"));
     let addr = &cluster.node(1).client;
-    let answered = wait::until("the upload is answered", SOON, async || {
+    let result = wait::until("the upload gets a response", SOON, async || {
         let status = upload(addr, token, &path, "", b"some text").await.ok()?.status;
         (status != 503).then_some(status)
     });
-    answered.await
+    result.await
 }
 
-/// Uploads a file, and repeats that until it is answered.
+/// Uploads a file, and retries until a node responds.
 pub(super) async fn uploaded(addr: &str, token: &str, path: &str, key: &str, bytes: &[u8]) -> anyhow::Result<Value> {
-    let done = wait::until("the upload is answered", Duration::from_secs(60), async || {
-        upload(addr, token, path, key, bytes).await.ok().filter(|answer| answer.status != 503)
+    let done = wait::until("the upload gets a response", Duration::from_secs(60), async || {
+        upload(addr, token, path, key, bytes).await.ok().filter(|response| response.status != 503)
     });
-    let answer = done.await?;
-    ensure!(answer.status == 200, "{path}: {} {}", answer.status, answer.text());
-    json_of(&answer)
+    let response = done.await?;
+    ensure!(response.status == 200, "{path}: {} {}", response.status, response.text());
+    json_of(&response)
 }
 
-pub(super) fn id_of(told: &Value) -> anyhow::Result<AttachmentId> {
-    told["id"].as_str().and_then(|id| id.parse().ok()).with_context(|| format!("no id in {told}"))
+pub(super) fn id_of(upload: &Value) -> anyhow::Result<AttachmentId> {
+    upload["id"].as_str().and_then(|id| id.parse().ok()).with_context(|| format!("no id in {upload}"))
 }
 
-/// A visitor and ann, who has the conversation.
-struct Talk {
+/// A visitor and ann, who is assigned to the conversation.
+struct Chat {
     cluster: Cluster,
     session: SessionId,
-    visitors: String,
+    visitor_token: String,
     visitor: Person,
-    /// The visitor's other window, at the same node.
+    /// The visitor's other window, on the same node.
     window: Person,
-    anns: String,
-    at_desk: Person,
+    ann_token: String,
+    console: Person,
 }
 
-impl Talk {
-    async fn start() -> anyhow::Result<Talk> {
+impl Chat {
+    async fn start() -> anyhow::Result<Chat> {
         let cluster = Cluster::start(3).await?;
-        let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
-        let (_, at_desk) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
+        let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+        let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
         let (new, visitor) = Person::visitor(&cluster, 2).await?;
         let session = new.session;
         let nodes = cluster.clients_from(2);
         let window = Person::start(Config::new(nodes, new.token.clone(), Party::Visitor(new.visitor)));
         visitor.client.send(session, "something is broken").await?;
-        at_desk.wait("it is ann's", |told| (told.holder(session) == Some(ann)).then_some(())).await?;
-        Ok(Talk { cluster, session, visitors: new.token, visitor, window, anns, at_desk })
+        console.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        Ok(Chat { cluster, session, visitor_token: new.token, visitor, window, ann_token, console })
     }
 
     fn addr(&self, node: u64) -> &str {
@@ -137,35 +138,36 @@ impl Talk {
 
     async fn leader(&self) -> anyhow::Result<u64> {
         let path = format!("/admin/v1/shards/g{}", self.shard().await?);
-        let view = operate(&self.cluster, "GET", &path, &json!({})).await?;
+        let view = admin_call(&self.cluster, "GET", &path, &json!({})).await?;
         Ok(view["leader"].as_str().context("no leader")?.trim_start_matches('n').parse()?)
     }
 
-    /// The leader dies while parts of a large file are uploaded. The upload succeeds all the same, and so does its repetition with the same key.
-    async fn large_file_while_the_leader_dies(&mut self, bytes: &[u8]) -> anyhow::Result<Value> {
+    /// Kills the leader while parts of a large file are uploaded. The upload must still succeed, and so must a retry
+    /// with the same key.
+    async fn upload_during_failover(&mut self, bytes: &[u8]) -> anyhow::Result<Value> {
         let (leader, shard) = (self.leader().await?, self.shard().await?);
         let others: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
-        let (addr, again_at) = (self.addr(others[0]).to_owned(), self.addr(others[1]).to_owned());
-        let (token, path) = (self.visitors.clone(), "/v1/attachments?name=dump.bin");
+        let (addr, retry_addr) = (self.addr(others[0]).to_owned(), self.addr(others[1]).to_owned());
+        let (token, path) = (self.visitor_token.clone(), "/v1/attachments?name=dump.bin");
         let first = self.applied(leader, shard).await?;
-        let death = async {
-            let some = wait::until("some pieces are there", SOON, async || {
+        let kill = async {
+            let some = wait::until("some parts are stored", SOON, async || {
                 self.applied(leader, shard).await.ok().filter(|applied| *applied > first + 7)
             });
             let applied = some.await?;
             self.cluster.kill(leader);
             anyhow::Ok(applied - first)
         };
-        let (told, pieces) = tokio::join!(uploaded(&addr, &token, path, "k-large", bytes), death);
-        let (told, pieces) = (told?, pieces?);
-        ensure!(pieces <= bytes.len() as u64 >> 18, "the last piece was there before the leader died");
+        let (file, pieces) = tokio::join!(uploaded(&addr, &token, path, "k-large", bytes), kill);
+        let (file, pieces) = (file?, pieces?);
+        ensure!(pieces <= bytes.len() as u64 >> 18, "the last part was stored before the leader was killed");
         println!("n{leader} died after {pieces} of {} commands", bytes.len() / (256 << 10) + 2);
         self.cluster.restart(&[leader]).await?;
-        let again = uploaded(&again_at, &token, path, "k-large", bytes).await?;
-        ensure!(again["id"] == told["id"], "{again} {told}");
-        let other = upload(&again_at, &token, path, "k-large", b"another file").await?;
+        let again = uploaded(&retry_addr, &token, path, "k-large", bytes).await?;
+        ensure!(again["id"] == file["id"], "{again} {file}");
+        let other = upload(&retry_addr, &token, path, "k-large", b"another file").await?;
         ensure!(other.status == 422 && other.text().contains("key-reused"), "{}", other.text());
-        Ok(told)
+        Ok(file)
     }
 
     /// Returns the log index up to which a node's replica has applied.
@@ -176,28 +178,33 @@ impl Talk {
     }
 
     /// Checks that a file can be read at every node: by its visitor, by the agent, and by its signed URL.
-    async fn reads(&self, file: &Attachment<'_>, path: &str, expected: &[u8]) -> anyhow::Result<()> {
+    async fn check_readable(&self, file: &Attachment<'_>, path: &str, expected: &[u8]) -> anyhow::Result<()> {
         for node in 1..=3 {
-            for (token, path) in [(&self.visitors, path), (&self.anns, path), (&String::new(), &*file.url)] {
-                let answer = wait::until("it is read", SOON, async || {
-                    get(self.addr(node), token, path).await.ok().filter(|answer| answer.status != 503)
+            for (token, path) in [(&self.visitor_token, path), (&self.ann_token, path), (&String::new(), &*file.url)] {
+                let response = wait::until("the file is downloaded", SOON, async || {
+                    get(self.addr(node), token, path).await.ok().filter(|response| response.status != 503)
                 });
-                let answer = answer.await?;
-                ensure!(answer.status == 200, "{path} at n{node}: {} {}", answer.status, answer.text());
-                ensure!(answer.body == expected, "{path} at n{node}: {} bytes differ", answer.body.len());
-                let is = |name: &str, value: &str| header(&answer.head, name).is_some_and(|found| found == value);
-                ensure!(is("x-content-type-options", "nosniff"), "{}", answer.head);
+                let response = response.await?;
+                ensure!(response.status == 200, "{path} at n{node}: {} {}", response.status, response.text());
+                ensure!(response.body == expected, "{path} at n{node}: {} bytes differ", response.body.len());
+                let has_header =
+                    |name: &str, value: &str| header(&response.head, name).is_some_and(|found| found == value);
+                ensure!(has_header("x-content-type-options", "nosniff"), "{}", response.head);
                 ensure!(
-                    is("content-security-policy", "sandbox; default-src 'none'; frame-ancestors 'none'"),
+                    has_header("content-security-policy", "sandbox; default-src 'none'; frame-ancestors 'none'"),
                     "{}",
-                    answer.head
+                    response.head
                 );
-                let disposition = header(&answer.head, "content-disposition").unwrap_or_default().to_owned();
+                let disposition = header(&response.head, "content-disposition").unwrap_or_default().to_owned();
                 if path.starts_with("/v1/files/") {
-                    ensure!(disposition.starts_with("attachment; "), "{}", answer.head);
-                    ensure!(is("content-type", "application/octet-stream"), "{}", answer.head);
+                    ensure!(disposition.starts_with("attachment; "), "{}", response.head);
+                    ensure!(has_header("content-type", "application/octet-stream"), "{}", response.head);
                 } else {
-                    ensure!(disposition.starts_with("inline; ") && is("content-type", "image/png"), "{}", answer.head);
+                    ensure!(
+                        disposition.starts_with("inline; ") && has_header("content-type", "image/png"),
+                        "{}",
+                        response.head
+                    );
                 }
             }
         }
@@ -205,15 +212,15 @@ impl Talk {
     }
 }
 
-/// Returns the files of the message with this text, once the client is told of it.
-async fn files_of(person: &Person, said: &str) -> anyhow::Result<Vec<Attachment<'static>>> {
-    let heard = person.wait("the message is told", |told| {
-        told.events.iter().find_map(|event| match &event.kind {
-            EventKind::Message { attachments, text, .. } if text == said => Some(attachments.clone()),
+/// Waits for the message with this text, and returns its files.
+async fn files_of(person: &Person, expected: &str) -> anyhow::Result<Vec<Attachment<'static>>> {
+    let files = person.wait("the message arrives", |received| {
+        received.events.iter().find_map(|event| match &event.kind {
+            EventKind::Message { attachments, text, .. } if text == expected => Some(attachments.clone()),
             _ => None,
         })
     });
-    heard.await
+    files.await
 }
 
 async fn status(addr: &str, token: &str, path: &str) -> anyhow::Result<u16> {
@@ -221,22 +228,23 @@ async fn status(addr: &str, token: &str, path: &str) -> anyhow::Result<u16> {
 }
 
 #[tokio::test]
-async fn files_that_were_answered_for_are_read_back_from_every_node_whoever_dies() -> anyhow::Result<()> {
-    let mut talk = Talk::start().await?;
-    let (session, large) = (talk.session, noise(7, 9 << 20));
+async fn acked_uploads_are_readable_on_every_node_after_failovers() -> anyhow::Result<()> {
+    let mut chat = Chat::start().await?;
+    let (session, large) = (chat.session, noise(7, 9 << 20));
     let sent = png(400, 300);
     let image =
-        uploaded(talk.addr(1), &talk.visitors, "/v1/attachments?name=broken%20%F0%9F%98%80.png", "", &sent).await?;
+        uploaded(chat.addr(1), &chat.visitor_token, "/v1/attachments?name=broken%20%F0%9F%98%80.png", "", &sent)
+            .await?;
     ensure!(image["type"] == "image/png" && image["width"] == 400 && image["name"] == "broken 😀.png", "{image}");
-    let html = uploaded(talk.addr(2), &talk.visitors, "/v1/attachments?name=..%2Fevil.html", "", HTML).await?;
+    let html = uploaded(chat.addr(2), &chat.visitor_token, "/v1/attachments?name=..%2Fevil.html", "", HTML).await?;
     ensure!(html["type"] == "text/html" && html["name"] == "evil.html" && html["width"].is_null(), "{html}");
-    let kept = talk.large_file_while_the_leader_dies(&large).await?;
+    let kept = chat.upload_during_failover(&large).await?;
     let ids = [id_of(&image)?, id_of(&html)?, id_of(&kept)?];
-    let ack = talk.visitor.client.send_files(session, "", ids.to_vec()).await?;
-    let leader = talk.leader().await?;
-    talk.cluster.kill(leader);
-    let files = talk.at_desk.wait("ann sees the files", |told| {
-        told.events.iter().find_map(|event| match &event.kind {
+    let ack = chat.visitor.client.send_files(session, "", ids.to_vec()).await?;
+    let leader = chat.leader().await?;
+    chat.cluster.kill(leader);
+    let files = chat.console.wait("ann sees the files", |received| {
+        received.events.iter().find_map(|event| match &event.kind {
             EventKind::Message { attachments, text, .. } if event.seq == ack.seq && text.is_empty() => {
                 Some(attachments.clone())
             }
@@ -245,88 +253,101 @@ async fn files_that_were_answered_for_are_read_back_from_every_node_whoever_dies
     });
     let files = files.await?;
     ensure!(files.iter().map(|file| file.id).collect::<Vec<_>>() == ids, "{files:?}");
-    talk.cluster.restart(&[leader]).await?;
+    chat.cluster.restart(&[leader]).await?;
     let at = |kind: &str, id: AttachmentId| format!("/v1/{kind}/{session}/{id}");
-    let shown = get(talk.addr(1), &talk.anns, &at("images", ids[0])).await?.body;
-    ensure!(shown.starts_with(b"\x89PNG") && shown != sent, "it was made anew");
-    ensure!(!shown.windows(5).any(|part| part == b"52.52"), "where it was taken is nobody's to know");
-    talk.reads(&files[0], &at("images", ids[0]), &shown).await?;
-    talk.reads(&files[1], &at("files", ids[1]), HTML).await?;
-    talk.reads(&files[2], &at("files", ids[2]), &large).await?;
-    let small = get(talk.addr(3), "", files[0].thumbnail.as_deref().context("no thumbnail")?).await?;
+    let shown = get(chat.addr(1), &chat.ann_token, &at("images", ids[0])).await?.body;
+    ensure!(shown.starts_with(b"\x89PNG") && shown != sent, "the image must be re-encoded");
+    ensure!(!shown.windows(5).any(|part| part == b"52.52"), "the location must be stripped");
+    chat.check_readable(&files[0], &at("images", ids[0]), &shown).await?;
+    chat.check_readable(&files[1], &at("files", ids[1]), HTML).await?;
+    chat.check_readable(&files[2], &at("files", ids[2]), &large).await?;
+    let small = get(chat.addr(3), "", files[0].thumbnail.as_deref().context("no thumbnail")?).await?;
     ensure!(small.status == 200 && header(&small.head, "content-type") == Some("image/png"), "{}", small.head);
-    ensure!(status(talk.addr(1), &talk.anns, &at("images", ids[1])).await? == 404, "HTML is no image");
-    ensure!(talk.visitor.client.send_files(session, "again", vec![ids[1]]).await.is_err(), "it was sent before");
-    talk.visitor.client.act(session, Act::Recall { seq: ack.seq }).await?;
+    ensure!(
+        status(chat.addr(1), &chat.ann_token, &at("images", ids[1])).await? == 404,
+        "HTML must not be served as an image"
+    );
+    ensure!(
+        chat.visitor.client.send_files(session, "again", vec![ids[1]]).await.is_err(),
+        "a file must not be sent twice"
+    );
+    chat.visitor.client.act(session, Act::Recall { seq: ack.seq }).await?;
     for node in 1..=3 {
-        ensure!(status(talk.addr(node), &talk.anns, &at("files", ids[2])).await? == 404, "it was taken back");
-        ensure!(status(talk.addr(node), "", &files[2].url).await? == 401, "so was its address");
+        ensure!(
+            status(chat.addr(node), &chat.ann_token, &at("files", ids[2])).await? == 404,
+            "a recalled file must be gone"
+        );
+        ensure!(status(chat.addr(node), "", &files[2].url).await? == 401, "its signed URL must be invalid");
     }
-    check_same_state(&talk.cluster).await
+    check_same_state(&chat.cluster).await
 }
 
 #[tokio::test]
-async fn files_are_only_for_those_of_their_session_and_site() -> anyhow::Result<()> {
-    let talk = Talk::start().await?;
-    let (addr, session) = (talk.addr(1).to_owned(), talk.session);
-    let told = uploaded(&addr, &talk.visitors, "/v1/attachments?name=a.txt", "", b"for ann only").await?;
-    let of_ann = format!("/v1/conversations/{session}/attachments?name=b.txt");
-    let hers = uploaded(&addr, &talk.anns, &of_ann, "", b"not sent yet").await?;
-    let (id, not_sent) = (id_of(&told)?, id_of(&hers)?);
+async fn files_are_private_to_their_session_and_site() -> anyhow::Result<()> {
+    let chat = Chat::start().await?;
+    let (addr, session) = (chat.addr(1).to_owned(), chat.session);
+    let file = uploaded(&addr, &chat.visitor_token, "/v1/attachments?name=a.txt", "", b"for ann only").await?;
+    let agent_upload_path = format!("/v1/conversations/{session}/attachments?name=b.txt");
+    let ann_upload = uploaded(&addr, &chat.ann_token, &agent_upload_path, "", b"not sent yet").await?;
+    let (id, not_sent) = (id_of(&file)?, id_of(&ann_upload)?);
     let path = |id: AttachmentId| format!("/v1/files/{session}/{id}");
-    ensure!(get(&addr, &talk.anns, &path(id)).await?.body == b"for ann only");
-    ensure!(status(&addr, &talk.visitors, &path(not_sent)).await? == 404, "ann has not sent it yet");
-    // Another visitor, and another tenant with every right that it can have.
-    let (other, _there) = Person::visitor(&talk.cluster, 0).await?;
-    operate(&talk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
-    let (_, eve) = person(&talk.cluster, "shop", "eve", "owner").await?;
-    let all = key(&addr, &eve, "all", &["conversations:read", "conversations:write"]).await?;
-    for (who, token) in [("a visitor", &other.token), ("an owner elsewhere", &eve), ("a key elsewhere", &all)] {
-        ensure!(status(&addr, token, &path(id)).await? == 404, "{who}");
-        let there = upload(&addr, token, &of_ann, "", b"x").await?;
-        ensure!(there.status == if who == "a visitor" { 401 } else { 404 }, "{who}: {}", there.text());
+    ensure!(get(&addr, &chat.ann_token, &path(id)).await?.body == b"for ann only");
+    ensure!(status(&addr, &chat.visitor_token, &path(not_sent)).await? == 404, "ann has not sent it yet");
+    // Try another visitor, and another tenant with every permission that it can have.
+    let (other, _client) = Person::visitor(&chat.cluster, 0).await?;
+    admin_call(&chat.cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (_, eve) = add_account(&chat.cluster, "shop", "eve", "owner").await?;
+    let all = create_key(&addr, &eve, "all", &["conversations:read", "conversations:write"]).await?;
+    for (caller, token) in [("a visitor", &other.token), ("an owner elsewhere", &eve), ("a key elsewhere", &all)] {
+        ensure!(status(&addr, token, &path(id)).await? == 404, "{caller}");
+        let attempt = upload(&addr, token, &agent_upload_path, "", b"x").await?;
+        ensure!(attempt.status == if caller == "a visitor" { 401 } else { 404 }, "{caller}: {}", attempt.text());
     }
     let own = format!("/v1/files/{}/{id}", other.session);
-    ensure!(status(&addr, &other.token, &own).await? == 404, "it is in no other session");
+    ensure!(status(&addr, &other.token, &own).await? == 404, "the file must not be found in another session");
     for token in ["", "v1.x.y", "key.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"] {
         ensure!(status(&addr, token, &path(id)).await? == 401, "{token}");
         ensure!(upload(&addr, token, "/v1/attachments", "", b"x").await?.status == 401, "{token}");
     }
     // A signed URL is valid only as it was issued.
-    let url = told["url"].as_str().context("no address")?;
+    let url = file["url"].as_str().context("no address")?;
     ensure!(status(&addr, "", url).await? == 200);
     let unknown = url.replace(&id.to_string(), &not_sent.to_string());
     for wrong in [unknown, url.replace("sign=", "sign=0"), url.replace("until=1", "until=2"), path(id)] {
         ensure!(status(&addr, "", &wrong).await? == 401, "{wrong}");
     }
-    ensure!(status(&addr, &talk.anns, &path(AttachmentId(5))).await? == 404);
-    let wrong = talk.visitor.client.send_files(session, "", vec![not_sent]).await;
+    ensure!(status(&addr, &chat.ann_token, &path(AttachmentId(5))).await? == 404);
+    let wrong = chat.visitor.client.send_files(session, "", vec![not_sent]).await;
     ensure!(wrong.is_err(), "a visitor cannot send what ann uploaded");
-    let large = upload(&addr, &talk.visitors, "/v1/attachments", "", &vec![0; (10 << 20) + 1]).await?;
+    let large = upload(&addr, &chat.visitor_token, "/v1/attachments", "", &vec![0; (10 << 20) + 1]).await?;
     ensure!(large.status == 413, "{}", large.text());
-    ensure!(upload(&addr, &talk.visitors, "/v1/attachments", "", b"").await?.status == 400);
-    // Sent by the API, with a text.
+    ensure!(upload(&addr, &chat.visitor_token, "/v1/attachments", "", b"").await?.status == 400);
+    // Send the file through the API, with a text.
     let events = format!("/v1/conversations/{session}/events");
-    let said =
-        ask(&addr, &talk.anns, "POST", &events, Some(&json!({ "text": "here", "attachments": [not_sent] }))).await?;
-    ensure!(said.status == 200, "{}", said.text());
-    let heard = files_of(&talk.visitor, "here").await?;
-    ensure!(heard.len() == 1 && heard[0].name == "b.txt" && heard[0].media == "text/plain", "{heard:?}");
-    ensure!(get(&addr, &talk.visitors, &path(not_sent)).await?.body == b"not sent yet");
+    let posted =
+        call(&addr, &chat.ann_token, "POST", &events, Some(&json!({ "text": "here", "attachments": [not_sent] })))
+            .await?;
+    ensure!(posted.status == 200, "{}", posted.text());
+    let attachments = files_of(&chat.visitor, "here").await?;
+    ensure!(
+        attachments.len() == 1 && attachments[0].name == "b.txt" && attachments[0].media == "text/plain",
+        "{attachments:?}"
+    );
+    ensure!(get(&addr, &chat.visitor_token, &path(not_sent)).await?.body == b"not sent yet");
     // The node of the author's other window learns of the files from the history.
-    talk.visitor.client.send_files(session, "for both windows", vec![id]).await?;
-    for window in [&talk.window, &talk.at_desk] {
+    chat.visitor.client.send_files(session, "for both windows", vec![id]).await?;
+    for window in [&chat.window, &chat.console] {
         let files = files_of(window, "for both windows").await?;
         ensure!(files.len() == 1 && files[0].id == id && files[0].name == "a.txt", "{files:?}");
         ensure!(get(&addr, "", &files[0].url).await?.body == b"for ann only");
     }
-    let transcript = get(&addr, &talk.anns, &format!("/v1/conversations/{session}/transcript")).await?;
+    let transcript = get(&addr, &chat.ann_token, &format!("/v1/conversations/{session}/transcript")).await?;
     ensure!(transcript.text().contains("[b.txt]"), "{}", transcript.text());
     Ok(())
 }
 
 #[tokio::test]
-async fn a_visitor_with_many_slow_uploads_is_told_to_wait_and_holds_up_nobody() -> anyhow::Result<()> {
+async fn slow_uploads_of_one_visitor_do_not_block_others() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = cluster.node(1).client.clone();
     let visitor = http::create_visitor(&addr, SITE).await?;
@@ -335,23 +356,23 @@ async fn a_visitor_with_many_slow_uploads_is_told_to_wait_and_holds_up_nobody() 
         visitor.token
     );
     let mut slow = Vec::new();
-    let refused = wait::until("there is no room", SOON, async || {
-        // One of them is refused if the upload below has the last place at that moment, so there are more each time.
+    let refused = wait::until("all upload slots are taken", SOON, async || {
+        // One of them is refused if the upload below holds the last slot at that moment, so each attempt opens more.
         for _ in 0..8 {
             let mut stream = TcpStream::connect(&addr).await.ok()?;
             stream.write_all(head.as_bytes()).await.ok()?;
             slow.push(stream);
         }
-        let answer = upload(&addr, &visitor.token, "/v1/attachments", "", b"one more").await.ok()?;
-        (answer.status == 503).then_some(answer)
+        let response = upload(&addr, &visitor.token, "/v1/attachments", "", b"one more").await.ok()?;
+        (response.status == 503).then_some(response)
     });
     let refused = refused.await?;
     ensure!(header(&refused.head, "retry-after") == Some("2"), "{}", refused.head);
     // This must succeed long before the slow uploads time out.
     let other = http::create_visitor(&addr, SITE).await?;
     let others = uploaded(&addr, &other.token, "/v1/attachments", "", b"of somebody else");
-    tokio::time::timeout(Duration::from_secs(30), others).await.context("another visitor waits for them")??;
-    // Uploads that are broken off make room, and leave nothing behind.
+    tokio::time::timeout(Duration::from_secs(30), others).await.context("another visitor's upload was blocked")??;
+    // Aborted uploads free their slots, and leave nothing behind.
     drop(slow);
     uploaded(&addr, &visitor.token, "/v1/attachments", "", b"one more").await?;
     Ok(())

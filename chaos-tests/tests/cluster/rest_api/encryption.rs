@@ -1,6 +1,6 @@
 //! Tests of encryption at rest on real nodes, with an archive, backups, a search index and a bot.
 
-use super::archive::{MOVED_WITHIN, marked, objects_of};
+use super::archive::{ARCHIVE_TIMEOUT, create_archive, objects_of};
 use super::attachments::{get, id_of, uploaded};
 use super::*;
 use at_rest::{Key, StoredFile};
@@ -22,7 +22,7 @@ struct Desk {
     paths: [String; 2],
 }
 
-fn within(dir: &Path, name: &str) -> String {
+fn path_in(dir: &Path, name: &str) -> String {
     dir.join(name).display().to_string()
 }
 
@@ -30,7 +30,7 @@ fn write_keys(file: &str, keys: &[&Key]) -> std::io::Result<()> {
     std::fs::write(file, keys.iter().map(|key| String::from((*key).clone())).collect::<Vec<_>>().join("\r\n"))
 }
 
-/// It has two parts in the archive.
+/// Returns a file that is large enough for two parts in the archive.
 fn file() -> Vec<u8> {
     SECRET.repeat(90_000).into_bytes()
 }
@@ -38,15 +38,15 @@ fn file() -> Vec<u8> {
 impl Desk {
     async fn start(nodes: usize, encryption: Option<(&Key, &str)>) -> anyhow::Result<Desk> {
         let home = tempfile::tempdir()?;
-        let (archive, key_file) = (within(home.path(), "archive"), within(home.path(), "key"));
+        let (archive, key_file) = (path_in(home.path(), "archive"), path_in(home.path(), "key"));
         let mut args = vec!["--retention-day-s", "2", "--archive", &archive];
         if let Some((key, cipher)) = encryption {
             write_keys(&key_file, &[key])?;
             args.extend([KEY_FILE, &key_file, "--encryption-cipher", cipher]);
         }
-        let archive = marked(archive.clone().into())?;
+        let archive = create_archive(archive.clone().into())?;
         let cluster = Cluster::start_with(nodes, &args).await?;
-        let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+        let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
         wait_for_bots(&cluster, &owner).await?;
         let (new, visitor) = Person::visitor(&cluster, 0).await?;
         for number in 0..12 {
@@ -60,9 +60,9 @@ impl Desk {
         visitor.client.send_files(new.session, "a.txt", vec![id]).await?;
         visitor.client.close(new.session).await?;
         let settings = json!({ "archive_files_after_hours": 0, "archive_after_days": 1 });
-        done_by_any(&cluster, &owner, "PUT", "/v1/settings", Some(settings)).await?;
+        call_ok(&cluster, &owner, "PUT", "/v1/settings", Some(settings)).await?;
         let is_archived = async || (objects_of(&archive, new.session).len() >= 2).then_some(());
-        wait::until("the conversation is archived", MOVED_WITHIN, is_archived).await?;
+        wait::until("the conversation is archived", ARCHIVE_TIMEOUT, is_archived).await?;
         let paths =
             [format!("/v1/conversations/{}/transcript", new.session), format!("/v1/files/{}/{id}", new.session)];
         let desk = Desk { cluster, home, owner, paths };
@@ -71,17 +71,17 @@ impl Desk {
     }
 
     fn path(&self, name: &str) -> String {
-        within(self.home.path(), name)
+        path_in(self.home.path(), name)
     }
 
     async fn check_reads(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let search = format!("/v1/search?q={SECRET}");
         for node in cluster.members() {
             let read =
-                async |path| get(&node.client, &self.owner, path).await.ok().filter(|answer| answer.status == 200);
+                async |path| get(&node.client, &self.owner, path).await.ok().filter(|response| response.status == 200);
             for path in [&self.paths[0], &search] {
-                wait::until(path, MOVED_WITHIN, async || {
-                    read(path).await.filter(|answer| answer.text().contains("parcel"))
+                wait::until(path, ARCHIVE_TIMEOUT, async || {
+                    read(path).await.filter(|response| response.text().contains("parcel"))
                 })
                 .await?;
             }
@@ -108,10 +108,10 @@ impl Desk {
         Ok(serde_json::from_str(&self.cluster.command(&["admin", "encryption", verb, "--json"], "").await?)?)
     }
 
-    async fn until(&self, state: &str) -> anyhow::Result<Value> {
+    async fn wait_for_state(&self, state: &str) -> anyhow::Result<Value> {
         let mut last = Value::Null;
-        let reached = wait::until(state, MOVED_WITHIN, async || {
-            let answer = ask(
+        let reached = wait::until(state, ARCHIVE_TIMEOUT, async || {
+            let response = call(
                 &self.cluster.node(1).admin,
                 &self.cluster.admin_token().ok()?,
                 "GET",
@@ -119,16 +119,16 @@ impl Desk {
                 None,
             )
             .await;
-            last = json_of(&answer.ok()?).ok()?;
+            last = json_of(&response.ok()?).ok()?;
             (last["state"] == state).then_some(())
         });
         reached.await.with_context(|| last.to_string())?;
         Ok(last)
     }
 
-    async fn until_stalled(&self, is_stalled: bool) -> anyhow::Result<()> {
-        wait::until(&format!("the warning about stalled work is shown: {is_stalled}"), MOVED_WITHIN, async || {
-            let view = operate(&self.cluster, "GET", "/admin/v1/cluster", &json!({})).await.ok()?;
+    async fn wait_for_stall_warning(&self, is_stalled: bool) -> anyhow::Result<()> {
+        wait::until(&format!("the warning about stalled work is shown: {is_stalled}"), ARCHIVE_TIMEOUT, async || {
+            let view = admin_call(&self.cluster, "GET", "/admin/v1/cluster", &json!({})).await.ok()?;
             (view["health"]["causes"].to_string().contains("encryption_stalled") == is_stalled).then_some(())
         })
         .await
@@ -139,7 +139,7 @@ impl Desk {
         self.cluster.restart(numbers).await
     }
 
-    async fn talk(&self) -> anyhow::Result<Workload> {
+    async fn start_load(&self) -> anyhow::Result<Workload> {
         let shape = Shape { visitors: 6, agents: 0, send_every: Duration::from_millis(100), ..Shape::default() };
         Workload::start(&self.cluster, &shape).await
     }
@@ -152,17 +152,17 @@ fn expect_refusal<T: std::fmt::Debug>(result: anyhow::Result<T>, parts: &[&str])
 }
 
 #[tokio::test]
-async fn no_file_holds_a_known_text_and_a_backup_restores_with_the_master_key_alone() -> anyhow::Result<()> {
+async fn files_hold_no_plaintext_and_backups_need_only_the_master_key() -> anyhow::Result<()> {
     for cipher in ["aes", "sm4"] {
         let key = Key::generate();
         let mut desk = Desk::start(1, Some((&key, cipher))).await?;
-        let (place, key_file) = (desk.path("backups"), desk.path("key"));
-        desk.cluster.command(&["backup", "create", &place], "").await?;
-        let again = desk.cluster.command(&["backup", "create", &place], "").await?;
+        let (location, key_file) = (desk.path("backups"), desk.path("key"));
+        desk.cluster.command(&["backup", "create", &location], "").await?;
+        let again = desk.cluster.command(&["backup", "create", &location], "").await?;
         ensure!(again.contains(" 7 chunks") && !again.contains("7 of them new"), "{again}");
         desk.crash(&[1]).await?;
         desk.check_reads(&desk.cluster).await?;
-        ensure!(desk.until("encrypted").await?["nodes"][0]["cipher"] == cipher);
+        ensure!(desk.wait_for_state("encrypted").await?["nodes"][0]["cipher"] == cipher);
         desk.cluster.kill(1);
 
         let mut new = Cluster::empty(&[
@@ -172,10 +172,10 @@ async fn no_file_holds_a_known_text_and_a_backup_restores_with_the_master_key_al
             &format!("cat {key_file}"),
         ])?;
         let restored = desk.path("restored");
-        let restore = ["backup", "restore", &place, "--keep-credentials", "--data-dir", &restored];
+        let restore = ["backup", "restore", &location, "--keep-credentials", "--data-dir", &restored];
         expect_refusal(new.offline(&restore, "").await, &["is encrypted", &key.id().to_string()])?;
-        new.offline(&["backup", "prune", &place, "--keep", "1"], "").await?;
-        new.offline(&["backup", "verify", &place, KEY_FILE, &key_file], "").await?;
+        new.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
+        new.offline(&["backup", "verify", &location, KEY_FILE, &key_file], "").await?;
         new.offline(&[&restore[..], &[KEY_FILE, &key_file]].concat(), "").await?;
         new.add_node(Some(restored.into()))?;
         new.run(1).await?;
@@ -191,12 +191,12 @@ async fn no_file_holds_a_known_text_and_a_backup_restores_with_the_master_key_al
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_plain_cluster_is_encrypted_while_visitors_talk() -> anyhow::Result<()> {
+async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()> {
     let mut desk = Desk::start(3, None).await?;
-    let mut load = desk.talk().await?;
+    let mut load = desk.start_load().await?;
     // The restart turns the write-ahead log into plain tables.
     desk.crash(&[2]).await?;
-    desk.until("off").await?;
+    desk.wait_for_state("off").await?;
     // Tables are checked before the key exists, because any later compaction encrypts them.
     let has_plain_table = async || format!("{:?}", desk.readable_files().ok()?).contains(".sst").then_some(());
     wait::until("a table is readable", SOON, has_plain_table).await?;
@@ -206,13 +206,13 @@ async fn a_plain_cluster_is_encrypted_while_visitors_talk() -> anyhow::Result<()
     for number in 1..=3 {
         expect_refusal(desk.run("rewrite").await, &["n3 has none"])?;
         desk.crash(&[number]).await?;
-        desk.until("partial").await?;
+        desk.wait_for_state("partial").await?;
         load.talk(20, SOON).await?;
     }
     let before = format!("{:?}", desk.readable_files()?);
     ensure!(["/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
     desk.run("rewrite").await?;
-    desk.until("encrypted").await?;
+    desk.wait_for_state("encrypted").await?;
     assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);
     load.talk(20, SOON).await?;
     load.stop().await?;
@@ -225,14 +225,14 @@ async fn a_plain_cluster_is_encrypted_while_visitors_talk() -> anyhow::Result<()
 async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()> {
     let (old, new) = (Key::generate(), Key::generate());
     let mut desk = Desk::start(3, Some((&old, "aes"))).await?;
-    let mut load = desk.talk().await?;
+    let mut load = desk.start_load().await?;
     write_keys(&desk.path("key"), &[&old, &new])?;
     expect_refusal(desk.run("rotate").await, &["already uses", "first line"])?;
     write_keys(&desk.path("key"), &[&new, &old])?;
     desk.cluster.kill(3);
     expect_refusal(desk.run("rotate").await, &["n3 is not responding"])?;
     desk.cluster.restart(&[3]).await?;
-    let before = desk.until("encrypted").await?;
+    let before = desk.wait_for_state("encrypted").await?;
     ensure!(before["nodes"][2]["master_key"] == old.id().to_string(), "{before}");
 
     // Without its marker the archive is unavailable, which holds each step open for the kill.
@@ -241,11 +241,11 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
         std::fs::remove_file(&marker)?;
         desk.run(verb).await?;
         desk.crash(&[1, 2, 3]).await?;
-        desk.until(state).await?;
-        desk.until_stalled(true).await?;
+        desk.wait_for_state(state).await?;
+        desk.wait_for_stall_warning(true).await?;
         std::fs::write(&marker, "")?;
-        desk.until("encrypted").await?;
-        desk.until_stalled(false).await?;
+        desk.wait_for_state("encrypted").await?;
+        desk.wait_for_stall_warning(false).await?;
         write_keys(&desk.path("key"), &[&new])?;
         load.talk(20, SOON).await?;
     }
@@ -261,8 +261,8 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
 #[tokio::test]
 async fn a_wrong_key_changes_no_file() -> anyhow::Result<()> {
     let (home, key) = (tempfile::tempdir()?, Key::generate());
-    let [right, wrong, short, joiner] = ["right", "wrong", "short", "joiner"].map(|name| within(home.path(), name));
-    // As PowerShell saves it.
+    let [right, wrong, short, joiner] = ["right", "wrong", "short", "joiner"].map(|name| path_in(home.path(), name));
+    // Write the key file the way PowerShell saves it.
     let text = format!("\u{feff}{}\r\n", String::from(key.clone()).to_uppercase());
     std::fs::write(&right, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())?;
     write_keys(&wrong, &[&Key::generate()])?;

@@ -49,7 +49,7 @@ struct Visitor {
 impl Site {
     async fn start(nodes: usize, suite: Suite) -> anyhow::Result<Site> {
         let cluster = Cluster::start(nodes).await?;
-        let (_, token) = person(&cluster, SITE, "olga", "owner").await?;
+        let (_, token) = add_account(&cluster, SITE, "olga", "owner").await?;
         let (owner, signing) = (KeyringApi::new(&cluster.node(1).client, &token), SigningKey::generate(suite));
         ensure!(owner.enable(true).await.is_err(), "encryption needs a key");
         owner.add_key(&signing.next_site_key(&owner.get().await?)?).await?;
@@ -71,7 +71,7 @@ impl Site {
 
     /// An online agent with an approved device.
     async fn agent(&self, name: &str, via: Via) -> anyhow::Result<Agent> {
-        let (id, token) = person(&self.cluster, SITE, name, "agent").await?;
+        let (id, token) = add_account(&self.cluster, SITE, name, "agent").await?;
         let api = KeyringApi::new(self.addr(), &token);
         let mut device = DeviceKey::generate(&api.get().await?, id)?;
         ensure!(api.add_device("Laptop", &device).await?.devices.len() == 1, "agents see only their own devices");
@@ -97,16 +97,16 @@ impl Visitor {
 }
 
 async fn received(person: &Person, seq: u64) -> anyhow::Result<Event<'static>> {
-    person.wait("the event arrives", |told| told.events.iter().find(|event| event.seq == seq).cloned()).await
+    person.wait("the event arrives", |state| state.events.iter().find(|event| event.seq == seq).cloned()).await
 }
 
 fn is_refused<T>(result: Result<T, ClientError>, code: ErrorCode) -> bool {
     matches!(result, Err(ClientError::Refused(error)) if error.code == code)
 }
 
-fn holds(path: &Path, text: &str) -> bool {
+fn contains_text(path: &Path, text: &str) -> bool {
     match std::fs::read_dir(path) {
-        Ok(entries) => entries.flatten().any(|entry| holds(&entry.path(), text)),
+        Ok(entries) => entries.flatten().any(|entry| contains_text(&entry.path(), text)),
         Err(_) => std::fs::read(path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text)),
     }
 }
@@ -130,11 +130,12 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
     chat.draft(session, SECRET).await?;
 
     let path = format!("/v1/conversations/{session}");
-    let (events, api_key) = (format!("{path}/events"), key(addr, &site.token, "crm", &["conversations:write"]).await?);
+    let (events, api_key) =
+        (format!("{path}/events"), create_key(addr, &site.token, "crm", &["conversations:write"]).await?);
     let proto::client::Content::Encrypted { envelope, .. } = keys.encrypt(&ann.secrets, &SECRET.into())? else {
         anyhow::bail!("not encrypted");
     };
-    let sent = done_by_any(&site.cluster, &ann.token, "POST", &events, Some(json!({ "encrypted": envelope }))).await?;
+    let sent = call_ok(&site.cluster, &ann.token, "POST", &events, Some(json!({ "encrypted": envelope }))).await?;
     let seq = sent["seq"].as_u64().context("no seq")?;
     ensure!(visitor.keys.decrypt(&received(&visitor.person, seq).await?)?.text == SECRET);
     for (token, body) in [
@@ -145,21 +146,21 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
         (&api_key, json!({ "text": SECRET })),
         (&api_key, json!({ "text": SECRET, "choices": ["yes"] })),
     ] {
-        let answer = ask_any(&site.cluster, token, "POST", &events, Some(body)).await?;
-        ensure!(answer.status == 422 && answer.text().contains("end-to-end"), "{}", answer.text());
+        let response = call_any(&site.cluster, token, "POST", &events, Some(body)).await?;
+        ensure!(response.status == 422 && response.text().contains("end-to-end"), "{}", response.text());
     }
     let rating = Act::Rate { conversation: 1, score: 5, comment: SECRET.into() };
     ensure!(is_refused(chat.act(session, rating).await, ErrorCode::Forbidden));
-    ensure!(done_by_any(&site.cluster, &ann.token, "GET", &path, None).await?["encrypted"] == true);
+    ensure!(call_ok(&site.cluster, &ann.token, "GET", &path, None).await?["encrypted"] == true);
     for path in [format!("{path}/transcript"), format!("/v1/inbox/lines?sessions={session}")] {
-        ensure!(ask_any(&site.cluster, &ann.token, "GET", &path, None).await?.text().contains('🔒'), "{path}");
+        ensure!(call_any(&site.cluster, &ann.token, "GET", &path, None).await?.text().contains('🔒'), "{path}");
     }
 
     // Labels stay readable, which shows that the search finds what a node has stored.
     ann.person.client.act(session, Act::Label { label: LABEL.into(), on: true }).await?;
     for node in site.cluster.members() {
-        wait::until("the label is on disk", SOON, async || holds(&node.data_dir, LABEL).then_some(())).await?;
-        ensure!(!holds(&node.data_dir, SECRET) && !holds(&node.log, SECRET), "node {}", node.number);
+        wait::until("the label is on disk", SOON, async || contains_text(&node.data_dir, LABEL).then_some(())).await?;
+        ensure!(!contains_text(&node.data_dir, SECRET) && !contains_text(&node.log, SECRET), "node {}", node.number);
     }
     ensure!(ann.person.told.lock().drafts.is_empty());
     Ok(())
@@ -168,7 +169,7 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
 #[tokio::test]
 async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
     let site = Site::start(1, Suite::P256).await?;
-    let put = |path, body| done_by_any(&site.cluster, &site.token, "PUT", path, Some(body));
+    let put = |path, body| call_ok(&site.cluster, &site.token, "PUT", path, Some(body));
     put("/v1/knowledge/Hours", json!({ "answer": "Nine to five" })).await?;
     put("/v1/bots/helper", json!({})).await?;
     plugin_samples::upload_sample(site.addr(), &site.token, "card-filter").await?;
@@ -177,10 +178,10 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
 
     let (card, ann, visitor) = ("4111 1111 1111 1111", site.agent("ann", Via::Ws).await?, site.visitor().await?);
     let sent = visitor.send(card.into()).await?;
-    ann.person.wait("ann is assigned", |told| told.holder(visitor.session)).await?;
+    ann.person.wait("ann is assigned", |state| state.holder(visitor.session)).await?;
     ensure!(AgentSession::new(visitor.session).decrypt(&ann.secrets, &sent)?.text == card);
     let events = format!("/v1/conversations/{}/events", visitor.session);
-    let stored = done_by_any(&site.cluster, &site.token, "GET", &events, None).await?.to_string();
+    let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await?.to_string();
     ensure!(!stored.contains("helper"), "{stored}");
 
     // Without encryption, both act on the same message.
@@ -189,7 +190,7 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
     plain.client.send(new.session, card).await?;
     let events = format!("/v1/conversations/{}/events", new.session);
     wait::until("the filter and the bot have acted", SOON, async || {
-        let stored = done_by_any(&site.cluster, &site.token, "GET", &events, None).await.ok()?.to_string();
+        let stored = call_ok(&site.cluster, &site.token, "GET", &events, None).await.ok()?.to_string();
         (stored.contains("helper") && !stored.contains(card)).then_some(())
     })
     .await
@@ -212,7 +213,7 @@ async fn an_agent_reads_the_past_after_a_transfer() -> anyhow::Result<()> {
     site.cluster.run(1).await?;
     let bob = site.agent("bob", Via::Ws).await?;
     wait::until("bob is online", SOON, async || chat.transfer(session, TransferTo::Agent(bob.id)).await.ok()).await?;
-    bob.person.wait("it is bob's", |told| told.holder(session).filter(|agent| *agent == bob.id)).await?;
+    bob.person.wait("it is bob's", |state| state.holder(session).filter(|agent| *agent == bob.id)).await?;
     let (chat, mut keys) = (&bob.person.client, AgentSession::new(session));
     let events = chat.history(session, HistoryFrom::After(0), None).await?.events;
     let texts: Vec<_> = events.iter().filter_map(|event| Some(keys.decrypt(&bob.secrets, event).ok()?.text)).collect();
@@ -234,7 +235,7 @@ async fn a_removed_agent_cannot_read_new_conversations() -> anyhow::Result<()> {
     let (mut ann, mut bob) = (site.agent("ann", Via::Ws).await?, site.agent("bob", Via::Ws).await?);
     let (old, late) = (site.visitor().await?.send("old".into()).await?, site.visitor().await?);
     ensure!(KeyringApi::new(site.addr(), &bob.token).remove_device(1).await.is_err(), "it is ann's device");
-    done_by_any(&site.cluster, &site.token, "DELETE", &format!("/v1/agents/{}", bob.id), None).await?;
+    call_ok(&site.cluster, &site.token, "DELETE", &format!("/v1/agents/{}", bob.id), None).await?;
     let keyring = site.owner.get().await?;
     ensure!(keyring.rotation_needed && keyring.devices.len() == 1);
 
@@ -268,7 +269,7 @@ async fn a_keyring_keeps_its_limits_and_its_signing_key() -> anyhow::Result<()> 
     let mut foreign = SigningKey::generate(Suite::P256).next_site_key(&Keyring::default())?;
     foreign.key = site.signing.next_site_key(&keyring)?.key;
     ensure!(site.owner.add_key(&foreign).await.is_err());
-    let reset = || ask(site.addr(), &site.token, "DELETE", "/v1/end-to-end", None);
+    let reset = || call(site.addr(), &site.token, "DELETE", "/v1/end-to-end", None);
     ensure!(reset().await?.status == 409);
     site.owner.enable(false).await?;
     ensure!(site_key(site.addr(), SITE).await.is_err());

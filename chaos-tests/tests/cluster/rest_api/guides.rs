@@ -7,7 +7,7 @@ use everdesk_client::Config;
 use proto::client::Party;
 use serde_json::Deserializer;
 
-/// What the examples need and a node of a test does not have: the end of the route, and why it refuses.
+/// Routes whose examples need something that a test node lacks: the end of the route, and the expected refusal.
 const REFUSED: [(&str, &str); 3] = [
     ("/v1/visitors/transcript/mail", "has no email address on file"),
     ("/answers", "requires an API key"),
@@ -15,31 +15,31 @@ const REFUSED: [(&str, &str); 3] = [
 ];
 
 #[tokio::test]
-async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {
+async fn node_accepts_every_example_in_the_guides() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
     let receiver = Receiver::start("127.0.0.1").await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let (id, anns) = person(&cluster, SITE, "ann", "agent").await?;
-    let (_, bobs) = person(&cluster, SITE, "bob", "agent").await?;
-    person(&cluster, SITE, "pia", "agent").await?;
-    done_by_any(&cluster, &owner, "PUT", "/v1/teams/t2", Some(json!({ "name": "Sales" }))).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (id, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let (_, bob_token) = add_account(&cluster, SITE, "bob", "agent").await?;
+    add_account(&cluster, SITE, "pia", "agent").await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/teams/t2", Some(json!({ "name": "Sales" }))).await?;
     let order = json!({ "type": "number" });
-    done_by_any(&cluster, &owner, "PUT", "/v1/attributes/conversation/order", Some(order)).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/attributes/conversation/order", Some(order)).await?;
 
-    let ann = Person::start(Config::new(vec![cluster.node(1).client.clone()], anns.clone(), Party::Agent(id)));
+    let ann = Person::start(Config::new(vec![cluster.node(1).client.clone()], ann_token.clone(), Party::Agent(id)));
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let (silent, _page) = Person::visitor(&cluster, 0).await?;
-    let asked = visitor.client.send(new.session, "Where is my parcel?").await?.seq;
-    ann.wait("it is ann's", |told| told.holder(new.session)).await?;
-    let said = ann.client.send(new.session, "I look").await?.seq;
+    let question_seq = visitor.client.send(new.session, "Where is my parcel?").await?.seq;
+    ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
+    let reply_seq = ann.client.send(new.session, "I look").await?.seq;
     let conversation = format!("/v1/conversations/{}", new.session);
-    let file = upload(&cluster, &anns, &format!("{conversation}/attachments?name=a.txt")).await?;
+    let file = upload(&cluster, &ann_token, &format!("{conversation}/attachments?name=a.txt")).await?;
     let in_an_hour = reports::now_ms()? + 3_600_000;
-    let of_example = [
+    let substitutions = [
         ("1820000000000", in_an_hour.to_string()),
-        (r#""reply_to":3"#, format!(r#""reply_to":{asked}"#)),
-        (r#""of":3"#, format!(r#""of":{asked}"#)),
-        (r#""of":5"#, format!(r#""of":{said}"#)),
+        (r#""reply_to":3"#, format!(r#""reply_to":{question_seq}"#)),
+        (r#""of":3"#, format!(r#""of":{question_seq}"#)),
+        (r#""of":5"#, format!(r#""of":{reply_seq}"#)),
         (r#""old":"...""#, format!(r#""old":"{PASSWORD}""#)),
         (r#""...""#, format!(r#""{PASSWORD}""#)),
         ("0a1b2c3d4e5f60718293a4b5c6d7e8f9", file),
@@ -51,23 +51,28 @@ async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {
         let text = std::fs::read_to_string(format!("../docs/{guide}"))?;
         for (line, (method, path), json) in examples(&text) {
             let token = match path {
-                "/v1/me/password" => &bobs,
+                "/v1/me/password" => &bob_token,
                 "/v1/visitors/transcript/mail" => &new.token,
-                _ if path.starts_with("/v1/me/") || path.ends_with("/events") => &anns,
+                _ if path.starts_with("/v1/me/") || path.ends_with("/events") => &ann_token,
                 _ => &owner,
             };
-            // These show an answer.
+            // These examples show a response.
             if method == "GET" || path.ends_with("/attachments") {
                 continue;
             }
             let session = if path.ends_with("/invite") { silent.session } else { new.session };
             let path = path.replace("{session}", &session.to_string()).replace("{agent}", "bob");
             let path = path.replace("{name}", "mine").replace("{label}", "refund");
-            let json = of_example.iter().fold(json, |json, (from, to)| json.replace(from, to));
+            let json = substitutions.iter().fold(json, |json, (from, to)| json.replace(from, to));
             for body in Deserializer::from_str(&json).into_iter::<Value>() {
-                let answer = ask_any(&cluster, token, method, &path, Some(body?)).await?;
-                let is_refused = REFUSED.iter().any(|(of, why)| path.ends_with(of) && answer.text().contains(why));
-                ensure!(answer.status < 300 || is_refused, "docs/{guide}:{line}: {method} {path}: {}", answer.text());
+                let response = call_any(&cluster, token, method, &path, Some(body?)).await?;
+                let is_refused =
+                    REFUSED.iter().any(|(of, reason)| path.ends_with(of) && response.text().contains(reason));
+                ensure!(
+                    response.status < 300 || is_refused,
+                    "docs/{guide}:{line}: {method} {path}: {}",
+                    response.text()
+                );
                 sent += 1;
             }
         }

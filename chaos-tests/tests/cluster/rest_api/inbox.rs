@@ -1,4 +1,5 @@
-//! Tests the lists of conversations: they are the same at every node, changes are pushed, and they are complete again after a node has died.
+//! Tests the conversation lists: they are the same on every node, changes are pushed, and they are complete again after
+//! a node is killed.
 
 use super::*;
 use proto::client::{Act, InboxLine};
@@ -8,9 +9,9 @@ const VISITORS: usize = 12;
 
 struct Desk {
     cluster: Cluster,
-    /// Follows the lists at the first node, which does not die, and takes no conversation.
+    /// Follows the lists on the first node, which is never killed, and takes no conversation.
     sue: Person,
-    sues: String,
+    sue_token: String,
     visitors: Vec<(SessionId, Person)>,
     /// The node that is dead.
     dead: Option<u64>,
@@ -19,7 +20,7 @@ struct Desk {
 impl Desk {
     async fn start() -> anyhow::Result<Desk> {
         let cluster = Cluster::start(3).await?;
-        let (_, sues) = person(&cluster, SITE, "sue", "supervisor").await?;
+        let (_, sue_token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
         let (_, sue) = Person::agent(&cluster, "sue", PASSWORD, 0).await?;
         sue.client.seat(proto::client::SeatState::Busy).await?;
         sue.client.follow_inbox(true).await?;
@@ -29,19 +30,20 @@ impl Desk {
             visitor.client.send(new.session, format!("Where is parcel {nth}?")).await?;
             visitors.push((new.session, visitor));
         }
-        Ok(Desk { cluster, sue, sues, visitors, dead: None })
+        Ok(Desk { cluster, sue, sue_token, visitors, dead: None })
     }
 
-    /// Reads a whole list from one node, in pages of five. Returns `None` when a shard has no leader just now.
+    /// Reads a whole list from one node, in pages of five. Returns `None` if a shard has no leader at the moment.
     async fn list(&self, addr: &str, query: &str) -> anyhow::Result<Option<Vec<InboxLine>>> {
         let (mut lines, mut after) = (Vec::new(), String::new());
         loop {
-            let answer = ask(addr, &self.sues, "GET", &format!("/v1/inbox?limit=5&{query}{after}"), None).await?;
-            if answer.status == 503 {
+            let response =
+                call(addr, &self.sue_token, "GET", &format!("/v1/inbox?limit=5&{query}{after}"), None).await?;
+            if response.status == 503 {
                 return Ok(None);
             }
-            ensure!(answer.status == 200, "{query}: {} {}", answer.status, answer.text());
-            let page = json_of(&answer)?;
+            ensure!(response.status == 200, "{query}: {} {}", response.status, response.text());
+            let page = json_of(&response)?;
             if page["partial"] == true {
                 return Ok(None);
             }
@@ -53,16 +55,16 @@ impl Desk {
         }
     }
 
-    /// Waits until every running node gives this list.
-    async fn everywhere(&self, query: &str, expected: &[SessionId]) -> anyhow::Result<Vec<InboxLine>> {
+    /// Waits until every running node returns this list.
+    async fn expect_on_all_nodes(&self, query: &str, expected: &[SessionId]) -> anyhow::Result<Vec<InboxLine>> {
         let mut found = Vec::new();
         for node in self.cluster.members().filter(|node| Some(node.number) != self.dead) {
             let listed = wait::until("the list", SOON, async || {
                 let lines = self.list(&node.client, query).await.ok().flatten()?;
                 let sessions: Vec<SessionId> = lines.iter().map(|line| line.session).collect();
-                let is_it = sessions == expected;
+                let is_match = sessions == expected;
                 found = lines;
-                is_it.then_some(())
+                is_match.then_some(())
             });
             listed.await.with_context(|| format!("{query}: {found:#?}, not {expected:?}"))?;
         }
@@ -70,49 +72,50 @@ impl Desk {
     }
 
     /// Waits until the newest push for a conversation is the same as its line in the list.
-    async fn is_told(&self, line: &InboxLine) -> anyhow::Result<()> {
-        let told = |told: &chaos_tests::person::Told| (told.lines.get(&line.session) == Some(line)).then_some(());
-        self.sue.wait(&format!("{line:?}"), told).await
+    async fn expect_pushed(&self, line: &InboxLine) -> anyhow::Result<()> {
+        let has_line =
+            |received: &chaos_tests::person::Told| (received.lines.get(&line.session) == Some(line)).then_some(());
+        self.sue.wait(&format!("{line:?}"), has_line).await
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lists_are_the_same_at_every_node_and_told_when_they_change_whoever_dies() -> anyhow::Result<()> {
+async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start().await?;
     let sessions: Vec<SessionId> = desk.visitors.iter().map(|(session, _)| *session).collect();
     let newest: Vec<SessionId> = sessions.iter().rev().copied().collect();
-    let waiting = desk.everywhere("state=waiting&sort=wait", &sessions).await?;
+    let waiting = desk.expect_on_all_nodes("state=waiting&sort=wait", &sessions).await?;
     ensure!(waiting[3].text == "Where is parcel 3?" && waiting[3].unread == 1, "{:?}", waiting[3]);
-    desk.everywhere("", &newest).await?;
+    desk.expect_on_all_nodes("", &newest).await?;
     for line in &waiting {
-        desk.is_told(line).await?;
+        desk.expect_pushed(line).await?;
     }
 
-    // One is closed and rated, one has a label, and the visitor of one says who they are.
+    // One conversation is closed and rated, one gets a label, and one visitor gets an attribute.
     let (rated, visitor) = &desk.visitors[4];
     visitor.client.close(*rated).await?;
     visitor.client.act(*rated, Act::Rate { conversation: 1, score: 2, comment: "slow".into() }).await?;
-    let said = [
+    let changes = [
         (5, "events", "POST", json!({ "label": { "label": "vip" } })),
         (6, "attributes", "PUT", json!({ "visitor": { "plan": "Gold Plus" } })),
     ];
     let plan = json!({ "type": "text" });
-    operate_site(&desk.cluster, "/v1/attributes/visitor/plan", &plan).await?;
-    for (nth, what, method, body) in said {
+    put_as_admin(&desk.cluster, "/v1/attributes/visitor/plan", &plan).await?;
+    for (nth, what, method, body) in changes {
         let path = format!("/v1/conversations/{}/{what}", sessions[nth]);
-        done_by_any(&desk.cluster, &desk.sues, method, &path, Some(body)).await?;
+        call_ok(&desk.cluster, &desk.sue_token, method, &path, Some(body)).await?;
     }
-    let low = desk.everywhere("rating_max=3", &[*rated]).await?;
+    let low = desk.expect_on_all_nodes("rating_max=3", &[*rated]).await?;
     ensure!(low[0].comment.as_deref() == Some("slow") && low[0].score == Some(2), "{low:?}");
-    desk.is_told(&low[0]).await?;
-    desk.everywhere("label=vip", &[sessions[5]]).await?;
-    desk.everywhere("who=plus%20gold", &[sessions[6]]).await?;
-    desk.everywhere("state=closed,snoozed", &[*rated]).await?;
+    desk.expect_pushed(&low[0]).await?;
+    desk.expect_on_all_nodes("label=vip", &[sessions[5]]).await?;
+    desk.expect_on_all_nodes("who=plus%20gold", &[sessions[6]]).await?;
+    desk.expect_on_all_nodes("state=closed,snoozed", &[*rated]).await?;
 
-    // Lines are also given by session, of visitors who have not written, too.
+    // Lines can also be requested by session, even for visitors who have not written.
     let (silent, _page) = Person::visitor(&desk.cluster, 1).await?;
     let path = format!("/v1/inbox/lines?sessions={},{:032x},{rated}", silent.session, 7);
-    let found = done_by_any(&desk.cluster, &desk.sues, "GET", &path, None).await?;
+    let found = call_ok(&desk.cluster, &desk.sue_token, "GET", &path, None).await?;
     let lines = serde_json::from_value::<Vec<InboxLine>>(found["lines"].clone())?;
     ensure!(lines.len() == 2 && lines[1] == low[0] && found["partial"] == false, "{found}");
     ensure!(lines[0].session == silent.session && lines[0].conversation == 0 && lines[0].text.is_empty(), "{found}");
@@ -122,14 +125,14 @@ async fn lists_are_the_same_at_every_node_and_told_when_they_change_whoever_dies
     let (session, visitor) = &desk.visitors[0];
     visitor.client.send(*session, "Anybody?").await?;
     let open: Vec<SessionId> = sessions.iter().filter(|session| *session != rated).copied().collect();
-    let lines = desk.everywhere("state=waiting&sort=wait", &open).await?;
+    let lines = desk.expect_on_all_nodes("state=waiting&sort=wait", &open).await?;
     ensure!(lines[0].text == "Anybody?" && lines[0].unread == 2, "{:?}", lines[0]);
-    desk.is_told(&lines[0]).await?;
-    let counts = done_by_any(&desk.cluster, &desk.sues, "GET", "/v1/inbox/counts", None).await?;
+    desk.expect_pushed(&lines[0]).await?;
+    let counts = call_ok(&desk.cluster, &desk.sue_token, "GET", "/v1/inbox/counts", None).await?;
     ensure!(counts["waiting"] == VISITORS as u64 - 1 && counts["open"] == 0, "{counts}");
     desk.cluster.restart(&[2]).await?;
     desk.dead = None;
-    desk.everywhere("state=waiting&sort=wait", &open).await?;
+    desk.expect_on_all_nodes("state=waiting&sort=wait", &open).await?;
     for (_, visitor) in &desk.visitors {
         visitor.check()?;
     }
@@ -137,16 +140,16 @@ async fn lists_are_the_same_at_every_node_and_told_when_they_change_whoever_dies
 }
 
 /// Sends a change as an administrator of the site.
-async fn operate_site(cluster: &Cluster, path: &str, body: &Value) -> anyhow::Result<()> {
-    let (_, admin) = person(cluster, SITE, "ada", "admin").await?;
-    done_by_any(cluster, &admin, "PUT", path, Some(body.clone())).await.map(drop)
+async fn put_as_admin(cluster: &Cluster, path: &str, body: &Value) -> anyhow::Result<()> {
+    let (_, admin) = add_account(cluster, SITE, "ada", "admin").await?;
+    call_ok(cluster, &admin, "PUT", path, Some(body.clone())).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_no_list_can_be_is_refused_and_labels_have_colours() -> anyhow::Result<()> {
+async fn invalid_list_queries_are_refused_and_labels_have_colors() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = cluster.node(1).client.clone();
-    let (_, sue) = person(&cluster, SITE, "sue", "supervisor").await?;
+    let (_, sue) = add_account(&cluster, SITE, "sue", "supervisor").await?;
     for query in [
         "state=gone",
         "state=",
@@ -158,25 +161,25 @@ async fn what_no_list_can_be_is_refused_and_labels_have_colours() -> anyhow::Res
         "rating_min=9",
         "colour=red",
     ] {
-        let answer = ask(&addr, &sue, "GET", &format!("/v1/inbox?{query}"), None).await?;
-        ensure!(answer.status == 400, "{query}: {} {}", answer.status, answer.text());
+        let response = call(&addr, &sue, "GET", &format!("/v1/inbox?{query}"), None).await?;
+        ensure!(response.status == 400, "{query}: {} {}", response.status, response.text());
     }
     let session = "4f1c2b7a90de4c31a5b6c7d8e9f00112";
     for query in ["", "sessions=", "sessions=x", &format!("sessions={}", [session; 101].join(","))] {
-        let answer = ask(&addr, &sue, "GET", &format!("/v1/inbox/lines?{query}"), None).await?;
-        ensure!(answer.status == 400, "{query}: {} {}", answer.status, answer.text());
+        let response = call(&addr, &sue, "GET", &format!("/v1/inbox/lines?{query}"), None).await?;
+        ensure!(response.status == 400, "{query}: {} {}", response.status, response.text());
     }
     let red = json!({ "color": "#b42318", "about": "Money goes back" });
-    done_by_any(&cluster, &sue, "PUT", "/v1/labels/To%20refund", Some(red.clone())).await?;
-    let listed = done_by_any(&cluster, &sue, "GET", "/v1/labels", None).await?;
+    call_ok(&cluster, &sue, "PUT", "/v1/labels/To%20refund", Some(red.clone())).await?;
+    let listed = call_ok(&cluster, &sue, "GET", "/v1/labels", None).await?;
     ensure!(
         listed["labels"] == json!([{ "label": "To refund", "color": "#b42318", "about": "Money goes back" }]),
         "{listed}"
     );
-    let wrong = ask(&addr, &sue, "PUT", "/v1/labels/x", Some(&json!({ "color": "red" }))).await?;
+    let wrong = call(&addr, &sue, "PUT", "/v1/labels/x", Some(&json!({ "color": "red" }))).await?;
     ensure!(wrong.status == 422, "{}", wrong.text());
-    done_by_any(&cluster, &sue, "DELETE", "/v1/labels/To%20refund", None).await?;
-    let listed = done_by_any(&cluster, &sue, "GET", "/v1/labels", None).await?;
+    call_ok(&cluster, &sue, "DELETE", "/v1/labels/To%20refund", None).await?;
+    let listed = call_ok(&cluster, &sue, "GET", "/v1/labels", None).await?;
     ensure!(listed["labels"] == json!([]), "{listed}");
     Ok(())
 }

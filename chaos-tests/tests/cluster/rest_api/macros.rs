@@ -1,4 +1,5 @@
-//! Tests of canned replies of a team, every action of a macro, ratings with a comment, and routing by a visitor's attributes, on real nodes.
+//! Tests team canned replies, every macro action, ratings with a comment, and routing by a visitor's attributes, on
+//! real nodes.
 
 use super::desk::Desk;
 use super::*;
@@ -8,17 +9,17 @@ use proto::model::action::Act;
 use proto::model::desk::Channel;
 use std::collections::BTreeMap;
 
-/// Ann is of team 1, bob of team 2, and a visitor talks with ann.
+/// Ann is in team 1, bob is in team 2, and a visitor is chatting with ann.
 struct Teams {
     desk: Desk,
-    bobs: String,
+    bob_token: String,
     bob: Person,
     ids: [AgentId; 2],
     session: SessionId,
     visitor: Person,
 }
 
-async fn comes(desk: &Desk, team: Option<TeamId>, at: usize) -> anyhow::Result<(SessionId, Person)> {
+async fn new_visitor(desk: &Desk, team: Option<TeamId>, at: usize) -> anyhow::Result<(SessionId, Person)> {
     let (new, visitor) = Person::visitor(&desk.cluster, at).await?;
     let facts = [("name".into(), "Zoë".into())].into();
     visitor.client.about(About { session: new.session, team, facts, channel: Channel::WEB }).await?;
@@ -28,35 +29,35 @@ async fn comes(desk: &Desk, team: Option<TeamId>, at: usize) -> anyhow::Result<(
 impl Teams {
     async fn start() -> anyhow::Result<Teams> {
         let desk = Desk::start(&[]).await?;
-        let (bob, bobs) = person(&desk.cluster, SITE, "bob", "agent").await?;
-        let (_, at_bobs) = Person::agent(&desk.cluster, "bob", PASSWORD, 0).await?;
-        let me = desk.done(&desk.anns, "GET", "/v1/me", None).await?;
+        let (bob, bob_token) = add_account(&desk.cluster, SITE, "bob", "agent").await?;
+        let (_, bob_console) = Person::agent(&desk.cluster, "bob", PASSWORD, 0).await?;
+        let me = desk.call_ok(&desk.ann_token, "GET", "/v1/me", None).await?;
         let ann: AgentId = me["agent"]["agent"].as_str().with_context(|| me.to_string())?.parse()?;
         for (team, agent) in [("t1", ann), ("t2", bob)] {
-            desk.done(&desk.owner, "PUT", &format!("/v1/teams/{team}"), Some(json!({ "name": team }))).await?;
+            desk.call_ok(&desk.owner, "PUT", &format!("/v1/teams/{team}"), Some(json!({ "name": team }))).await?;
             let seat = json!({ "capacity": 5, "teams": [team] });
-            desk.done(&desk.owner, "PUT", &format!("/v1/seats/{agent}"), Some(seat)).await?;
+            desk.call_ok(&desk.owner, "PUT", &format!("/v1/seats/{agent}"), Some(seat)).await?;
         }
-        let (session, visitor) = comes(&desk, Some(TeamId(1)), 2).await?;
+        let (session, visitor) = new_visitor(&desk, Some(TeamId(1)), 2).await?;
         visitor.client.send(session, "hello").await?;
-        desk.ann.wait("ann has it", |told| (told.holder(session) == Some(ann)).then_some(())).await?;
-        Ok(Teams { desk, bobs, bob: at_bobs, ids: [ann, bob], session, visitor })
+        desk.ann.wait("ann is assigned", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
+        Ok(Teams { desk, bob_token, bob: bob_console, ids: [ann, bob], session, visitor })
     }
 
     fn path(&self, rest: &str) -> String {
         format!("/v1/conversations/{}{rest}", self.session)
     }
 
-    async fn keep(&self, name: &str, actions: Value) -> anyhow::Result<()> {
+    async fn save_macro(&self, name: &str, actions: Value) -> anyhow::Result<()> {
         let body = json!({ "actions": actions });
-        self.desk.done(&self.desk.owner, "PUT", &format!("/v1/macros/{name}"), Some(body)).await.map(drop)
+        self.desk.call_ok(&self.desk.owner, "PUT", &format!("/v1/macros/{name}"), Some(body)).await.map(drop)
     }
 
     async fn run(&self, token: &str, name: &str) -> anyhow::Result<Answer> {
-        self.desk.ask(token, "POST", &self.path(&format!("/macros/{name}")), None).await
+        self.desk.call(token, "POST", &self.path(&format!("/macros/{name}")), None).await
     }
 
-    async fn done(&self, token: &str, name: &str, actions: u64) -> anyhow::Result<()> {
+    async fn expect_run(&self, token: &str, name: &str, actions: u64) -> anyhow::Result<()> {
         let ran = self.run(token, name).await?;
         ensure!(ran.status == 200 && json_of(&ran)? == json!({ "done": actions }), "{name}: {}", ran.text());
         Ok(())
@@ -64,7 +65,7 @@ impl Teams {
 
     /// Returns the kinds of all events in the session.
     async fn kinds(&self) -> anyhow::Result<Vec<String>> {
-        let history = self.desk.done(&self.desk.owner, "GET", &self.path("/events?after=0&limit=200"), None).await?;
+        let history = self.desk.call_ok(&self.desk.owner, "GET", &self.path("/events?after=0&limit=200"), None).await?;
         let events = history["events"].as_array().context("no events")?;
         Ok(events.iter().filter_map(|event| event["kind"].as_str().map(str::to_owned)).collect())
     }
@@ -75,55 +76,56 @@ impl Teams {
         Ok(())
     }
 
-    async fn held_by(&self, agent: AgentId) -> anyhow::Result<()> {
+    async fn wait_for_assignee(&self, agent: AgentId) -> anyhow::Result<()> {
         let session = self.session;
-        let has_it = |told: &chaos_tests::person::Told| (told.holder(session) == Some(agent)).then_some(());
-        self.visitor.wait("the visitor is told who has it", has_it).await?;
-        let at_desk = if agent == self.ids[0] { &self.desk.ann } else { &self.bob };
-        at_desk.wait("who has it follows it", has_it).await
+        let is_assigned =
+            |received: &chaos_tests::person::Told| (received.holder(session) == Some(agent)).then_some(());
+        self.visitor.wait("the visitor receives the assignment", is_assigned).await?;
+        let console = if agent == self.ids[0] { &self.desk.ann } else { &self.bob };
+        console.wait("the agent receives the assignment", is_assigned).await
     }
 
-    /// A team's canned reply replaces the one for everybody for its members, and where that team is named.
-    async fn canned_replies_of_a_team(&self) -> anyhow::Result<()> {
-        let Desk { owner, anns, .. } = &self.desk;
-        let ours =
+    /// A team's canned reply overrides the shared one for its members, and in requests that name the team.
+    async fn check_team_canned_replies(&self) -> anyhow::Result<()> {
+        let Desk { owner, ann_token, .. } = &self.desk;
+        let team_reply =
             json!({ "text": "{{visitor.name|you}}, {{agent.name}} of sales says bye{{visitor.age}}", "team": "t1" });
         ensure!(
-            self.desk.ask(anns, "PUT", "/v1/canned/bye", Some(ours.clone())).await?.status == 403,
+            self.desk.call(ann_token, "PUT", "/v1/canned/bye", Some(team_reply.clone())).await?.status == 403,
             "ann is an agent"
         );
-        self.desk.done(owner, "PUT", "/v1/canned/bye", Some(ours)).await?;
+        self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(team_reply)).await?;
         let fill = self.path("/canned/bye");
-        let of_team = format!("{fill}?team=t1");
-        let filled = async |path: &str| self.desk.ask(anns, "GET", path, None).await;
-        ensure!(filled(&fill).await?.status == 200, "ann is of the team");
-        ensure!(self.desk.ask(&self.bobs, "GET", &fill, None).await?.status == 404, "there is none for all");
-        ensure!(filled(&format!("{fill}?team=t2")).await?.status == 404, "there is none of that team");
+        let team_path = format!("{fill}?team=t1");
+        let filled = async |path: &str| self.desk.call(ann_token, "GET", path, None).await;
+        ensure!(filled(&fill).await?.status == 200, "ann is in the team");
+        ensure!(self.desk.call(&self.bob_token, "GET", &fill, None).await?.status == 404, "there is no shared reply");
+        ensure!(filled(&format!("{fill}?team=t2")).await?.status == 404, "that team has no reply");
         let all = json!({ "text": "Bye from all of us" });
-        self.desk.done(owner, "PUT", "/v1/canned/bye", Some(all)).await?;
+        self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(all)).await?;
         for (path, text) in [
-            (of_team.clone(), "Zoë, ann of sales says bye"),
+            (team_path.clone(), "Zoë, ann of sales says bye"),
             (fill.clone(), "Zoë, ann of sales says bye"),
             (format!("{fill}?team=t2"), "Bye from all of us"),
         ] {
-            let answer = json_of(&filled(&path).await?)?;
-            ensure!(answer == json!({ "text": text }), "{path}: {answer}");
+            let response = json_of(&filled(&path).await?)?;
+            ensure!(response == json!({ "text": text }), "{path}: {response}");
         }
-        let bobs = self.desk.done(&self.bobs, "GET", &fill, None).await?;
-        ensure!(bobs == json!({ "text": "Bye from all of us" }), "{bobs}");
-        let list = self.desk.done(anns, "GET", "/v1/canned", None).await?;
+        let bob_reply = self.desk.call_ok(&self.bob_token, "GET", &fill, None).await?;
+        ensure!(bob_reply == json!({ "text": "Bye from all of us" }), "{bob_reply}");
+        let list = self.desk.call_ok(ann_token, "GET", "/v1/canned", None).await?;
         let seen: Vec<_> = list["canned"].as_array().context("no list")?.iter().map(|one| &one["team"]).collect();
         ensure!(seen == [&json!("t1"), &Value::Null], "{list}");
         // The visitor gets the filled text.
-        let text = json_of(&filled(&of_team).await?)?["text"].clone();
-        self.desk.done(anns, "POST", &self.path("/events"), Some(json!({ "text": text }))).await?;
-        let said = |told: &chaos_tests::person::Told| {
-            let is_it = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, ann of sales says bye");
-            told.events.iter().any(is_it).then_some(())
+        let text = json_of(&filled(&team_path).await?)?["text"].clone();
+        self.desk.call_ok(ann_token, "POST", &self.path("/events"), Some(json!({ "text": text }))).await?;
+        let has_reply = |received: &chaos_tests::person::Told| {
+            let is_match = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, ann of sales says bye");
+            received.events.iter().any(is_match).then_some(())
         };
-        self.visitor.wait("the visitor reads it", said).await?;
-        ensure!(self.desk.ask(owner, "DELETE", "/v1/canned/bye?team=t1", None).await?.status == 204);
-        ensure!(json_of(&filled(&of_team).await?)? == json!({ "text": "Bye from all of us" }));
+        self.visitor.wait("the visitor receives the reply", has_reply).await?;
+        ensure!(self.desk.call(owner, "DELETE", "/v1/canned/bye?team=t1", None).await?.status == 204);
+        ensure!(json_of(&filled(&team_path).await?)? == json!({ "text": "Bye from all of us" }));
         Ok(())
     }
 
@@ -131,143 +133,157 @@ impl Teams {
         Ok(self.desk.show(self.session).await?["labels"].clone())
     }
 
-    /// Nobody has a snoozed conversation until the visitor writes. Then the agent who snoozed it has it again.
-    async fn snoozed_and_back(&self) -> anyhow::Result<()> {
-        self.keep("later", json!([{ "label": "waits" }, { "snooze": 3600 }])).await?;
-        self.keep("back", json!([{ "unlabel": "waits" }, { "note": "here again" }])).await?;
-        self.done(&self.desk.anns, "later", 2).await?;
+    /// A snoozed conversation is unassigned until the visitor writes. Then it returns to the agent who snoozed it.
+    async fn check_snooze(&self) -> anyhow::Result<()> {
+        self.save_macro("later", json!([{ "label": "waits" }, { "snooze": 3600 }])).await?;
+        self.save_macro("back", json!([{ "unlabel": "waits" }, { "note": "here again" }])).await?;
+        self.expect_run(&self.desk.ann_token, "later", 2).await?;
         self.ends_with(&["label", "snoozed"]).await?;
         ensure!(self.labels().await? == json!(["waits"]));
-        let seat = wait::until("ann's place is free", SOON, async || {
-            let view = self.desk.done(&self.desk.owner, "GET", "/v1/desk", None).await.ok()?;
+        let seat = wait::until("ann has no open conversation", SOON, async || {
+            let view = self.desk.call_ok(&self.desk.owner, "GET", "/v1/desk", None).await.ok()?;
             let ann = self.ids[0].to_string();
             let seat = view["seats"].as_array()?.iter().find(|seat| seat["agent"] == ann.as_str())?.clone();
             (seat["open"] == 0 && view["queued"] == 0).then_some(())
         });
         seat.await?;
         self.visitor.client.send(self.session, "are you there?").await?;
-        let is_back = |told: &chaos_tests::person::Told| {
-            let given = told.events.iter().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count();
-            (given == 2).then_some(())
+        let is_back = |received: &chaos_tests::person::Told| {
+            let assignments =
+                received.events.iter().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count();
+            (assignments == 2).then_some(())
         };
-        self.visitor.wait("it is back", is_back).await?;
-        self.held_by(self.ids[0]).await?;
-        self.done(&self.desk.anns, "back", 2).await?;
+        self.visitor.wait("the conversation is assigned again", is_back).await?;
+        self.wait_for_assignee(self.ids[0]).await?;
+        self.expect_run(&self.desk.ann_token, "back", 2).await?;
         self.ends_with(&["label", "note"]).await?;
         ensure!(self.labels().await? == json!([]));
         Ok(())
     }
 
     /// Macros transfer a conversation to a team and to an agent, and close it.
-    async fn given_away_and_ended(&self) -> anyhow::Result<()> {
+    async fn check_transfer_and_close(&self) -> anyhow::Result<()> {
         let [ann, bob] = self.ids;
-        self.keep("to-two", json!([{ "note": "for your team" }, { "transfer": { "team": "t2" } }])).await?;
-        self.keep("to-ann", json!([{ "transfer": { "agent": ann.to_string() } }])).await?;
-        self.keep("end", json!([{ "say": "Goodbye, {{visitor.name}}" }, { "label": "done" }, { "close": "solved" }]))
-            .await?;
-        self.done(&self.desk.anns, "to-two", 2).await?;
-        self.held_by(bob).await?;
+        self.save_macro("to-two", json!([{ "note": "for your team" }, { "transfer": { "team": "t2" } }])).await?;
+        self.save_macro("to-ann", json!([{ "transfer": { "agent": ann.to_string() } }])).await?;
+        self.save_macro(
+            "end",
+            json!([{ "say": "Goodbye, {{visitor.name}}" }, { "label": "done" }, { "close": "solved" }]),
+        )
+        .await?;
+        self.expect_run(&self.desk.ann_token, "to-two", 2).await?;
+        self.wait_for_assignee(bob).await?;
         self.ends_with(&["note", "queued", "assigned"]).await?;
-        ensure!(self.run(&self.desk.anns, "to-ann").await?.status == 403, "it is not hers to give");
-        self.done(&self.bobs, "to-ann", 1).await?;
-        self.held_by(ann).await?;
-        self.done(&self.desk.anns, "end", 3).await?;
+        ensure!(self.run(&self.desk.ann_token, "to-ann").await?.status == 403, "only the assigned agent may transfer");
+        self.expect_run(&self.bob_token, "to-ann", 1).await?;
+        self.wait_for_assignee(ann).await?;
+        self.expect_run(&self.desk.ann_token, "end", 3).await?;
         self.ends_with(&["message", "label", "closed"]).await?;
         let view = self.desk.show(self.session).await?;
         ensure!(view["state"] == "closed" && view["labels"] == json!(["done"]), "{view}");
-        let history = self.desk.done(&self.desk.owner, "GET", &self.path("/events?after=0&limit=200"), None).await?;
+        let history = self.desk.call_ok(&self.desk.owner, "GET", &self.path("/events?after=0&limit=200"), None).await?;
         let last: Vec<_> = history["events"].as_array().context("no events")?.iter().rev().take(3).collect();
         ensure!(last[0]["reason"] == "solved" && last[2]["text"] == "Goodbye, Zoë", "{last:?}");
         Ok(())
     }
 
-    /// The answer names the action that failed. Actions before it are done, and those behind it are not.
-    async fn what_fails_is_named(&self) -> anyhow::Result<()> {
+    /// The response names the action that failed. Earlier actions are applied, and later ones are not.
+    async fn check_failed_action(&self) -> anyhow::Result<()> {
         let before = self.kinds().await?;
-        self.keep("late", json!([{ "label": "late" }, { "say": "Anything else?" }, { "note": "never" }])).await?;
-        self.keep("nobody", json!([{ "transfer": { "agent": "a999" } }])).await?;
-        let late = self.run(&self.desk.anns, "late").await?;
+        self.save_macro("late", json!([{ "label": "late" }, { "say": "Anything else?" }, { "note": "never" }])).await?;
+        self.save_macro("nobody", json!([{ "transfer": { "agent": "a999" } }])).await?;
+        let late = self.run(&self.desk.ann_token, "late").await?;
         let detail = json_of(&late)?["detail"].as_str().context("no detail")?.to_owned();
         ensure!(late.status == 422 && detail.starts_with("action 2 (say): "), "{}", late.text());
         let after = self.kinds().await?;
         ensure!(after[before.len()..] == ["label"], "{after:?}");
-        let nobody = self.run(&self.desk.anns, "nobody").await?;
-        ensure!(nobody.status == 409 || nobody.status == 404 || nobody.status == 422, "{}", nobody.text());
-        ensure!(nobody.text().contains("action 1 (transfer): "), "{}", nobody.text());
-        ensure!(self.run(&self.desk.anns, "unheard-of").await?.status == 404);
+        let unknown_agent = self.run(&self.desk.ann_token, "nobody").await?;
+        ensure!(
+            unknown_agent.status == 409 || unknown_agent.status == 404 || unknown_agent.status == 422,
+            "{}",
+            unknown_agent.text()
+        );
+        ensure!(unknown_agent.text().contains("action 1 (transfer): "), "{}", unknown_agent.text());
+        ensure!(self.run(&self.desk.ann_token, "unheard-of").await?.status == 404);
         Ok(())
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn canned_replies_of_a_team_are_filled_and_every_action_of_a_macro_is_done_or_named() -> anyhow::Result<()> {
+async fn team_canned_replies_and_every_macro_action_work() -> anyhow::Result<()> {
     let teams = Teams::start().await?;
-    teams.canned_replies_of_a_team().await?;
-    teams.snoozed_and_back().await?;
-    teams.given_away_and_ended().await?;
-    teams.what_fails_is_named().await?;
+    teams.check_team_canned_replies().await?;
+    teams.check_snooze().await?;
+    teams.check_transfer_and_close().await?;
+    teams.check_failed_action().await?;
     [&teams.desk.ann, &teams.bob, &teams.visitor].into_iter().try_for_each(Person::check)
 }
 
 /// Checks which agent gets the conversation when this visitor writes.
-async fn goes_to(teams: &Teams, (session, visitor): &(SessionId, Person), agent: AgentId) -> anyhow::Result<()> {
+async fn expect_routed_to(
+    teams: &Teams,
+    (session, visitor): &(SessionId, Person),
+    agent: AgentId,
+) -> anyhow::Result<()> {
     visitor.client.send(*session, "hello").await?;
-    let holder = visitor.wait("somebody has it", |told| told.holder(*session)).await?;
-    ensure!(holder == agent, "{holder} got it");
-    let at_desk = if agent == teams.ids[0] { &teams.desk.ann } else { &teams.bob };
-    at_desk.wait("who has it follows it", |told| (told.holder(*session) == Some(agent)).then_some(())).await?;
-    at_desk.client.close(*session).await?;
-    visitor.wait("it is over", |told| told.holder(*session).is_none().then_some(())).await
+    let holder = visitor.wait("an agent is assigned", |received| received.holder(*session)).await?;
+    ensure!(holder == agent, "assigned to {holder}");
+    let console = if agent == teams.ids[0] { &teams.desk.ann } else { &teams.bob };
+    console
+        .wait("the agent receives the assignment", |received| (received.holder(*session) == Some(agent)).then_some(()))
+        .await?;
+    console.client.close(*session).await?;
+    visitor.wait("the conversation is closed", |received| received.holder(*session).is_none().then_some(())).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_visitors_attribute_chooses_the_team_and_a_ratings_comment_is_read_by_agents_whoever_dies()
--> anyhow::Result<()> {
+async fn routing_uses_visitor_attributes_after_failover() -> anyhow::Result<()> {
     let mut teams = Teams::start().await?;
     let [ann, bob] = teams.ids;
     let plan = json!({ "type": "choice", "options": ["free", "pro"] });
     let owner = teams.desk.owner.clone();
-    teams.desk.done(&owner, "PUT", "/v1/attributes/visitor/plan", Some(plan)).await?;
+    teams.desk.call_ok(&owner, "PUT", "/v1/attributes/visitor/plan", Some(plan)).await?;
     let routes = json!({ "routes": [
         { "when": [{ "fact": "attribute.plan", "is": ["pro"] }], "team": "t2" },
         { "when": [], "team": "t1" },
     ] });
-    teams.desk.done(&owner, "PUT", "/v1/rules", Some(routes)).await?;
+    teams.desk.call_ok(&owner, "PUT", "/v1/rules", Some(routes)).await?;
     let mut visitors = Vec::new();
     for (at, plan) in [None, Some("pro"), Some("free")].into_iter().enumerate() {
-        let one = comes(&teams.desk, None, at).await?;
-        // Before anything is known of them, all visitors are routed the same way.
-        goes_to(&teams, &one, ann).await?;
+        let one = new_visitor(&teams.desk, None, at).await?;
+        // Until they have attributes, all visitors are routed the same way.
+        expect_routed_to(&teams, &one, ann).await?;
         if let Some(plan) = plan {
             let set = json!({ "visitor": { "plan": plan } });
             let path = format!("/v1/conversations/{}/attributes", one.0);
-            teams.desk.done(&teams.desk.anns, "PUT", &path, Some(set)).await?;
+            teams.desk.call_ok(&teams.desk.ann_token, "PUT", &path, Some(set)).await?;
         }
         visitors.push(one);
     }
     let victim = teams.desk.cluster.leader_of(visitors[1].0).await?;
     teams.desk.cluster.kill(victim);
     for (one, agent) in visitors.iter().zip([ann, bob, ann]) {
-        goes_to(&teams, one, agent).await?;
+        expect_routed_to(&teams, one, agent).await?;
     }
-    // Facts that the page gives are not attributes.
+    // Facts that the page reports are not attributes.
     let (session, visitor) = &visitors[0];
     let facts: BTreeMap<_, _> = [("plan".into(), "pro".into())].into();
     visitor.client.about(About { session: *session, team: None, facts, channel: Channel::WEB }).await?;
-    goes_to(&teams, &visitors[0], ann).await?;
+    expect_routed_to(&teams, &visitors[0], ann).await?;
     teams.desk.cluster.restart(&[victim]).await?;
-    rated(&teams, &visitors[1]).await
+    check_ratings(&teams, &visitors[1]).await
 }
 
-/// The visitor rates a conversation twice, with comments. Agents read both ratings, wherever they look.
-async fn rated(teams: &Teams, (session, visitor): &(SessionId, Person)) -> anyhow::Result<()> {
+/// The visitor rates a conversation twice, with comments. Agents see both ratings in the history, the export and the
+/// event stream.
+async fn check_ratings(teams: &Teams, (session, visitor): &(SessionId, Person)) -> anyhow::Result<()> {
     let (hasty, calm) = ("<b>slow</b> 客服", "slow, but \"kind\"");
     for (score, comment) in [(2, hasty), (4, calm)] {
         visitor.client.act(*session, Act::Rate { conversation: 2, score, comment: comment.into() }).await?;
     }
     let view = teams.desk.show(*session).await?;
     ensure!(view["rating"] == json!({ "conversation": 2, "score": 4 }), "{view}");
-    let told = |events: &Value| -> anyhow::Result<Vec<Value>> {
+    let ratings_in = |events: &Value| -> anyhow::Result<Vec<Value>> {
         let events = events.as_array().context("no events")?;
         let events = events.iter().map(|one| if one["event"].is_object() { &one["event"] } else { one });
         Ok(events.filter(|one| one["kind"] == "rated").map(|one| json!([one["score"], one["comment"]])).collect())
@@ -275,8 +291,8 @@ async fn rated(teams: &Teams, (session, visitor): &(SessionId, Person)) -> anyho
     let both = [json!([2, hasty]), json!([4, calm])];
     let desk = &teams.desk;
     let path = format!("/v1/conversations/{session}/events?after=0&limit=200");
-    let read = desk.done(&desk.anns, "GET", &path, None).await?;
-    ensure!(told(&read["events"])? == both, "{read}");
+    let read = desk.call_ok(&desk.ann_token, "GET", &path, None).await?;
+    ensure!(ratings_in(&read["events"])? == both, "{read}");
     let mine = desk.ann.client.history(*session, HistoryFrom::After(0), None).await?;
     let is_rating = |event: &proto::client::Event<'_>| match &event.kind {
         EventKind::Act { act: Act::Rate { score, comment, .. }, .. } => Some((*score, comment.clone())),
@@ -285,9 +301,9 @@ async fn rated(teams: &Teams, (session, visitor): &(SessionId, Person)) -> anyho
     let seen: Vec<(u8, String)> = mine.events.iter().filter_map(is_rating).collect();
     ensure!(seen == [(2, hasty.to_owned()), (4, calm.to_owned())], "{seen:?}");
     let visitor = read["events"][0]["from"]["id"].as_str().context("no visitor")?.to_owned();
-    let export = desk.done(&desk.owner, "GET", &format!("/v1/visitors/{visitor}/export"), None).await?;
-    ensure!(told(&export["events"])? == both, "{export}");
-    let stream = desk.done(&desk.owner, "GET", "/v1/events?limit=1000", None).await?;
-    ensure!(told(&stream["events"])? == both, "{stream}");
+    let export = desk.call_ok(&desk.owner, "GET", &format!("/v1/visitors/{visitor}/export"), None).await?;
+    ensure!(ratings_in(&export["events"])? == both, "{export}");
+    let stream = desk.call_ok(&desk.owner, "GET", "/v1/events?limit=1000", None).await?;
+    ensure!(ratings_in(&stream["events"])? == both, "{stream}");
     Ok(())
 }

@@ -36,7 +36,7 @@ impl Authority {
         format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"))
     }
 
-    /// Returns the configuration of a server with this name, whose certificate is valid from one year to another.
+    /// Returns the configuration of a server with this name, whose certificate is valid between the given years.
     fn server(&self, name: &str, (from, to): (i32, i32)) -> anyhow::Result<Arc<ServerConfig>> {
         let (key, mut params) = (KeyPair::generate()?, CertificateParams::new(vec![name.to_owned()])?);
         (params.not_before, params.not_after) = (date_time_ymd(from, 1, 1), date_time_ymd(to, 1, 1));
@@ -48,68 +48,72 @@ impl Authority {
     }
 }
 
-const GOOD: (i32, i32) = (2000, 9999);
+const VALID_YEARS: (i32, i32) = (2000, 9999);
 
-/// Starts a node that trusts the authority, and has it send an e-mail to the server. Returns the node's answer.
-async fn sent(scheme: &str, server: &SmtpServer, authority: &Authority) -> anyhow::Result<Value> {
+/// Starts a node that trusts the authority, and has it send an email to the server. Returns the node's response.
+async fn send_test_email(scheme: &str, server: &SmtpServer, authority: &Authority) -> anyhow::Result<Value> {
     let dir = chaos_tests::cluster::directory()?;
-    let (roots, word) = (dir.path().join("roots.pem"), dir.path().join("word"));
+    let (roots, password_file) = (dir.path().join("roots.pem"), dir.path().join("word"));
     std::fs::write(&roots, authority.pem())?;
-    std::fs::write(&word, SECRET)?;
+    std::fs::write(&password_file, SECRET)?;
     let url = format!("{scheme}://everdesk@{}", server.address);
-    let word = word.display().to_string();
-    let args = ["--smtp-url", &url, "--smtp-password-file", &word, "--mail-from", "chat@everdesk.example"];
+    let password_file = password_file.display().to_string();
+    let args = ["--smtp-url", &url, "--smtp-password-file", &password_file, "--mail-from", "chat@everdesk.example"];
     let cluster = Cluster::start_one_where(&format!("SSL_CERT_FILE={}", roots.display()), &args).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    done_by_any(&cluster, &owner, "POST", "/v1/mail/test", Some(json!({ "to": "olga@shop.example" }))).await
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    call_ok(&cluster, &owner, "POST", "/v1/mail/test", Some(json!({ "to": "olga@shop.example" }))).await
 }
 
 #[tokio::test]
-async fn an_e_mail_arrives_by_starttls_and_by_tls_and_nobody_on_the_way_reads_a_word() -> anyhow::Result<()> {
+async fn email_is_sent_encrypted_with_starttls_and_with_tls() -> anyhow::Result<()> {
     let authority = Authority::new("the one that is trusted")?;
-    let config = || authority.server(HOST, GOOD);
+    let config = || authority.server(HOST, VALID_YEARS);
     for (scheme, tls) in [("smtp", Tls::StartTls(config()?)), ("smtps", Tls::FromTheFirstByte(config()?))] {
         let server = SmtpServer::start_with(tls).await?;
-        let told = sent(scheme, &server, &authority).await?;
-        ensure!(told["sent"] == true, "{scheme}: {told}");
-        let came = server.taken();
-        ensure!(came.len() == 1 && came[0].is_secret && came[0].to == ["olga@shop.example"], "{scheme}: {came:?}");
-        nothing_is_told(scheme, &server)?;
+        let result = send_test_email(scheme, &server, &authority).await?;
+        ensure!(result["sent"] == true, "{scheme}: {result}");
+        let deliveries = server.taken();
+        ensure!(
+            deliveries.len() == 1 && deliveries[0].is_secret && deliveries[0].to == ["olga@shop.example"],
+            "{scheme}: {deliveries:?}"
+        );
+        check_no_plaintext(scheme, &server)?;
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn nothing_is_sent_to_a_mail_server_that_cannot_prove_its_name_or_speaks_no_tls() -> anyhow::Result<()> {
+async fn nothing_is_sent_to_a_server_without_valid_tls() -> anyhow::Result<()> {
     let (authority, other) = (Authority::new("the one that is trusted")?, Authority::new("another one")?);
-    let by_a_stranger = other.server(HOST, GOOD)?;
-    let of_another = authority.server("mail.elsewhere.example", GOOD)?;
-    let of_yesterday = authority.server(HOST, (2000, 2001))?;
-    let mut all = vec![("no TLS, and it is asked for", "smtp", Tls::Never), ("no TLS at all", "smtps", Tls::Never)];
-    for (what, config) in [("by a stranger", by_a_stranger), ("of another", of_another), ("of yesterday", of_yesterday)]
+    let untrusted = other.server(HOST, VALID_YEARS)?;
+    let wrong_name = authority.server("mail.elsewhere.example", VALID_YEARS)?;
+    let expired = authority.server(HOST, (2000, 2001))?;
+    let mut all = vec![("no STARTTLS", "smtp", Tls::Never), ("no TLS at all", "smtps", Tls::Never)];
+    for (case, config) in
+        [("an untrusted issuer", untrusted), ("a wrong name", wrong_name), ("an expired certificate", expired)]
     {
-        all.push((what, "smtp", Tls::StartTls(config.clone())));
-        all.push((what, "smtps", Tls::FromTheFirstByte(config)));
+        all.push((case, "smtp", Tls::StartTls(config.clone())));
+        all.push((case, "smtps", Tls::FromTheFirstByte(config)));
     }
-    for (what, scheme, tls) in all {
+    for (case, scheme, tls) in all {
         let server = SmtpServer::start_with(tls).await?;
-        let told = sent(scheme, &server, &authority).await?;
-        ensure!(told["sent"] == false, "{what} by {scheme}: {told}");
-        ensure!(told["why"].as_str().is_some_and(|why| !why.contains(SECRET)), "{told}");
-        ensure!(server.came().is_empty(), "{what} by {scheme}: {:?}", server.came());
-        nothing_is_told(what, &server)?;
-        println!("{what} by {scheme}: {}", told["why"]);
+        let result = send_test_email(scheme, &server, &authority).await?;
+        ensure!(result["sent"] == false, "{case} by {scheme}: {result}");
+        ensure!(result["why"].as_str().is_some_and(|reason| !reason.contains(SECRET)), "{result}");
+        ensure!(server.came().is_empty(), "{case} by {scheme}: {:?}", server.came());
+        check_no_plaintext(case, &server)?;
+        println!("{case} by {scheme}: {}", result["why"]);
     }
     Ok(())
 }
 
 /// Checks that only the commands that start TLS were sent in plain text: no sender, no recipient, no password.
-fn nothing_is_told(what: &str, server: &SmtpServer) -> anyhow::Result<()> {
-    let said = server.said_openly();
+fn check_no_plaintext(case: &str, server: &SmtpServer) -> anyhow::Result<()> {
+    let plaintext = server.said_openly();
     let is_needed =
         |line: &String| line.starts_with("EHLO ") || line == "STARTTLS" || line == "QUIT" || line.is_empty();
-    // A server without TLS may receive bytes of TLS, which are no commands.
+    // A server without TLS may receive TLS bytes, which are not commands.
     let is_noise = |line: &String| line.contains(|c: char| c.is_control());
-    ensure!(said.iter().all(|line| is_needed(line) || is_noise(line)), "{what}: {said:?}");
+    ensure!(plaintext.iter().all(|line| is_needed(line) || is_noise(line)), "{case}: {plaintext:?}");
     Ok(())
 }

@@ -85,8 +85,9 @@ async fn refund_label_creates_one_approval_whose_result_is_one_note() -> anyhow:
     ensure!(approval["form"].as_str().is_some_and(|form| form.contains(&visitor.session.to_string())), "{approval}");
     let uuid = approval["uuid"].as_str().context("no uuid")?;
 
-    let (nodes, other_owner) = (shop.cluster.clients_from(0), person(&shop.cluster, SITE, "otto", "owner").await?.1);
-    done_by_any(&shop.cluster, &other_owner, "PUT", "/v1/channel-accounts/feishu", Some(feishu.account())).await?;
+    let (nodes, other_owner) =
+        (shop.cluster.clients_from(0), add_account(&shop.cluster, SITE, "otto", "owner").await?.1);
+    call_ok(&shop.cluster, &other_owner, "PUT", "/v1/channel-accounts/feishu", Some(feishu.account())).await?;
     let results = [
         (shop.site, uuid, "PENDING"),
         (SITE, uuid, "REJECTED"),

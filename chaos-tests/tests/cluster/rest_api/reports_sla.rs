@@ -15,19 +15,19 @@ struct Site {
 impl Site {
     async fn start(nodes: usize) -> anyhow::Result<Site> {
         let cluster = Cluster::start(nodes).await?;
-        let (_, supervisor) = person(&cluster, SITE, "sue", "supervisor").await?;
+        let (_, supervisor) = add_account(&cluster, SITE, "sue", "supervisor").await?;
         Ok(Site { cluster, supervisor })
     }
 
     async fn put(&self, path: &str, body: Value) -> anyhow::Result<Value> {
-        done_by_any(&self.cluster, &self.supervisor, "PUT", path, Some(body)).await
+        call_ok(&self.cluster, &self.supervisor, "PUT", path, Some(body)).await
     }
 
-    /// Waits until a complete answer has `expected` at the JSON pointer.
+    /// Waits until a complete response has `expected` at the JSON pointer.
     async fn expect(&self, within: Duration, path: &str, pointer: &str, expected: Value) -> anyhow::Result<()> {
         let mut last = Value::Null;
         let found = wait::until(path, within, async || {
-            last = done_by_any(&self.cluster, &self.supervisor, "GET", path, None).await.ok()?;
+            last = call_ok(&self.cluster, &self.supervisor, "GET", path, None).await.ok()?;
             (last["partial"] != true && last.pointer(pointer).unwrap_or(&Value::Null) == &expected).then_some(())
         });
         found.await.with_context(|| format!("{pointer} is not {expected}: {last}"))
@@ -45,21 +45,21 @@ impl Site {
 
     /// Downloads a file for spreadsheets. Returns its rows by header.
     async fn table(&self, path: &str) -> anyhow::Result<Vec<BTreeMap<String, String>>> {
-        let answer = ask_any(&self.cluster, &self.supervisor, "GET", path, None).await?;
-        ensure!(answer.status == 200 && answer.text().starts_with('\u{feff}'), "{}", answer.text());
-        Ok(csv::Reader::from_reader(&answer.body[3..]).deserialize().collect::<Result<_, _>>()?)
+        let response = call_any(&self.cluster, &self.supervisor, "GET", path, None).await?;
+        ensure!(response.status == 200 && response.text().starts_with('\u{feff}'), "{}", response.text());
+        Ok(csv::Reader::from_reader(&response.body[3..]).deserialize().collect::<Result<_, _>>()?)
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()> {
     let mut site = Site::start(3).await?;
-    let (ann, agent_token) = person(&site.cluster, SITE, "ann", "agent").await?;
+    let (ann, agent_token) = add_account(&site.cluster, SITE, "ann", "agent").await?;
     let targets = json!({ "first_response_seconds": 1, "next_response_seconds": 3600 });
-    let refused = ask_any(&site.cluster, &agent_token, "PUT", "/v1/sla", Some(targets.clone())).await?;
+    let refused = call_any(&site.cluster, &agent_token, "PUT", "/v1/sla", Some(targets.clone())).await?;
     ensure!(refused.status == 403, "{}", refused.text());
     let stored = site.put("/v1/sla", targets).await?;
-    ensure!(done_by_any(&site.cluster, &agent_token, "GET", "/v1/sla", None).await? == stored);
+    ensure!(call_ok(&site.cluster, &agent_token, "GET", "/v1/sla", None).await? == stored);
 
     let visitors = site.visitors(4).await?;
     let first = |met, breached| json!({ "met": met, "breached": breached, "met_percent": 0.0 });
@@ -74,11 +74,12 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
     let (_, agent) = Person::agent(&site.cluster, "ann", PASSWORD, 0).await?;
     agent.client.follow_inbox(true).await?;
     for (session, visitor) in &visitors {
-        agent.wait("the assignment", |told| (told.holder(*session) == Some(ann)).then_some(())).await?;
+        agent.wait("the assignment", |received| (received.holder(*session) == Some(ann)).then_some(())).await?;
         agent.client.send(*session, "sorry").await?;
         visitor.client.send(*session, "and now?").await?;
-        let line = agent.wait("the next target", |told| {
-            told.lines
+        let line = agent.wait("the next target", |received| {
+            received
+                .lines
                 .get(session)
                 .filter(|line| line.sla.is_some_and(|sla| sla.target == SlaTarget::NextResponse))
                 .cloned()
@@ -98,8 +99,8 @@ async fn sla_breaches_are_counted_once_when_a_leader_dies() -> anyhow::Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sla_follows_changes_of_business_hours_and_team_targets() -> anyhow::Result<()> {
     let site = Site::start(1).await?;
-    let (_, admin) = person(&site.cluster, SITE, "ada", "admin").await?;
-    let configure = async |path, body| done_by_any(&site.cluster, &admin, "PUT", path, Some(body)).await;
+    let (_, admin) = add_account(&site.cluster, SITE, "ada", "admin").await?;
+    let configure = async |path, body| call_ok(&site.cluster, &admin, "PUT", path, Some(body)).await;
     configure("/v1/teams/t2", json!({ "name": "VIP" })).await?;
     let teams = json!([{ "team": "t2", "first_response_seconds": 60 }]);
     site.put("/v1/sla", json!({ "first_response_seconds": 600, "teams": teams })).await?;
@@ -108,7 +109,7 @@ async fn sla_follows_changes_of_business_hours_and_team_targets() -> anyhow::Res
     // The site opens only on one date, at midnight in three days.
     let opens_ms = (now_ms()? / 86_400_000 + 3) * 86_400_000;
     let day = format!("/v1/reports/summary?group_by=day&zone=UTC&from={opens_ms}&to={}", opens_ms + 1);
-    let date = done_by_any(&site.cluster, &site.supervisor, "GET", &day, None).await?["rows"][0]["time"].take();
+    let date = call_ok(&site.cluster, &site.supervisor, "GET", &day, None).await?["rows"][0]["time"].take();
     let hours = json!({ "zone": "UTC", "days": [{ "date": date, "open": [{ "from": "00:00", "to": "24:00" }] }] });
     configure("/v1/rules", json!({ "hours": hours })).await?;
     let clock = json!({ "target": "first_response", "warn_ms": opens_ms + 48_000, "due_ms": opens_ms + 60_000 });
@@ -124,19 +125,19 @@ async fn visitor_who_closes_the_page_in_the_queue_is_marked_and_counted() -> any
     let (gone, visitor) = visitors.remove(1);
     drop(visitor);
     site.expect(Duration::from_secs(40) + SOON, "/v1/reports/summary", "/rows/0/left", json!(1)).await?;
-    let lines = done_by_any(&site.cluster, &site.supervisor, "GET", "/v1/inbox", None).await?["lines"].take();
+    let lines = call_ok(&site.cluster, &site.supervisor, "GET", "/v1/inbox", None).await?["lines"].take();
     ensure!(lines[0]["session"] == gone.to_string() && lines[0]["left_ms"].is_u64(), "{lines}");
     ensure!(lines[1]["left_ms"].is_null(), "{lines}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn exports_have_the_figures_of_the_report_and_every_conversation() -> anyhow::Result<()> {
+async fn exports_match_the_report_and_list_every_conversation() -> anyhow::Result<()> {
     let site = Site::start(1).await?;
-    let (ann, _) = person(&site.cluster, SITE, "ann", "agent").await?;
+    let (ann, _) = add_account(&site.cluster, SITE, "ann", "agent").await?;
     let (_, agent) = Person::agent(&site.cluster, "ann", PASSWORD, 0).await?;
     let (session, visitor) = site.visitors(1).await?.remove(0);
-    agent.wait("the assignment", |told| (told.holder(session) == Some(ann)).then_some(())).await?;
+    agent.wait("the assignment", |received| (received.holder(session) == Some(ann)).then_some(())).await?;
     agent.client.send(session, "hi").await?;
     agent.client.act(session, Act::Label { label: "=退款".into(), on: true }).await?;
     agent.client.close(session).await?;
@@ -165,7 +166,8 @@ async fn exports_have_the_figures_of_the_report_and_every_conversation() -> anyh
         ["Agent", "Labels", "Channel", "Agent messages", "Rating", "Comment"].map(|header| row[header].as_str());
     ensure!(cells == ["ann", "'=退款", "Website", "1", "4", "good, \"fast\"\nthanks"], "{row:?}");
     ensure!(row["Resolution time (seconds)"].parse::<u64>()? >= row["First response (seconds)"].parse()?, "{row:?}");
-    let log = operate(&site.cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit?limit=1000"), &Value::Null).await?;
+    let log =
+        admin_call(&site.cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit?limit=1000"), &Value::Null).await?;
     ensure!(log.to_string().contains("/v1/reports/conversations?state=closed"), "{log}");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tests which changes from after a backup a restore repeats, and that it deletes nothing else.
+//! Tests which changes from after a backup a restore replays, and that it deletes nothing else.
 
 use super::password_links::{create_link, use_link};
 use super::visitors::token;
@@ -9,14 +9,15 @@ use proto::client::Party;
 use proto::client::http::VisitorCreated;
 use std::path::PathBuf;
 
-pub fn place(cluster: &Cluster) -> String {
+pub fn backup_dir(cluster: &Cluster) -> String {
     cluster.dir().join("backups").display().to_string()
 }
 
-/// Waits until the list beside the backups names this removed agent, and so has all earlier changes. Returns its path.
+/// Removes an agent, and waits until the list next to the backups names them and so has all earlier changes. Returns
+/// its path.
 async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf> {
-    let (marker, _) = person(cluster, SITE, "marker", "agent").await?;
-    done_by_any(cluster, owner, "DELETE", &format!("/v1/agents/{marker}"), None).await?;
+    let (marker, _) = add_account(cluster, SITE, "marker", "agent").await?;
+    call_ok(cluster, owner, "DELETE", &format!("/v1/agents/{marker}"), None).await?;
     let listed = wait::until("the list is written", SOON, async || {
         let path = std::fs::read_dir(cluster.dir().join("backups/erasures")).ok()?.next()?.ok()?.path();
         let list: Value = serde_json::from_slice(&std::fs::read(&path).ok()?).ok()?;
@@ -30,8 +31,9 @@ async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf
 pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster, String)> {
     let mut cluster = Cluster::empty(&[])?;
     let dir = cluster.dir().join("restored");
-    let (place, target) = (place(from), dir.display().to_string());
-    let printed = cluster.offline(&[&["backup", "restore", &place, "--data-dir", &target], flags].concat(), "").await?;
+    let (location, target) = (backup_dir(from), dir.display().to_string());
+    let printed =
+        cluster.offline(&[&["backup", "restore", &location, "--data-dir", &target], flags].concat(), "").await?;
     let number = cluster.add_node(Some(dir))?;
     cluster.run(number).await?;
     chaos_tests::restored::wait_whole(&cluster, SOON).await?;
@@ -41,8 +43,8 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
 /// Identifies a visitor with a new proof, and sends a message.
 async fn write(cluster: &Cluster, key: &[u8], user: &str, text: &str) -> anyhow::Result<VisitorCreated> {
     let body = json!({ "identity": { "token": token(key, user, &format!("{user} {text}")) } });
-    let made = done_by_any(cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
-    let new: VisitorCreated = serde_json::from_value(made)?;
+    let created = call_ok(cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
+    let new: VisitorCreated = serde_json::from_value(created)?;
     let visitor = Person::start(Config::new(cluster.clients_from(0), new.token.clone(), Party::Visitor(new.visitor)));
     tokio::time::timeout(SOON, visitor.client.send(new.session, text)).await??;
     Ok(new)
@@ -51,11 +53,11 @@ async fn write(cluster: &Cluster, key: &[u8], user: &str, text: &str) -> anyhow:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let made = done_by_any(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
-    let key = Base64UrlUnpadded::decode_vec(made["secret"].as_str().context("no secret")?)?;
-    let erase = async |who: &VisitorCreated| {
-        done_by_any(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", who.visitor), None).await
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
+    let erase = async |visitor: &VisitorCreated| {
+        call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", visitor.visitor), None).await
     };
     for user in ["returned", "erased-twice"] {
         erase(&write(&cluster, &key, user, "first-text").await?).await?;
@@ -63,7 +65,7 @@ async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<(
     let returned = write(&cluster, &key, "returned", "second-text").await?;
     let erased_twice = write(&cluster, &key, "erased-twice", "second-text").await?;
     let erased_later = write(&cluster, &key, "erased-later", "second-text").await?;
-    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     erase(&erased_twice).await?;
     erase(&erased_later).await?;
     let path = wait_for_list(&cluster, &owner).await?;
@@ -71,16 +73,16 @@ async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<(
     for has_times in [true, false] {
         if !has_times {
             let list: Value = serde_json::from_slice(&std::fs::read(&path)?)?;
-            // A list as released builds wrote it. It cannot show a second erasure.
+            // Write the list in the format of released builds, which cannot show a second erasure.
             std::fs::write(&path, json!({ "format": 1, "sessions": list["sessions"] }).to_string())?;
         }
         let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
-        for (who, is_kept) in [(&returned, true), (&erased_twice, !has_times), (&erased_later, false)] {
-            let path = format!("/v1/conversations/{}", who.session);
-            let events = done_by_any(&new, &owner, "GET", &format!("{path}/events"), None).await?.to_string();
+        for (visitor, is_kept) in [(&returned, true), (&erased_twice, !has_times), (&erased_later, false)] {
+            let path = format!("/v1/conversations/{}", visitor.session);
+            let events = call_ok(&new, &owner, "GET", &format!("{path}/events"), None).await?.to_string();
             ensure!(events.contains("second-text") == is_kept, "times: {has_times}, kept: {is_kept}: {events}");
             ensure!(!events.contains("first-text"), "{events}");
-            let view = done_by_any(&new, &owner, "GET", &path, None).await?;
+            let view = call_ok(&new, &owner, "GET", &path, None).await?;
             ensure!((view["state"] != "closed") == is_kept && view.to_string().contains("zoe@") == is_kept, "{view}");
         }
         ensure!(printed.contains(&erased_twice.session.to_string()) != has_times, "{printed}");
@@ -89,52 +91,52 @@ async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_repeats_an_erasure_from_just_before_a_stop() -> anyhow::Result<()> {
+async fn restore_replays_an_erasure_from_just_before_a_stop() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     visitor.client.send(new.session, "first-text").await?;
-    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
-    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", new.visitor), None).await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", new.visitor), None).await?;
     cluster.process(1).context("not running")?.terminate(SOON).await?;
     let (restored, printed) = restore(&cluster, &["--keep-credentials"]).await?;
     let path = format!("/v1/conversations/{}/events", new.session);
-    let events = done_by_any(&restored, &owner, "GET", &path, None).await?.to_string();
+    let events = call_ok(&restored, &owner, "GET", &path, None).await?.to_string();
     ensure!(!events.contains("first-text") && printed.contains("erased again"), "{printed} {events}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_ends_links_and_keeps_lowered_roles() -> anyhow::Result<()> {
+async fn restore_invalidates_links_and_keeps_lowered_roles() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-    let (linked, _) = person(&cluster, SITE, "linked", "admin").await?;
-    let (lowered, _) = person(&cluster, SITE, "lowered", "admin").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (linked, _) = add_account(&cluster, SITE, "linked", "admin").await?;
+    let (lowered, _) = add_account(&cluster, SITE, "lowered", "admin").await?;
     let link = create_link(&cluster, &owner, linked).await?;
-    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     ensure!(use_link(&cluster, &link).await? == 200);
     let role = Some(json!({ "role": "viewer" }));
-    done_by_any(&cluster, &owner, "PUT", &format!("/v1/agents/{lowered}/role"), role).await?;
+    call_ok(&cluster, &owner, "PUT", &format!("/v1/agents/{lowered}/role"), role).await?;
     wait_for_list(&cluster, &owner).await?;
 
     let (new, printed) = restore(&cluster, &[]).await?;
     ensure!(use_link(&new, &link).await? == 422, "a used link works again");
     let login = http::login(&new.node(1).client, SITE, "lowered", PASSWORD).await?;
-    let me = done_by_any(&new, &login.token, "GET", "/v1/me", None).await?;
+    let me = call_ok(&new, &login.token, "GET", "/v1/me", None).await?;
     ensure!(me["agent"]["role"] == "viewer", "{me}");
     ensure!(printed.contains(": linked\n") && printed.contains(": lowered\n"), "{printed}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_ends_the_setup_link() -> anyhow::Result<()> {
+async fn restore_invalidates_the_setup_link() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let link = std::fs::read_to_string(cluster.node(1).data_dir.join("setup-link"))?;
-    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     let body = json!({ "link": link, "site": SITE, "name": "olga", "password": PASSWORD });
-    done_by_any(&cluster, "", "POST", "/v1/setup", Some(body.clone())).await?;
+    call_ok(&cluster, "", "POST", "/v1/setup", Some(body.clone())).await?;
     let (new, _) = restore(&cluster, &[]).await?;
-    let again = ask_any(&new, "", "POST", "/v1/setup", Some(body)).await?;
+    let again = call_any(&new, "", "POST", "/v1/setup", Some(body)).await?;
     ensure!(again.status == 422, "{} {}", again.status, again.text());
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Tests second factors on real nodes. The browser tests cover passkeys and single sign-on.
 
 use super::password_links::create_link;
-use super::restores::{place, restore};
+use super::restores::{backup_dir, restore};
 use super::*;
 use base64ct::{Base64, Encoding};
 use std::time::SystemTime;
@@ -25,8 +25,8 @@ impl Authenticator {
 }
 
 async fn post(cluster: &Cluster, node: u64, path: &str, body: Value) -> anyhow::Result<(u16, Value)> {
-    let answer = ask(&cluster.node(node).client, "", "POST", path, Some(&body)).await?;
-    Ok((answer.status, json_of(&answer)?))
+    let response = call(&cluster.node(node).client, "", "POST", path, Some(&body)).await?;
+    Ok((response.status, json_of(&response)?))
 }
 
 /// Signs ann in with her password, which must not be enough.
@@ -38,16 +38,16 @@ async fn ticket(cluster: &Cluster) -> anyhow::Result<Value> {
 }
 
 async fn confirm(cluster: &Cluster, token: &str) -> anyhow::Result<Value> {
-    done_by_any(cluster, token, "POST", "/v1/me/sign-in/confirm", Some(json!({ "password": PASSWORD }))).await
+    call_ok(cluster, token, "POST", "/v1/me/sign-in/confirm", Some(json!({ "password": PASSWORD }))).await
 }
 
 /// Creates ann with an authenticator app. Returns her ID and token, the app, and her recovery codes.
 async fn ann_with_totp(cluster: &Cluster) -> anyhow::Result<(AgentId, String, Authenticator, Value)> {
-    let (ann, token) = person(cluster, SITE, "ann", "agent").await?;
+    let (ann, token) = add_account(cluster, SITE, "ann", "agent").await?;
     let confirmed = confirm(cluster, &token).await?;
     let app = Authenticator::scan(&confirmed["totp"])?;
     let body = json!({ "confirmation": confirmed["confirmation"], "code": app.first_code });
-    let enabled = done_by_any(cluster, &token, "PUT", "/v1/me/totp", Some(body)).await?;
+    let enabled = call_ok(cluster, &token, "PUT", "/v1/me/totp", Some(body)).await?;
     Ok((ann, token, app, enabled["recovery_codes"].clone()))
 }
 
@@ -60,12 +60,12 @@ async fn a_code_works_once_in_the_whole_cluster() -> anyhow::Result<()> {
         let at_once = (1..).zip(&tickets);
         let at_once =
             at_once.map(|(node, ticket)| post(&cluster, node, CODE_PATH, json!({ "ticket": ticket, "code": code })));
-        let answers = futures_util::future::try_join_all(at_once).await?;
-        let mut statuses: Vec<u16> = answers.iter().map(|(status, _)| *status).collect();
+        let responses = futures_util::future::try_join_all(at_once).await?;
+        let mut statuses: Vec<u16> = responses.iter().map(|(status, _)| *status).collect();
         let winner = statuses.iter().position(|status| *status == 200).context("nobody signed in")?;
         statuses.sort_unstable();
-        ensure!(statuses == [200, 422, 422], "{answers:?}");
-        done_by_any(&cluster, answers[winner].1["token"].as_str().context("no token")?, "GET", "/v1/me", None).await?;
+        ensure!(statuses == [200, 422, 422], "{responses:?}");
+        call_ok(&cluster, responses[winner].1["token"].as_str().context("no token")?, "GET", "/v1/me", None).await?;
         let again =
             post(&cluster, 2, CODE_PATH, json!({ "ticket": tickets[winner], "code": recovery_codes[1] })).await?;
         ensure!(again.0 == 422, "a ticket works once: {again:?}");
@@ -88,7 +88,7 @@ async fn wrong_codes_are_audited_until_the_account_is_blocked() -> anyhow::Resul
     for status in [422, 422, 422, 422, 422, 429] {
         ensure!(post(&cluster, 1, CODE_PATH, guess.clone()).await?.0 == status);
     }
-    let log = operate(&cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit"), &Value::Null).await?;
+    let log = admin_call(&cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit"), &Value::Null).await?;
     let entries = log["entries"].as_array().context("no entries")?.iter().filter(|entry| entry["route"] == CODE_PATH);
     let found: Vec<Value> = entries.map(|entry| json!([entry["who"], entry["phase"], entry["status"]])).collect();
     ensure!(found == vec![json!([format!("agent:{ann}"), "refused", 422]); 5], "{log}");
@@ -98,15 +98,15 @@ async fn wrong_codes_are_audited_until_the_account_is_blocked() -> anyhow::Resul
 #[tokio::test]
 async fn a_password_link_skips_no_second_factor() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (ann, _, app, _) = ann_with_totp(&cluster).await?;
     let earlier = ticket(&cluster).await?;
     let body = json!({ "link": create_link(&cluster, &owner, ann).await?, "password": "another long passphrase" });
     let (status, refusal) = post(&cluster, 1, "/v1/agents/password", body).await?;
     ensure!(status == 401 && refusal["token"].is_null(), "{refusal}");
     for (ticket, expected) in [(&earlier, 422), (&refusal["ticket"], 200)] {
-        let answer = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": app.next_code })).await?;
-        ensure!(answer.0 == expected, "a new password ends earlier tickets: {answer:?}");
+        let response = post(&cluster, 1, CODE_PATH, json!({ "ticket": ticket, "code": app.next_code })).await?;
+        ensure!(response.0 == expected, "a new password ends earlier tickets: {response:?}");
     }
     Ok(())
 }
@@ -115,7 +115,7 @@ async fn a_password_link_skips_no_second_factor() -> anyhow::Result<()> {
 async fn a_restore_turns_no_factor_off() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, _, app, recovery_codes) = ann_with_totp(&cluster).await?;
-    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
     let (restored, _) = restore(&cluster, &[]).await?;
     let ticket = ticket(&restored).await?;
     let (_, options) = post(&restored, 1, "/v1/agents/login/options", json!({ "ticket": ticket })).await?;
@@ -127,13 +127,13 @@ async fn a_restore_turns_no_factor_off() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn a_reset_ends_logins_and_a_site_can_require_a_new_factor() -> anyhow::Result<()> {
+async fn factor_reset_ends_logins_and_a_site_can_require_a_new_one() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
-    let (olga, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (ann, token, ..) = ann_with_totp(&cluster).await?;
-    let status = async |token: &str, method, path: &str, body| ask_any(&cluster, token, method, path, body).await;
+    let status = async |token: &str, method, path: &str, body| call_any(&cluster, token, method, path, body).await;
     let required = json!({ "require_second_factor": true });
-    let settings = done_by_any(&cluster, &owner, "PUT", "/v1/sign-in", Some(required)).await?;
+    let settings = call_ok(&cluster, &owner, "PUT", "/v1/sign-in", Some(required)).await?;
     ensure!(settings["with_second_factor"] == json!([ann.to_string()]), "{settings}");
     for (confirmer, cause) in [(&owner, "confirmation"), (&token, "requires a second factor")] {
         let body = json!({ "confirmation": confirm(&cluster, confirmer).await?["confirmation"], "method": "totp" });
@@ -156,10 +156,11 @@ async fn a_reset_ends_logins_and_a_site_can_require_a_new_factor() -> anyhow::Re
 async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let address = &cluster.node(1).admin;
-    operate(&cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
-    let prepared = operate(&cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;
+    admin_call(&cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
+    let prepared = admin_call(&cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;
     let app = Authenticator::scan(&prepared["totp"])?;
-    operate(&cluster, "PUT", "/admin/v1/totp", &json!({ "setup": prepared["setup"], "code": app.first_code })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/totp", &json!({ "setup": prepared["setup"], "code": app.first_code }))
+        .await?;
     let basic = format!("Basic {}", Base64::encode_string(format!("admin:{PASSWORD}").as_bytes()));
     let sign_in = async |header: (&str, &str)| {
         let mut connection = chaos_tests::http::Connection::open(address).await?;
@@ -169,9 +170,9 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
     let session = sign_in(("Everdesk-Code", &app.next_code)).await?;
     ensure!(sign_in(("Everdesk-Code", &app.next_code)).await?["type"] == "urn:everdesk:problem:used-code");
     let token = session["token"].as_str().context("no token")?;
-    ensure!(ask(address, token, "GET", "/admin/v1/cluster", None).await?.status == 200);
+    ensure!(call(address, token, "GET", "/admin/v1/cluster", None).await?.status == 200);
     cluster.command(&["admin", "totp", "disable"], "").await?;
-    ensure!(ask(address, token, "GET", "/admin/v1/cluster", None).await?.status == 401);
+    ensure!(call(address, token, "GET", "/admin/v1/cluster", None).await?.status == 401);
     ensure!(chaos_tests::http::get(address, "/admin/v1/cluster", &[("Authorization", &basic)]).await?.status == 200);
     Ok(())
 }

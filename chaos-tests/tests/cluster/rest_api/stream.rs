@@ -1,5 +1,6 @@
-//! Tests a site's stream of events through its own API: in pages with a wait, and as server-sent events. `desk/events.rs` tests the operators' path.
-//! Invariant: each way gives every event once, and those of a session in order, whichever leader dies.
+//! Tests a site's event stream through its own API, both by long polling and as server-sent events. `desk/events.rs`
+//! tests the operators' route.
+//! Invariant: both transports deliver every event once, in session order, whichever leader is killed.
 
 use super::desk::Desk;
 use super::*;
@@ -18,12 +19,12 @@ const READ_WITHIN: Duration = Duration::from_secs(120);
 /// The newest seq of each session.
 type Heads = BTreeMap<String, u64>;
 
-/// What a system has read, and its cursor.
+/// The events that a consumer has read, and its cursor.
 #[derive(Default)]
 struct Reader {
     after: Option<String>,
     seen: Heads,
-    /// The kinds of the events, in the order in which they came.
+    /// The kinds of the events, in order of arrival.
     kinds: Vec<String>,
 }
 
@@ -41,33 +42,33 @@ impl Reader {
 }
 
 /// The last seq of every session, once it is known.
-type Ends<'a> = &'a Mutex<Option<Heads>>;
+type FinalHeads<'a> = &'a Mutex<Option<Heads>>;
 
-fn is_at(reader: &Reader, ends: Ends<'_>) -> bool {
-    ends.lock().as_ref().is_some_and(|heads| *heads == reader.seen)
+fn has_read_all(reader: &Reader, final_heads: FinalHeads<'_>) -> bool {
+    final_heads.lock().as_ref().is_some_and(|heads| *heads == reader.seen)
 }
 
 /// Reads page by page, each from the next node, and waits for new events.
-async fn polls(addrs: &[String], token: &str, ends: Ends<'_>) -> anyhow::Result<Reader> {
+async fn read_by_polling(addrs: &[String], token: &str, final_heads: FinalHeads<'_>) -> anyhow::Result<Reader> {
     let mut reader = Reader::default();
     for addr in addrs.iter().cycle() {
-        if is_at(&reader, ends) {
+        if has_read_all(&reader, final_heads) {
             break;
         }
         let after = reader.after.as_ref().map(|after| format!("&after={after}")).unwrap_or_default();
         let path = format!("/v1/events?limit=7&wait_s=1{after}");
-        let Ok(answer) = ask(addr, token, "GET", &path, None).await else {
+        let Ok(response) = call(addr, token, "GET", &path, None).await else {
             wait::pause(Duration::from_millis(50)).await;
             continue;
         };
-        if answer.status == 503 {
+        if response.status == 503 {
             wait::pause(Duration::from_millis(50)).await;
             continue;
         }
-        ensure!(answer.status == 200, "{} {}", answer.status, answer.text());
-        let page = json_of(&answer)?;
+        ensure!(response.status == 200, "{} {}", response.status, response.text());
+        let page = json_of(&response)?;
         let events = page["events"].as_array().context("no events")?;
-        ensure!(events.len() <= 7, "more than were asked for");
+        ensure!(events.len() <= 7, "the page exceeds the limit");
         events.iter().try_for_each(|one| reader.take(one))?;
         reader.after = Some(page["next"].as_str().context("no cursor")?.to_owned());
     }
@@ -75,7 +76,7 @@ async fn polls(addrs: &[String], token: &str, ends: Ends<'_>) -> anyhow::Result<
 }
 
 /// Returns the text of a chunked body, as far as its chunks are complete.
-fn text_of(mut bytes: &[u8]) -> String {
+fn decode_chunks(mut bytes: &[u8]) -> String {
     let mut body = Vec::new();
     while let Some(end) = bytes.windows(2).position(|two| two == b"\r\n") {
         let length = std::str::from_utf8(&bytes[..end]).ok().and_then(|text| usize::from_str_radix(text, 16).ok());
@@ -87,23 +88,23 @@ fn text_of(mut bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_chunked_body_is_read_as_far_as_it_is_whole() {
-    assert_eq!(text_of(b"3\r\nabc\r\n2\r\nde\r\n"), "abcde");
-    assert_eq!(text_of(b"3\r\nabc\r\n4\r\nde"), "abc");
-    assert_eq!(text_of(b"3\r\nabc\r"), "abc");
+fn chunked_body_is_decoded_up_to_the_last_complete_chunk() {
+    assert_eq!(decode_chunks(b"3\r\nabc\r\n2\r\nde\r\n"), "abcde");
+    assert_eq!(decode_chunks(b"3\r\nabc\r\n4\r\nde"), "abc");
+    assert_eq!(decode_chunks(b"3\r\nabc\r"), "abc");
 }
 
-/// Reads one stream until it ends, the node dies, enough events have come, or everything was read.
-async fn stream(addr: &str, token: &str, reader: &mut Reader, ends: Ends<'_>) -> anyhow::Result<()> {
+/// Reads one stream until it ends, the node is killed, enough events have arrived, or everything has been read.
+async fn stream(addr: &str, token: &str, reader: &mut Reader, final_heads: FinalHeads<'_>) -> anyhow::Result<()> {
     let Ok(mut socket) = TcpStream::connect(addr).await else { return Ok(()) };
     let last = reader.after.as_ref().map(|after| format!("Last-Event-ID: {after}\r\n")).unwrap_or_default();
-    let asked = format!(
+    let request = format!(
         "GET /v1/events?limit=7 HTTP/1.1\r\nHost: {addr}\r\nAuthorization: Bearer {token}\r\nAccept: text/event-stream\r\n{last}\r\n"
     );
-    if socket.write_all(asked.as_bytes()).await.is_err() {
+    if socket.write_all(request.as_bytes()).await.is_err() {
         return Ok(());
     }
-    let (mut bytes, mut part, mut taken) = (Vec::new(), [0; 4096], 0);
+    let (mut bytes, mut part, mut read_count) = (Vec::new(), [0; 4096], 0);
     loop {
         // The wait is short, because the last event may already have come.
         match tokio::time::timeout(Duration::from_millis(500), socket.read(&mut part)).await {
@@ -117,35 +118,36 @@ async fn stream(addr: &str, token: &str, reader: &mut Reader, ends: Ends<'_>) ->
             return Ok(());
         }
         ensure!(status.starts_with("HTTP/1.1 200") && status.contains("text/event-stream"), "{status}");
-        let text = text_of(&bytes[head + 4..]);
-        let whole = text.rfind("\n\n").map_or("", |end| &text[..end]);
-        let messages: Vec<&str> = whole.split("\n\n").filter(|message| message.starts_with("id: ")).collect();
-        for message in messages.iter().skip(taken) {
+        let text = decode_chunks(&bytes[head + 4..]);
+        let complete = text.rfind("\n\n").map_or("", |end| &text[..end]);
+        let messages: Vec<&str> = complete.split("\n\n").filter(|message| message.starts_with("id: ")).collect();
+        for message in messages.iter().skip(read_count) {
             let (id, data) = message.split_once("\ndata: ").with_context(|| format!("not an event: {message}"))?;
             reader.take(&serde_json::from_str(data)?)?;
             reader.after = Some(id.trim_start_matches("id: ").to_owned());
         }
-        taken = messages.len();
-        if taken >= HOP_AFTER || is_at(reader, ends) {
+        read_count = messages.len();
+        if read_count >= HOP_AFTER || has_read_all(reader, final_heads) {
             return Ok(());
         }
     }
 }
 
-async fn streams(addrs: &[String], token: &str, ends: Ends<'_>) -> anyhow::Result<Reader> {
+async fn read_by_streaming(addrs: &[String], token: &str, final_heads: FinalHeads<'_>) -> anyhow::Result<Reader> {
     let mut reader = Reader::default();
     for addr in addrs.iter().cycle() {
-        if is_at(&reader, ends) {
+        if has_read_all(&reader, final_heads) {
             break;
         }
-        stream(addr, token, &mut reader, ends).await?;
+        stream(addr, token, &mut reader, final_heads).await?;
         wait::pause(Duration::from_millis(50)).await;
     }
     Ok(reader)
 }
 
-/// Visitors write, ann writes notes, and the leader of each visitor's shard dies in turn. Returns the last seq of every session.
-async fn talk(desk: &mut Desk, visitors: &[(SessionId, Person)]) -> anyhow::Result<Heads> {
+/// Visitors write, ann writes notes, and the leader of each visitor's shard is killed in turn. Returns the last seq of
+/// every session.
+async fn write_during_failovers(desk: &mut Desk, visitors: &[(SessionId, Person)]) -> anyhow::Result<Heads> {
     for (session, _) in visitors {
         for n in 0..10 {
             for (session, visitor) in visitors {
@@ -153,7 +155,7 @@ async fn talk(desk: &mut Desk, visitors: &[(SessionId, Person)]) -> anyhow::Resu
             }
         }
         let note = proto::model::action::Act::Note { text: "between us".into(), mentions: Vec::new() };
-        desk.ann.wait("ann has it", |told| told.holder(*session)).await?;
+        desk.ann.wait("ann is assigned", |received| received.holder(*session)).await?;
         desk.ann.client.act(*session, note).await?;
         let victim = desk.cluster.leader_of(*session).await?;
         desk.cluster.kill(victim);
@@ -172,51 +174,56 @@ async fn talk(desk: &mut Desk, visitors: &[(SessionId, Person)]) -> anyhow::Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_site_reads_its_events_once_and_in_order_by_pages_and_as_a_stream_while_leaders_die() -> anyhow::Result<()> {
+async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
     let addrs: Vec<String> = desk.cluster.nodes().iter().map(|node| node.client.clone()).collect();
-    let (_, sues) = person(&desk.cluster, SITE, "sue", "supervisor").await?;
-    let robots = key(&addrs[0], &desk.owner, "reader", &["events:read"]).await?;
+    let (_, sue_token) = add_account(&desk.cluster, SITE, "sue", "supervisor").await?;
+    let api_key = create_key(&addrs[0], &desk.owner, "reader", &["events:read"]).await?;
     let mut visitors = Vec::new();
     for at in 0..3 {
         let (new, visitor) = Person::visitor(&desk.cluster, at).await?;
         visitors.push((new.session, visitor));
     }
-    let ends = Mutex::new(None);
-    let talks = async {
-        let heads = talk(&mut desk, &visitors).await?;
-        *ends.lock() = Some(heads);
+    let final_heads = Mutex::new(None);
+    let writing = async {
+        let heads = write_during_failovers(&mut desk, &visitors).await?;
+        *final_heads.lock() = Some(heads);
         anyhow::Ok(())
     };
     let reading = async {
-        let (polled, streamed, ()) =
-            tokio::try_join!(polls(&addrs, &sues, &ends), streams(&addrs, &robots, &ends), talks)?;
+        let (polled, streamed, ()) = tokio::try_join!(
+            read_by_polling(&addrs, &sue_token, &final_heads),
+            read_by_streaming(&addrs, &api_key, &final_heads),
+            writing
+        )?;
         anyhow::Ok((polled, streamed))
     };
     let read = tokio::time::timeout(READ_WITHIN * 2, reading).await;
-    let (polled, streamed) = read.with_context(|| format!("not all was read: {:?}", ends.lock()))??;
+    let (polled, streamed) = read.with_context(|| format!("not all events were read: {:?}", final_heads.lock()))??;
 
     let count = |reader: &Reader, kind: &str| reader.kinds.iter().filter(|one| *one == kind).count();
     for reader in [&polled, &streamed] {
-        // Three visitors write eleven messages in each of three rounds, and ann one note. Each conversation was assigned once and closed once.
+        // Three visitors write eleven messages in each of three rounds, and ann one note. Each conversation was
+        // assigned once and closed once.
         let kinds = ["message", "note", "assigned", "closed"].map(|kind| count(reader, kind));
         ensure!(kinds == [99, 3, 3, 3] && reader.kinds.len() == 108, "{kinds:?} of {:?}", reader.kinds);
     }
-    // `after=now` gives only events that come later.
-    let now = ask_any(&desk.cluster, &sues, "GET", "/v1/events?after=now", None).await?;
+    // `after=now` returns only later events.
+    let now = call_any(&desk.cluster, &sue_token, "GET", "/v1/events?after=now", None).await?;
     let next = json_of(&now)?;
     ensure!(next["events"] == json!([]), "{next}");
     visitors[0].1.client.send(visitors[0].0, "one more").await?;
     let after = next["next"].as_str().context("no cursor")?;
-    let one = wait::until("it comes", SOON, async || {
-        let page =
-            ask_any(&desk.cluster, &sues, "GET", &format!("/v1/events?wait_s=5&after={after}"), None).await.ok()?;
+    let one = wait::until("the event arrives", SOON, async || {
+        let page = call_any(&desk.cluster, &sue_token, "GET", &format!("/v1/events?wait_s=5&after={after}"), None)
+            .await
+            .ok()?;
         let page = json_of(&page).ok()?;
         page["events"].as_array()?.first().cloned()
     });
     let one = one.await?;
     ensure!(one["event"]["text"] == "one more" && one["event"]["session"] == visitors[0].0.to_string(), "{one}");
     // Agents may not read the stream.
-    ensure!(ask_any(&desk.cluster, &desk.anns, "GET", "/v1/events", None).await?.status == 403);
+    ensure!(call_any(&desk.cluster, &desk.ann_token, "GET", "/v1/events", None).await?.status == 403);
     Ok(())
 }

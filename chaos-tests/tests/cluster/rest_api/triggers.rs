@@ -1,4 +1,5 @@
-//! Tests how a site writes to a visitor first: by triggers, and by invitations of agents. The leader of the session dies meanwhile.
+//! Tests how a site writes to a visitor first, with triggers and with invitations from agents, while the session's
+//! leader is killed.
 
 use super::desk::{Desk, code};
 use super::*;
@@ -22,101 +23,104 @@ fn prompts(events: &[Event<'_>]) -> Vec<(u64, String)> {
     events.iter().filter_map(prompt).collect()
 }
 
-/// Waits until the newest list of triggers that the visitor's page was told has these names.
-async fn waits_for(visitor: &Person, names: &[&str]) -> anyhow::Result<()> {
-    let is_it = |told: &chaos_tests::person::Told| {
-        let newest = told.triggers.last()?;
+/// Waits until the last list of triggers that the visitor's page received has these names.
+async fn expect_triggers(visitor: &Person, names: &[&str]) -> anyhow::Result<()> {
+    let is_match = |received: &chaos_tests::person::Told| {
+        let newest = received.triggers.last()?;
         newest.triggers.iter().map(|one| one.trigger.as_str()).eq(names.iter().copied()).then_some(())
     };
-    visitor.wait(&format!("the page waits for {names:?}"), is_it).await
+    visitor.wait(&format!("the page has the triggers {names:?}"), is_match).await
 }
 
 #[tokio::test]
-async fn a_trigger_speaks_once_though_the_leader_dies_and_the_page_goes_on_elsewhere() -> anyhow::Result<()> {
+async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
     let hostile = "Which size, {{visitor.name|you}}? <script>alert(1)</script>";
     let shoes = json!({ "text": hostile, "speaks_as": "Ada", "priority": 1,
         "when": { "page": ["*/shoes*"], "page_s": 20, "scroll": 50, "visits_min": 2, "online": true } });
-    ensure!(desk.ask(&desk.anns, "PUT", "/v1/triggers/shoes", Some(shoes.clone())).await?.status == 403);
+    ensure!(desk.call(&desk.ann_token, "PUT", "/v1/triggers/shoes", Some(shoes.clone())).await?.status == 403);
     for (name, body, status) in [
         ("shoes", shoes, 200),
         ("any", json!({ "text": "Hello", "again": "visit", "when": { "page": ["https://shop.example/*"] } }), 200),
         ("gold", json!({ "text": "Dear customer", "priority": 9, "when": { "attributes": { "plan": "gold" } } }), 200),
         ("off", json!({ "text": "Hello", "enabled": false }), 200),
         ("wrong", json!({ "text": "" }), 422),
-        // Pages could not name it.
+        // The name is too long for a page to request.
         ("n".repeat(65).as_str(), json!({ "text": "Hello" }), 422),
     ] {
-        let answer = desk.ask(&desk.owner, "PUT", &format!("/v1/triggers/{name}"), Some(body)).await?;
-        ensure!(answer.status == status, "{name}: {} {}", answer.status, answer.text());
+        let response = desk.call(&desk.owner, "PUT", &format!("/v1/triggers/{name}"), Some(body)).await?;
+        ensure!(response.status == status, "{name}: {} {}", response.status, response.text());
     }
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let session = new.session;
     visitor.client.visit(visit(session, "https://shop.example/hats", 2)).await?;
-    waits_for(&visitor, &["any"]).await?;
+    expect_triggers(&visitor, &["any"]).await?;
     visitor.client.visit(visit(session, "https://shop.example/shoes/7", 2)).await?;
-    waits_for(&visitor, &["shoes", "any"]).await?;
-    for unfit in ["gold", "off", "none"] {
-        ensure!(code(visitor.client.trigger(session, unfit).await)? == ErrorCode::NotFound, "{unfit}");
+    expect_triggers(&visitor, &["shoes", "any"]).await?;
+    for unmatched in ["gold", "off", "none"] {
+        ensure!(code(visitor.client.trigger(session, unmatched).await)? == ErrorCode::NotFound, "{unmatched}");
     }
 
-    // The page asks for the trigger twice while the leader dies. If necessary, the client repeats that at another node.
+    // The page requests the trigger twice while the leader is killed. If necessary, the client retries on another node.
     let leader = desk.cluster.leader_of(session).await?;
     let (one, other) = tokio::join!(
         async {
-            let asked = visitor.client.trigger(session, "shoes");
+            let attempt = visitor.client.trigger(session, "shoes");
             desk.cluster.kill(leader);
-            asked.await
+            attempt.await
         },
         visitor.client.trigger(session, "shoes"),
     );
     one?;
     other?;
-    let first = visitor.wait("it speaks", |told| prompts(&told.events).pop()).await?;
-    ensure!(first == (1, hostile.replace("{{visitor.name|you}}", "you")), "as text: {first:?}");
-    // Triggers take turns, at least half a minute apart.
+    let first = visitor.wait("the prompt arrives", |received| prompts(&received.events).pop()).await?;
+    ensure!(first == (1, hostile.replace("{{visitor.name|you}}", "you")), "the prompt must be plain text: {first:?}");
+    // Triggers fire at least half a minute apart.
     ensure!(code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed);
     visitor.client.hop().await?;
     visitor.client.trigger(session, "shoes").await?;
-    waits_for(&visitor, &["any"]).await?;
+    expect_triggers(&visitor, &["any"]).await?;
     desk.cluster.restart(&[leader]).await?;
 
-    // No agent was called for the prompt. It stands before the visitor's answer.
+    // The prompt does not involve an agent. In the history it comes before the visitor's reply.
     let view = desk.show(session).await?;
     ensure!(view["state"] == "closed" && view["head"] == 1, "{view}");
     visitor.client.send(session, "43").await?;
-    desk.ann.wait("it is ann's", |told| told.holder(session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
     let history = desk.ann.client.history(session, HistoryFrom::After(0), None).await?;
     let kinds: Vec<&str> = history.events.iter().map(|event| event.kind.name()).collect();
     ensure!(kinds == ["prompt", "message", "assigned"], "{kinds:?}");
     ensure!(prompts(&visitor.told.lock().events).len() == 1);
-    ensure!(prompts(&desk.ann.told.lock().events).len() == 1, "her conversation begins with what is answered");
-    ensure!(code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed, "somebody talks with them");
-    let counted = wait::until("it is counted", SOON, async || {
-        let list = desk.done(&desk.anns, "GET", "/v1/triggers", None).await.ok()?;
+    ensure!(prompts(&desk.ann.told.lock().events).len() == 1, "ann must receive the prompt that was answered");
+    ensure!(
+        code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed,
+        "no trigger may fire during a conversation"
+    );
+    let counted = wait::until("the trigger is counted", SOON, async || {
+        let list = desk.call_ok(&desk.ann_token, "GET", "/v1/triggers", None).await.ok()?;
         let shoes = list["triggers"].as_array()?.iter().find(|one| one["name"] == "shoes")?.clone();
         (shoes["spoken"] == 1 && shoes["answered"] == 1).then_some(())
     });
     counted.await?;
-    ensure!(desk.ask(&desk.owner, "DELETE", "/v1/triggers/shoes", None).await?.status == 204);
+    ensure!(desk.call(&desk.owner, "DELETE", "/v1/triggers/shoes", None).await?.status == 204);
     visitor.check()
 }
 
-/// Sends an invitation to one node until it answers.
+/// Sends an invitation to one node, and retries until it responds.
 async fn invite(addr: &str, token: &str, session: SessionId, key: &str) -> anyhow::Result<Answer> {
     let (path, body) = (format!("/v1/conversations/{session}/invite"), json!({ "text": "May I help?" }));
-    let answered = wait::until("an answer", SOON, async || {
-        let asked = ask_with_key(addr, token, "POST", &path, Some(&body), Some(key)).await;
-        asked.ok().filter(|answer| answer.status != 503)
+    let result = wait::until("a response", SOON, async || {
+        let attempt = call_with_key(addr, token, "POST", &path, Some(&body), Some(key)).await;
+        attempt.ok().filter(|response| response.status != 503)
     });
-    answered.await
+    result.await
 }
 
 #[tokio::test]
-async fn of_two_agents_who_invite_at_once_one_does_and_the_answer_is_theirs() -> anyhow::Result<()> {
+async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
-    let (bob, bobs) = person(&desk.cluster, SITE, "bob", "agent").await?;
-    let (_, at_bobs) = Person::agent(&desk.cluster, "bob", PASSWORD, 0).await?;
+    let (bob, bob_token) = add_account(&desk.cluster, SITE, "bob", "agent").await?;
+    let (_, bob_console) = Person::agent(&desk.cluster, "bob", PASSWORD, 0).await?;
     desk.wait_online(2).await?;
     let addrs: Vec<String> = desk.cluster.nodes().iter().map(|node| node.client.clone()).collect();
     for round in 0..3 {
@@ -126,45 +130,48 @@ async fn of_two_agents_who_invite_at_once_one_does_and_the_answer_is_theirs() ->
         let leader = desk.cluster.leader_of(session).await?;
         let up: Vec<&String> =
             addrs.iter().enumerate().filter(|(at, _)| *at as u64 + 1 != leader).map(|(_, addr)| addr).collect();
-        let both =
-            async { tokio::try_join!(invite(up[0], &desk.anns, session, "k-1"), invite(up[1], &bobs, session, "k-1")) };
-        let (anns, bobs_answer) = both.await?;
-        let mut statuses = [anns.status, bobs_answer.status];
-        let is_bobs = bobs_answer.status == 200;
+        let both = async {
+            tokio::try_join!(invite(up[0], &desk.ann_token, session, "k-1"), invite(up[1], &bob_token, session, "k-1"))
+        };
+        let (ann_response, bob_response) = both.await?;
+        let mut statuses = [ann_response.status, bob_response.status];
+        let has_bob_won = bob_response.status == 200;
         statuses.sort_unstable();
-        ensure!(statuses == [200, 409], "{} {}", anns.text(), bobs_answer.text());
+        ensure!(statuses == [200, 409], "{} {}", ann_response.text(), bob_response.text());
         let invited = |event: &Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Invite { .. }, .. });
-        visitor.wait("the visitor is invited", |told| told.events.iter().any(invited).then_some(())).await?;
+        visitor.wait("the visitor is invited", |received| received.events.iter().any(invited).then_some(())).await?;
         // Under the next leader, the invitation still counts as sent once, and the other agent is still refused.
         desk.cluster.kill(leader);
-        let (winners, losers) = if is_bobs { (&bobs, &desk.anns) } else { (&desk.anns, &bobs) };
-        let again = invite(up[0], winners, session, "k-1").await?;
+        let (winner_token, loser_token) =
+            if has_bob_won { (&bob_token, &desk.ann_token) } else { (&desk.ann_token, &bob_token) };
+        let again = invite(up[0], winner_token, session, "k-1").await?;
         ensure!(
             again.status == 200 && json_of(&again)?["seq"] == 1 && json_of(&again)?["dup"] == true,
             "{}",
             again.text()
         );
-        ensure!(invite(up[1], losers, session, "k-2").await?.status == 409);
-        let winner = if is_bobs { &at_bobs } else { &desk.ann };
+        ensure!(invite(up[1], loser_token, session, "k-2").await?.status == 409);
+        let winner = if has_bob_won { &bob_console } else { &desk.ann };
         wait_reachable(&desk, winner).await?;
         visitor.client.send(session, "yes, please").await?;
-        let holder = winner.wait("the inviter has it", |told| told.holder(session)).await?;
-        ensure!((holder == bob) == is_bobs);
-        let talking = invite(up[1], losers, session, "k-3").await?;
+        let holder = winner.wait("the inviter is assigned", |received| received.holder(session)).await?;
+        ensure!((holder == bob) == has_bob_won);
+        let talking = invite(up[1], loser_token, session, "k-3").await?;
         ensure!(talking.status == 409 && talking.text().contains("already in a conversation"), "{}", talking.text());
         ensure!(visitor.told.lock().events.iter().filter(|event| invited(event)).count() == 1);
         visitor.check()?;
         desk.cluster.restart(&[leader]).await?;
     }
-    who_declines_or_is_not_there_is_left_alone(&desk, &addrs, &bobs).await
+    check_declined_and_absent_visitors(&desk, &addrs, &bob_token).await
 }
 
-/// After a kill an agent may be unreachable for a moment. The desk shows that as online, but gives the conversation to somebody else.
+/// After a kill, an agent may be unreachable for a moment. The desk shows them as online, but assigns the conversation
+/// to another agent.
 /// It shows an agent as busy only while they can be reached.
 async fn wait_reachable(desk: &Desk, agent: &Person) -> anyhow::Result<()> {
     agent.client.seat(SeatState::Busy).await?;
     let is_busy = async || {
-        let shown = desk.done(&desk.owner, "GET", "/v1/desk", None).await.ok()?;
+        let shown = desk.call_ok(&desk.owner, "GET", "/v1/desk", None).await.ok()?;
         shown["seats"].as_array()?.iter().any(|seat| seat["state"] == "busy").then_some(())
     };
     wait::until("the agent is busy", SOON, is_busy).await?;
@@ -172,37 +179,37 @@ async fn wait_reachable(desk: &Desk, agent: &Person) -> anyhow::Result<()> {
     desk.wait_online(2).await
 }
 
-async fn who_declines_or_is_not_there_is_left_alone(desk: &Desk, addrs: &[String], bobs: &str) -> anyhow::Result<()> {
+async fn check_declined_and_absent_visitors(desk: &Desk, addrs: &[String], bob_token: &str) -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&desk.cluster, 1).await?;
     let session = new.session;
     visitor.client.visit(visit(session, "https://shop.example/", 1)).await?;
-    let key = key(&addrs[0], &desk.owner, "robot", &["conversations:write"]).await?;
-    ensure!(invite(&addrs[0], &key, session, "k-1").await?.status == 403, "a key is nobody");
-    ensure!(invite(&addrs[0], bobs, session, "k-1").await?.status == 200);
+    let key = create_key(&addrs[0], &desk.owner, "robot", &["conversations:write"]).await?;
+    ensure!(invite(&addrs[0], &key, session, "k-1").await?.status == 403, "an API key must not invite");
+    ensure!(invite(&addrs[0], bob_token, session, "k-1").await?.status == 200);
     let refused: Result<_, ClientError> = visitor.client.act(session, Act::Decline { seq: 7 }).await;
     ensure!(code(refused)? == ErrorCode::BadRequest);
     visitor.client.act(session, Act::Decline { seq: 1 }).await?;
-    let again = invite(&addrs[1], bobs, session, "k-2").await?;
+    let again = invite(&addrs[1], bob_token, session, "k-2").await?;
     ensure!(again.status == 422 && again.text().contains("has declined"), "{}", again.text());
     drop(visitor);
-    let gone = wait::until("nobody is there", SOON, async || {
-        let seen = desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await.ok()?;
+    let gone = wait::until("the visitor is offline", SOON, async || {
+        let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         seen["visitors"].as_array()?.iter().all(|one| one["session"] != session.to_string()).then_some(())
     });
     gone.await?;
-    let absent = invite(&addrs[0], &desk.anns, session, "k-1").await?;
+    let absent = invite(&addrs[0], &desk.ann_token, session, "k-1").await?;
     ensure!(absent.status == 409 && absent.text().contains("not currently on the site"), "{}", absent.text());
-    // The repetition of an invitation that was sent before still succeeds.
-    ensure!(invite(&addrs[2], bobs, session, "k-1").await?.status == 200);
+    // Retrying an invitation that was already sent still succeeds.
+    ensure!(invite(&addrs[2], bob_token, session, "k-1").await?.status == 200);
     Ok(())
 }
 
 #[tokio::test]
-async fn country_and_city_are_those_of_the_address_that_our_proxy_says_and_triggers_know_them() -> anyhow::Result<()> {
-    let places = "../node/testdata/places.mmdb";
-    let desk = Desk::start(&["--geo-file", places, "--trusted-proxy", "127.0.0.0/8"]).await?;
+async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyhow::Result<()> {
+    let geo_file = "../node/testdata/places.mmdb";
+    let desk = Desk::start(&["--geo-file", geo_file, "--trusted-proxy", "127.0.0.0/8"]).await?;
     let kia_ora = json!({ "text": "Kia ora", "when": { "country": ["NZ"] } });
-    desk.done(&desk.owner, "PUT", "/v1/triggers/kia-ora", Some(kia_ora)).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/triggers/kia-ora", Some(kia_ora)).await?;
     for (from, country, city, triggers) in [
         (Some("192.0.2.77"), json!("NZ"), json!("Wellington"), 1),
         (Some("203.0.113.9"), json!("PT"), json!("Porto"), 0),
@@ -215,16 +222,16 @@ async fn country_and_city_are_those_of_the_address_that_our_proxy_says_and_trigg
         let session = new.session.to_string();
         socket.send(&json!({ "id": 1, "hello": { "token": new.token, "device": "d" } })).await?;
         let page = json!({ "url": "https://shop.example/", "at": 1_000 });
-        let mut told = Vec::new();
-        wait::until("it is welcome", SOON, async || match socket.next(SOON).await.ok()? {
+        let mut pushes = Vec::new();
+        wait::until("the welcome arrives", SOON, async || match socket.next(SOON).await.ok()? {
             Came::Frame(frame) => (!frame["welcome"].is_null()).then_some(()),
             _ => None,
         })
         .await?;
-        let said = json!({ "id": 2, "visit": { "session": session, "trail": [page] } });
-        ensure!(!socket.ask(&said, SOON, &mut told).await?["ok"].is_null());
-        let online = wait::until("the visitor is there", SOON, async || {
-            let seen = desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await.ok()?;
+        let visit_frame = json!({ "id": 2, "visit": { "session": session, "trail": [page] } });
+        ensure!(!socket.ask(&visit_frame, SOON, &mut pushes).await?["ok"].is_null());
+        let online = wait::until("the visitor is online", SOON, async || {
+            let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
             seen["visitors"].as_array()?.iter().find(|one| one["session"] == session).cloned()
         });
         let online = online.await?;
@@ -234,8 +241,8 @@ async fn country_and_city_are_those_of_the_address_that_our_proxy_says_and_trigg
             ensure!(frame["triggers"]["triggers"] == json!([{ "trigger": "kia-ora" }]), "{frame}");
         }
         let wanted = json!({ "id": 3, "trigger": { "session": session, "trigger": "kia-ora" } });
-        let answer = socket.ask(&wanted, SOON, &mut told).await?;
-        ensure!(answer["ok"].is_null() == (triggers == 0), "{from:?}: {answer}");
+        let response = socket.ask(&wanted, SOON, &mut pushes).await?;
+        ensure!(response["ok"].is_null() == (triggers == 0), "{from:?}: {response}");
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
-//! Tests what a site does about its visitors: attributes, ratings, blocks, proofs of identity, retention, export and erasure.
-//! They run on real nodes, one of which dies.
+//! Tests how a site manages its visitors: attributes, ratings, blocks, identity verification, retention, export and
+//! erasure.
+//! The tests run on real nodes, one of which is killed.
 
 use super::desk::{Desk, code};
 use super::*;
@@ -16,18 +17,18 @@ use std::time::Duration;
 const DAY_S: u64 = 3;
 
 #[tokio::test]
-async fn attributes_have_types_visitors_rate_and_blocked_ones_are_not_heard() -> anyhow::Result<()> {
+async fn typed_attributes_ratings_and_blocks_work() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
     let (session, token) = (new.session, new.token.clone());
     visitor.client.send(session, "a question").await?;
-    desk.ann.wait("it is ann's", |told| told.holder(session)).await?;
+    desk.ann.wait("ann is assigned", |received| received.holder(session)).await?;
     desk.ann.client.send(session, "about it?").await?;
     for (path, body) in [
         ("/v1/attributes/visitor/plan", json!({ "type": "choice", "options": ["free", "pro"] })),
         ("/v1/attributes/conversation/order", json!({ "type": "number", "title": "Order" })),
     ] {
-        desk.done(&desk.owner, "PUT", path, Some(body)).await?;
+        desk.call_ok(&desk.owner, "PUT", path, Some(body)).await?;
     }
     let path = format!("/v1/conversations/{session}/attributes");
     for wrong in [
@@ -38,11 +39,11 @@ async fn attributes_have_types_visitors_rate_and_blocked_ones_are_not_heard() ->
         json!({ "visitor": { "user": "root" } }),
         json!({}),
     ] {
-        let answer = desk.ask(&desk.anns, "PUT", &path, Some(wrong.clone())).await?;
-        ensure!(answer.status == 422, "{wrong}: {} {}", answer.status, answer.text());
+        let response = desk.call(&desk.ann_token, "PUT", &path, Some(wrong.clone())).await?;
+        ensure!(response.status == 422, "{wrong}: {} {}", response.status, response.text());
     }
     let set = json!({ "visitor": { "plan": "pro" }, "conversation": { "order": 17 } });
-    let view = desk.done(&desk.anns, "PUT", &path, Some(set)).await?;
+    let view = desk.call_ok(&desk.ann_token, "PUT", &path, Some(set)).await?;
     ensure!(view["attributes"] == json!({ "visitor": { "plan": "pro" }, "conversation": { "order": "17" } }), "{view}");
     ensure!(view["rating"] == Value::Null && view["identified"] == false);
 
@@ -57,64 +58,68 @@ async fn attributes_have_types_visitors_rate_and_blocked_ones_are_not_heard() ->
     ensure!(desk.show(session).await?["rating"] == json!({ "conversation": 1, "score": 5 }));
 
     let block = format!("/v1/conversations/{session}/block");
-    ensure!(desk.ask(&desk.anns, "PUT", &block, Some(json!({}))).await?.status == 403, "an agent blocks nobody");
-    let blocked = desk.done(&desk.owner, "PUT", &block, Some(json!({ "for_s": 600 }))).await?;
+    ensure!(
+        desk.call(&desk.ann_token, "PUT", &block, Some(json!({}))).await?.status == 403,
+        "an agent must not be able to block"
+    );
+    let blocked = desk.call_ok(&desk.owner, "PUT", &block, Some(json!({ "for_s": 600 }))).await?;
     ensure!(blocked["blocked_until_ms"].is_u64(), "{blocked}");
     ensure!(code(visitor.client.send(session, "spam").await)? == ErrorCode::Forbidden);
-    ensure!(super::attachments::upload_status(&desk.cluster, &token, "spam.txt").await? == 403, "nor files");
-    desk.done(&desk.owner, "DELETE", &block, None).await?;
+    ensure!(
+        super::attachments::upload_status(&desk.cluster, &token, "spam.txt").await? == 403,
+        "a blocked visitor must not upload"
+    );
+    desk.call_ok(&desk.owner, "DELETE", &block, None).await?;
     visitor.client.send(session, "sorry").await?;
-    let events = desk.done(&desk.owner, "GET", &format!("/v1/conversations/{session}/events"), None).await?;
+    let events = desk.call_ok(&desk.owner, "GET", &format!("/v1/conversations/{session}/events"), None).await?;
     ensure!(!events.to_string().contains("spam"), "{events}");
-    words_and_networks_are_not_let_through(&desk, (session, &token), &visitor).await
+    check_blocklist(&desk, (session, &token), &visitor).await
 }
 
-async fn words_and_networks_are_not_let_through(
-    desk: &Desk,
-    (session, token): (SessionId, &str),
-    visitor: &Person,
-) -> anyhow::Result<()> {
-    desk.done(&desk.owner, "PUT", "/v1/blocklist/casino", Some(json!({ "word": "Casino" }))).await?;
-    let refused = wait::until("every node knows it", SOON, async || {
+async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visitor: &Person) -> anyhow::Result<()> {
+    desk.call_ok(&desk.owner, "PUT", "/v1/blocklist/casino", Some(json!({ "word": "Casino" }))).await?;
+    let refused = wait::until("the blocked word is refused", SOON, async || {
         code(visitor.client.send(session, "come to the CASINO").await).ok()
     });
     ensure!(refused.await? == ErrorCode::Forbidden);
     visitor.client.send(session, "casinos are another word").await?;
-    // That node may hear of the word a moment later.
-    let of_a_name = wait::until("names are refused, too", SOON, async || {
+    // That node may learn of the word a moment later.
+    let name_refused = wait::until("file names are refused too", SOON, async || {
         let status = super::attachments::upload_status(&desk.cluster, token, "the casino.txt").await.ok()?;
         (status == 403).then_some(())
     });
-    of_a_name.await?;
+    name_refused.await?;
     ensure!(super::attachments::upload_status(&desk.cluster, token, "casinos.txt").await? == 200);
     for wrong in
         [json!({ "network": "0.0.0.0/0" }), json!({ "word": "" }), json!({ "word": "a", "network": "::1/128" })]
     {
-        let answer = desk.ask(&desk.owner, "PUT", "/v1/blocklist/wrong", Some(wrong.clone())).await?;
-        ensure!((400..500).contains(&answer.status), "{wrong}: {}", answer.status);
+        let response = desk.call(&desk.owner, "PUT", "/v1/blocklist/wrong", Some(wrong.clone())).await?;
+        ensure!((400..500).contains(&response.status), "{wrong}: {}", response.status);
     }
-    desk.done(&desk.owner, "PUT", "/v1/blocklist/here", Some(json!({ "network": "127.0.0.0/8" }))).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/blocklist/here", Some(json!({ "network": "127.0.0.0/8" }))).await?;
     let path = format!("/v1/sites/{SITE}/visitors");
-    let kept_out = wait::until("nobody comes from here", SOON, async || {
-        let asked = desk.ask("", "POST", &path, None).await.ok()?;
-        (asked.status == 403).then_some(())
+    let blocked = wait::until("new visitors from this network are refused", SOON, async || {
+        let attempt = desk.call("", "POST", &path, None).await.ok()?;
+        (attempt.status == 403).then_some(())
     });
-    kept_out.await?;
-    let silent =
-        wait::until("who is here is not heard", SOON, async || code(visitor.client.send(session, "hello?").await).ok());
+    blocked.await?;
+    let silent = wait::until("connected visitors from this network are refused", SOON, async || {
+        code(visitor.client.send(session, "hello?").await).ok()
+    });
     ensure!(silent.await? == ErrorCode::Forbidden);
-    desk.done(&desk.owner, "DELETE", "/v1/blocklist/here", None).await?;
-    let heard = wait::until("they are heard again", SOON, async || visitor.client.send(session, "hello!").await.ok());
-    heard.await?;
+    desk.call_ok(&desk.owner, "DELETE", "/v1/blocklist/here", None).await?;
+    let accepted =
+        wait::until("messages are accepted again", SOON, async || visitor.client.send(session, "hello!").await.ok());
+    accepted.await?;
     Ok(())
 }
 
-/// Returns the signed token by which a page proves who its visitor is.
+/// Returns the signed token with which a page proves its visitor's identity.
 pub fn token(key: &[u8], user: &str, jti: &str) -> String {
     token_of(key, (user, "Zoë", "zoe@example.org"), jti)
 }
 
-/// Like `token`, for any user, name and e-mail address.
+/// Like `token`, for any user, name and email address.
 pub fn token_of(key: &[u8], (user, name, email): (&str, &str, &str), jti: &str) -> String {
     let exp = cluster::shard::now_ms() / 1_000 + 600;
     let claims = json!({ "sub": user, "aud": SITE, "exp": exp, "jti": jti, "name": name, "email": email });
@@ -125,13 +130,13 @@ pub fn token_of(key: &[u8], (user, name, email): (&str, &str, &str), jti: &str) 
 }
 
 #[tokio::test]
-async fn a_visitor_who_proves_who_they_are_has_one_session_everywhere_and_others_are_not_heard() -> anyhow::Result<()> {
+async fn verified_visitor_has_one_session_on_all_devices() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
-    let (anonymous, _, stranger) = desk.talk("who am I?").await?;
+    let (anonymous, _, stranger) = desk.start_chat("who am I?").await?;
     let mut keys = Vec::new();
     for name in ["one", "two"] {
-        let made = desk.done(&desk.owner, "PUT", &format!("/v1/identity-keys/{name}"), None).await?;
-        keys.push(Base64UrlUnpadded::decode_vec(made["secret"].as_str().context("no secret")?)?);
+        let created = desk.call_ok(&desk.owner, "PUT", &format!("/v1/identity-keys/{name}"), None).await?;
+        keys.push(Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?);
     }
     let first = json_of(&identify(&desk, json!({ "token": token(&keys[0], "u17", "j1") })).await?)?;
     let second = json_of(&identify(&desk, json!({ "token": token(&keys[1], "u17", "j2") })).await?)?;
@@ -148,7 +153,7 @@ async fn a_visitor_who_proves_who_they_are_has_one_session_everywhere_and_others
     ] {
         ensure!(identify(&desk, forged.clone()).await?.status == 401, "{forged}");
     }
-    // What agents see of them.
+    // Agents see the verified details.
     let session: SessionId = first["session"].as_str().context("no session")?.parse()?;
     let view = desk.show(session).await?;
     let expected = json!({ "user": "u17", "name": "Zoë", "email": "zoe@example.org" });
@@ -157,40 +162,43 @@ async fn a_visitor_who_proves_who_they_are_has_one_session_everywhere_and_others
     // Two devices share one conversation.
     let (phone, laptop) = (device(&desk, &first)?, device(&desk, &second)?);
     phone.client.send(session, "from the phone").await?;
-    laptop.wait("the laptop sees it", |told| told.events.iter().any(|event| event.seq > 0).then_some(())).await?;
+    laptop
+        .wait("the laptop sees it", |received| received.events.iter().any(|event| event.seq > 0).then_some(()))
+        .await?;
 
-    // From now on, visitors without a proven identity are refused. A refused send uses up its number, and earlier messages stay.
-    desk.done(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "required" }))).await?;
-    let refused = wait::until("a stranger is refused", SOON, async || {
+    // From here on, unverified visitors are refused. A refused send uses up its number, and earlier messages stay.
+    desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "required" }))).await?;
+    let refused = wait::until("an unverified visitor is refused", SOON, async || {
         code(stranger.client.send(anonymous, "still me").await).ok()
     });
     ensure!(refused.await? == ErrorCode::Forbidden);
-    ensure!(desk.ask("", "POST", &format!("/v1/sites/{SITE}/visitors"), None).await?.status == 401);
+    ensure!(desk.call("", "POST", &format!("/v1/sites/{SITE}/visitors"), None).await?.status == 401);
     laptop.client.send(session, "from the laptop").await?;
-    desk.done(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "optional" }))).await?;
-    let heard =
-        wait::until("the stranger is heard again", SOON, async || stranger.client.send(anonymous, "hello?").await.ok());
-    heard.await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "optional" }))).await?;
+    let accepted = wait::until("the unverified visitor is accepted again", SOON, async || {
+        stranger.client.send(anonymous, "hello?").await.ok()
+    });
+    accepted.await?;
 
-    devices_log_out_and_keys_end(&desk, &keys[0], &first, session, phone, &laptop).await
+    check_logout_and_key_removal(&desk, &keys[0], &first, session, phone, &laptop).await
 }
 
 /// Like `identify`, for a page that had the token `was` before.
 async fn identify_from(desk: &Desk, user: &str, key: &[u8], was: &str) -> anyhow::Result<Value> {
     let body = json!({ "identity": { "token": token(key, user, &format!("j {user}")) }, "was": was });
-    desk.done("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await
+    desk.call_ok("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await
 }
 
 #[tokio::test]
-async fn a_visitor_who_says_who_they_are_takes_along_what_was_said_before_whoever_dies() -> anyhow::Result<()> {
+async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
-    let made = desk.done(&desk.owner, "PUT", "/v1/identity-keys/one", None).await?;
-    let key = Base64UrlUnpadded::decode_vec(made["secret"].as_str().context("no secret")?)?;
+    let created = desk.call_ok(&desk.owner, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
     let mut pages = Vec::new();
     for number in 0..6 {
         let (new, visitor) = Person::visitor(&desk.cluster, 2).await?;
         visitor.client.send(new.session, format!("secret{number}")).await?;
-        desk.ann.wait("it is ann's", |told| told.holder(new.session)).await?;
+        desk.ann.wait("ann is assigned", |received| received.holder(new.session)).await?;
         pages.push((new, visitor));
     }
     let mut named = Vec::new();
@@ -201,45 +209,45 @@ async fn a_visitor_who_says_who_they_are_takes_along_what_was_said_before_whoeve
         let own = identify_from(&desk, &format!("u{number}"), &key, &new.token).await?;
         ensure!(own["merged"] == true, "{own}");
         let session: SessionId = own["session"].as_str().context("no session")?.parse()?;
-        desk.ann.wait("ann has it under the name", |told| told.holder(session)).await?;
+        desk.ann.wait("ann is assigned to the verified session", |received| received.holder(session)).await?;
         named.push((session, own));
     }
     for (number, ((new, _), (session, own))) in pages.iter().zip(&named).enumerate() {
         let (before, view) = (desk.show(new.session).await?, desk.show(*session).await?);
         ensure!(view["merged"] == json!([new.session.to_string()]) && view["state"] == "open", "{view}");
         ensure!(before["merged_into"] == json!(session.to_string()) && before["state"] == "closed", "{before}");
-        // The conversation goes on. Agents find earlier messages in the earlier session.
+        // The conversation continues. Agents find earlier messages in the earlier session.
         let now = device(&desk, own)?;
         now.client.send(*session, format!("it is me {number}")).await?;
         desk.ann.client.send(*session, "I know").await?;
         let seen = now.client.history(*session, HistoryFrom::After(0), None).await?;
-        let tells = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Merge { session, .. }, .. } if *session == new.session);
-        ensure!(seen.events.iter().filter(|event| tells(event)).count() == 1, "{number}: {seen:?}");
+        let is_merge = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Merge { session, .. }, .. } if *session == new.session);
+        ensure!(seen.events.iter().filter(|event| is_merge(event)).count() == 1, "{number}: {seen:?}");
         let all = desk.all_texts(new.session, new.visitor).await?;
         ensure!(all.contains(&format!("secret{number}")), "{all}");
     }
     // An export under the new identity contains both sessions.
     let path = format!("/v1/visitors/{}/export", text(&named[2].1["visitor"])?);
-    let whole = desk.done(&desk.owner, "GET", &path, None).await?;
-    let texts = whole["events"].as_array().context("no events")?;
+    let export = desk.call_ok(&desk.owner, "GET", &path, None).await?;
+    let texts = export["events"].as_array().context("no events")?;
     let seqs: Vec<(&str, u64)> =
         texts.iter().filter_map(|event| Some((event["session"].as_str()?, event["seq"].as_u64()?))).collect();
     let (before, after) = (pages[2].0.session.to_string(), named[2].0.to_string());
     ensure!(seqs.iter().position(|(of, _)| *of == after) == Some(seqs.iter().filter(|(of, _)| *of == before).count()));
-    ensure!(whole["earlier"][0]["session"] == json!(before) && whole["next"] == Value::Null, "{whole}");
-    ensure!(whole["events"].to_string().contains("secret2") && whole["events"].to_string().contains("it is me 2"));
-    // An invalid token, or that of an identified visitor, merges nothing and refuses nobody.
+    ensure!(export["earlier"][0]["session"] == json!(before) && export["next"] == Value::Null, "{export}");
+    ensure!(export["events"].to_string().contains("secret2") && export["events"].to_string().contains("it is me 2"));
+    // An invalid token, or that of an identified visitor, merges nothing but does not fail the request.
     for was in ["v1.nonsense", named[1].1["token"].as_str().context("no token")?] {
         let own = identify_from(&desk, "u9", &key, was).await?;
         ensure!(own["merged"] == false, "{own}");
     }
     // Erasing the visitor erases both sessions.
     let (session, own) = &named[0];
-    let visitor = own["visitor"].as_str().context("none")?;
-    desk.done(&desk.owner, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
+    let visitor = own["visitor"].as_str().context("no visitor")?;
+    desk.call_ok(&desk.owner, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
     for (session, visitor) in [(*session, visitor.parse()?), (pages[0].0.session, pages[0].0.visitor)] {
         let all = desk.all_texts(session, visitor).await?;
-        ensure!(!all.contains("secret0") && !all.contains("it is me 0"), "something stayed");
+        ensure!(!all.contains("secret0") && !all.contains("it is me 0"), "a text survived the erasure");
     }
     Ok(())
 }
@@ -250,17 +258,18 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 
 /// Sends a page's proof of identity to the site.
 async fn identify(desk: &Desk, identity: Value) -> anyhow::Result<Answer> {
-    desk.ask("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(json!({ "identity": identity }))).await
+    desk.call("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(json!({ "identity": identity }))).await
 }
 
 /// Starts a client with the token that a visitor was given.
-fn device(desk: &Desk, made: &Value) -> anyhow::Result<Person> {
-    let (token, visitor) = (made["token"].as_str().context("no token")?, made["visitor"].as_str().context("none")?);
+fn device(desk: &Desk, identity: &Value) -> anyhow::Result<Person> {
+    let (token, visitor) =
+        (identity["token"].as_str().context("no token")?, identity["visitor"].as_str().context("no visitor")?);
     let me = Party::Visitor(visitor.parse()?);
     Ok(Person::start(Config::new(desk.cluster.clients_from(0), token.to_owned(), me)))
 }
 
-async fn devices_log_out_and_keys_end(
+async fn check_logout_and_key_removal(
     desk: &Desk,
     key: &[u8],
     first: &Value,
@@ -270,109 +279,109 @@ async fn devices_log_out_and_keys_end(
 ) -> anyhow::Result<()> {
     // A device that logs out loses its access. The other device keeps it.
     let out = first["token"].as_str().context("no token")?;
-    desk.done(out, "POST", "/v1/visitors/logout", None).await?;
-    // This also ends its open page.
-    let told = wait::until("it is told so", SOON, async || phone.told.lock().broken.clone()).await?;
-    ensure!(told == "unauthorized", "{told}");
+    desk.call_ok(out, "POST", "/v1/visitors/logout", None).await?;
+    // This also disconnects its open page.
+    let error = wait::until("the device is disconnected", SOON, async || phone.told.lock().broken.clone()).await?;
+    ensure!(error == "unauthorized", "{error}");
     drop(phone);
     let back = device(desk, first)?;
-    let told = wait::until("it is told so", SOON, async || back.told.lock().broken.clone()).await?;
-    ensure!(told == "unauthorized", "{told}");
+    let error = wait::until("the device is disconnected", SOON, async || back.told.lock().broken.clone()).await?;
+    ensure!(error == "unauthorized", "{error}");
     laptop.client.send(session, "still here").await?;
-    // A removed key proves nothing any more, and visitors who came in with it lose their access.
+    // A removed key no longer verifies anyone, and visitors who were verified with it lose their access.
     let by_key = json_of(&identify(desk, json!({ "token": token(key, "u17", "j5") })).await?)?;
     let tablet = device(desk, &by_key)?;
     tablet.client.send(session, "from the tablet").await?;
-    desk.done(&desk.owner, "DELETE", "/v1/identity-keys/one", None).await?;
-    let told = wait::until("the tablet is told so", SOON, async || tablet.told.lock().broken.clone()).await?;
-    ensure!(told == "unauthorized", "{told}");
-    let transcript = desk.ask(text(&by_key["token"])?, "GET", "/v1/visitors/transcript", None).await?;
+    desk.call_ok(&desk.owner, "DELETE", "/v1/identity-keys/one", None).await?;
+    let error = wait::until("the tablet is disconnected", SOON, async || tablet.told.lock().broken.clone()).await?;
+    ensure!(error == "unauthorized", "{error}");
+    let transcript = desk.call(text(&by_key["token"])?, "GET", "/v1/visitors/transcript", None).await?;
     ensure!(transcript.status == 401, "{}", transcript.text());
     laptop.client.send(session, "the other key stands").await?;
-    let gone = wait::until("the key is good no longer", SOON, async || {
-        let answer = identify(desk, json!({ "token": token(key, "u17", "j4") })).await.ok()?;
-        (answer.status == 401).then_some(())
+    let gone = wait::until("the removed key is refused", SOON, async || {
+        let response = identify(desk, json!({ "token": token(key, "u17", "j4") })).await.ok()?;
+        (response.status == 401).then_some(())
     });
     gone.await
 }
 
 #[tokio::test]
-async fn what_a_site_keeps_for_days_goes_and_visitors_are_erased_in_bulk_whoever_dies() -> anyhow::Result<()> {
+async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::Result<()> {
     let day = DAY_S.to_string();
     let mut desk = Desk::start(&["--retention-day-s", &day]).await?;
-    let mut talks = Vec::new();
+    let mut chats = Vec::new();
     for number in 0..6 {
-        let (session, visitor, person) = desk.talk(&format!("secret{number}")).await?;
-        talks.push((session, visitor, person));
+        let (session, visitor, person) = desk.start_chat(&format!("secret{number}")).await?;
+        chats.push((session, visitor, person));
     }
-    let closed = &talks[..4];
+    let closed = &chats[..4];
     for (session, ..) in closed {
         desk.ann.client.close(*session).await?;
     }
     desk.cluster.kill(2);
 
-    // Several visitors are erased by their ids, one of them with an open conversation. A repetition has the same answer.
-    let (open, open_visitor, _) = &talks[4];
-    let visitors: Vec<String> = [talks[0].1, talks[1].1, *open_visitor].iter().map(ToString::to_string).collect();
+    // Several visitors are erased by their IDs, one of them with an open conversation. A retry gets the same response.
+    let (open, open_visitor, _) = &chats[4];
+    let visitors: Vec<String> = [chats[0].1, chats[1].1, *open_visitor].iter().map(ToString::to_string).collect();
     let mut body = json!({ "visitors": visitors });
     body["visitors"].as_array_mut().context("a list")?.push(json!("00000000000000000000000000000009"));
     for _ in 0..2 {
-        let erased = desk.done(&desk.owner, "POST", "/v1/visitors/erase", Some(body.clone())).await?;
+        let erased = desk.call_ok(&desk.owner, "POST", "/v1/visitors/erase", Some(body.clone())).await?;
         ensure!(erased["erased"].as_array().map(Vec::len) == Some(3), "{erased}");
         ensure!(erased["unknown"] == json!(["00000000000000000000000000000009"]), "{erased}");
     }
     for (number, (session, visitor)) in
-        [(0, (talks[0].0, talks[0].1)), (1, (talks[1].0, talks[1].1)), (4, (*open, *open_visitor))]
+        [(0, (chats[0].0, chats[0].1)), (1, (chats[1].0, chats[1].1)), (4, (*open, *open_visitor))]
     {
         let all = desk.all_texts(session, visitor).await?;
         ensure!(!all.contains(&format!("secret{number}")), "{all}");
     }
     // A visitor who was not erased is still there, and their data can be exported.
-    let export = desk.done(&desk.owner, "GET", &format!("/v1/visitors/{}/export", talks[2].1), None).await?;
+    let export = desk.call_ok(&desk.owner, "GET", &format!("/v1/visitors/{}/export", chats[2].1), None).await?;
     ensure!(export["events"].to_string().contains("secret2") && export["next"] == Value::Null, "{export}");
 
     // Closed conversations older than a day are deleted automatically, even under another leader. Open ones stay.
     desk.cluster.restart(&[2]).await?;
     let shorter = json!({ "retention_days": 1 });
-    let key = key(&desk.cluster.node(1).client, &desk.owner, "settings", &["settings:write"]).await?;
-    let refused = desk.ask(&key, "PUT", "/v1/settings", Some(shorter.clone())).await?;
+    let key = create_key(&desk.cluster.node(1).client, &desk.owner, "settings", &["settings:write"]).await?;
+    let refused = desk.call(&key, "PUT", "/v1/settings", Some(shorter.clone())).await?;
     ensure!(refused.status == 403 && refused.text().contains("visitors:erase"), "{}", refused.text());
-    desk.done(&desk.owner, "PUT", "/v1/settings", Some(shorter)).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(shorter)).await?;
     for number in [2, 3] {
-        let (session, visitor, _) = &talks[number];
-        let gone = wait::until("it is too old", Duration::from_secs(60), async || {
+        let (session, visitor, _) = &chats[number];
+        let gone = wait::until("the conversation has expired", Duration::from_secs(60), async || {
             let all = desk.all_texts(*session, *visitor).await.ok()?;
             (!all.contains(&format!("secret{number}"))).then_some(())
         });
         gone.await?;
     }
-    let (session, _, visitor) = &talks[5];
+    let (session, _, visitor) = &chats[5];
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
-    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "no gap");
+    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap");
     let has = |text: &str| {
-        seen.events.iter().any(|event| matches!(&event.kind, EventKind::Message { text: said, .. } if said == text))
+        seen.events.iter().any(|event| matches!(&event.kind, EventKind::Message { text: stored, .. } if stored == text))
     };
-    ensure!(has("secret5"), "it is open: {seen:?}");
-    // Seqs do not change: the visitor of a deleted conversation can write on.
-    let (session, _, visitor) = &talks[3];
+    ensure!(has("secret5"), "an open conversation must be kept: {seen:?}");
+    // Seqs do not change, so the visitor of a deleted conversation can continue to write.
+    let (session, _, visitor) = &chats[3];
     visitor.client.send(*session, "back again").await?;
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
-    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "no gap");
+    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap");
     ensure!(seen.events.iter().any(|event| event.kind == EventKind::Gone), "{seen:?}");
     Ok(())
 }
 
 #[tokio::test]
-async fn agents_see_who_is_on_the_site_and_where_and_again_when_a_node_has_died() -> anyhow::Result<()> {
+async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 1).await?;
     let page = |url: &'static str, at| PageSeen { url: url.into(), title: "<b>Shop</b>".into(), at };
     let trail = vec![page("https://shop.example/?utm_source=mail", 1_000), page("https://shop.example/shoes", 2_000)];
     let visit =
         Visit { session: new.session, trail, referrer: Some("https://search.example/".into()), visits: Some(3) };
-    let online = async || desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await;
-    let is_there = |seen: &Value| seen["visitors"].as_array().is_some_and(|all| all.len() == 1);
-    wait::until("there is somebody", SOON, async || online().await.ok().filter(is_there)).await?;
+    let online = async || desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await;
+    let is_online = |seen: &Value| seen["visitors"].as_array().is_some_and(|all| all.len() == 1);
+    wait::until("a visitor is online", SOON, async || online().await.ok().filter(is_online)).await?;
     visitor.client.visit(visit).await?;
     let check = |seen: &Value| -> anyhow::Result<()> {
         let one = &seen["visitors"][0];
@@ -381,7 +390,7 @@ async fn agents_see_who_is_on_the_site_and_where_and_again_when_a_node_has_died(
             one["visit"]["trail"][1]["url"] == "https://shop.example/shoes" && one["visit"]["visits"] == 3,
             "{one}"
         );
-        ensure!(one["visit"]["trail"][0]["title"] == "<b>Shop</b>", "as text: {one}");
+        ensure!(one["visit"]["trail"][0]["title"] == "<b>Shop</b>", "the title must be plain text: {one}");
         let times = [&one["visit"]["trail"][0]["at_ms"], &one["visit"]["trail"][1]["at_ms"]];
         ensure!(times == [1_000, 2_000] && one["visit"]["trail"].as_array().map(Vec::len) == Some(2), "{one}");
         ensure!(one["visit"]["referrer"] == "https://search.example/", "{one}");
@@ -389,38 +398,38 @@ async fn agents_see_who_is_on_the_site_and_where_and_again_when_a_node_has_died(
         ensure!(one["campaign"] == json!({ "utm_source": "mail" }), "{one}");
         Ok(())
     };
-    // The answer is the same at every node.
+    // The response is the same on every node.
     for node in desk.cluster.members() {
-        check(&json_of(&ask(&node.client, &desk.anns, "GET", "/v1/visitors/online", None).await?)?)?;
+        check(&json_of(&call(&node.client, &desk.ann_token, "GET", "/v1/visitors/online", None).await?)?)?;
     }
-    // Another site sees nobody, and the address of a page must be valid.
-    operate(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
-    let (_, eve) = person(&desk.cluster, "shop", "eve", "owner").await?;
-    let seen = desk.done(&eve, "GET", "/v1/visitors/online", None).await?;
+    // Another site sees no visitors, and the URL of a page must be valid.
+    admin_call(&desk.cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (_, eve) = add_account(&desk.cluster, "shop", "eve", "owner").await?;
+    let seen = desk.call_ok(&eve, "GET", "/v1/visitors/online", None).await?;
     ensure!(seen["visitors"] == json!([]) && seen["count"] == 0, "{seen}");
     let wrong =
         Visit { session: new.session, trail: vec![page("javascript:alert(1)", 3_000)], referrer: None, visits: None };
     let other = Person::visitor(&desk.cluster, 0).await?;
     ensure!(code(other.1.client.visit(Visit { session: other.0.session, ..wrong }).await)? == ErrorCode::BadRequest);
     drop(other);
-    // The node that knew of the visit is gone, and the page tells another one.
+    // The node that knew of the visit is killed, and the page reports it to another one.
     desk.cluster.kill(2);
-    let back = wait::until("it is there again", SOON, async || {
-        let seen = desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await.ok()?;
-        (is_there(&seen) && seen["visitors"][0]["visit"].is_object()).then_some(seen)
+    let back = wait::until("the visit is listed again", SOON, async || {
+        let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
+        (is_online(&seen) && seen["visitors"][0]["visit"].is_object()).then_some(seen)
     });
     check(&back.await?)?;
     drop(visitor);
-    what_they_look_with_is_told(&desk).await?;
-    let gone = wait::until("it is gone", SOON, async || {
-        let seen = desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await.ok()?;
+    check_user_agents(&desk).await?;
+    let gone = wait::until("the visitor is offline", SOON, async || {
+        let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         (seen["visitors"] == json!([])).then_some(())
     });
     gone.await
 }
 
-/// Browser, system and device are those in the client's `User-Agent`. Without it there are none.
-async fn what_they_look_with_is_told(desk: &Desk) -> anyhow::Result<()> {
+/// The browser, system and device come from the client's `User-Agent`, and are null without it.
+async fn check_user_agents(desk: &Desk) -> anyhow::Result<()> {
     let chrome = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/120.0.0.0 Safari/537.36";
     let phone = "Mozilla/5.0 (iPhone; CPU iPhone OS 17_1 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/17.1 Mobile/15E148 Safari/604.1";
     for (agent, expected) in [
@@ -434,14 +443,14 @@ async fn what_they_look_with_is_told(desk: &Desk) -> anyhow::Result<()> {
         let mut socket = Socket::open_with(addr, &headers).await?;
         let hello = json!({ "id": 1, "hello": { "token": new.token, "device": "d" } });
         ensure!(!socket.ask(&hello, SOON, &mut Vec::new()).await?["welcome"].is_null());
-        let online = wait::until("the visitor is there", SOON, async || {
-            let seen = desk.done(&desk.anns, "GET", "/v1/visitors/online", None).await.ok()?;
-            let is_it = |one: &&Value| one["session"] == new.session.to_string();
-            seen["visitors"].as_array()?.iter().find(is_it).cloned()
+        let online = wait::until("the visitor is online", SOON, async || {
+            let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
+            let is_match = |one: &&Value| one["session"] == new.session.to_string();
+            seen["visitors"].as_array()?.iter().find(is_match).cloned()
         });
         let online = online.await?;
-        let told = json!([online["browser"], online["system"], online["device"]]);
-        ensure!(told == expected && online["visit"].is_null(), "{agent:?}: {online}");
+        let actual = json!([online["browser"], online["system"], online["device"]]);
+        ensure!(actual == expected && online["visit"].is_null(), "{agent:?}: {online}");
     }
     Ok(())
 }

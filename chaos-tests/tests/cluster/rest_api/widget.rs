@@ -18,9 +18,9 @@ async fn configuration_has(addr: &str, expected: Value) -> anyhow::Result<Value>
 async fn configuration_reports_agents_triggers_bots_teams_and_email() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
-    let (_, owner) = person(&cluster, "shop", "olga", "owner").await?;
-    let put = async |path: &str, body: Value| done_by_any(&cluster, &owner, "PUT", path, Some(body)).await;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (_, owner) = add_account(&cluster, "shop", "olga", "owner").await?;
+    let put = async |path: &str, body: Value| call_ok(&cluster, &owner, "PUT", path, Some(body)).await;
     put("/v1/mail", json!({ "on": true, "base_url": "https://chat.shop.example" })).await?;
     put("/v1/teams/t1", json!({ "name": "Sales" })).await?;
     put("/v1/teams/t2", json!({ "name": "Care" })).await?;
@@ -31,7 +31,7 @@ async fn configuration_reports_agents_triggers_bots_teams_and_email() -> anyhow:
     configuration_has(addr, nothing).await?;
 
     put("/v1/seats/olga", json!({ "capacity": 3, "teams": ["t2"] })).await?;
-    let _at_desk = Socket::hello(addr, &owner, None).await?;
+    let _console = Socket::hello(addr, &owner, None).await?;
     put("/v1/triggers/on", json!({ "text": "Hello" })).await?;
     put("/v1/bots/night", json!({ "hours": "open" })).await?;
     put("/v1/appearance", json!({ "teams": ["t1", "t2"] })).await?;
@@ -48,7 +48,7 @@ async fn configuration_reports_agents_triggers_bots_teams_and_email() -> anyhow:
     for (path, body, field) in
         [("/v1/triggers/t", wrong, "when.page_s"), ("/v1/mail", json!({ "missed_after_s": 2.5 }), "missed_after_s")]
     {
-        let refused = json_of(&ask(addr, &owner, "PUT", path, Some(&body)).await?)?;
+        let refused = json_of(&call(addr, &owner, "PUT", path, Some(&body)).await?)?;
         ensure!(
             refused["detail"].as_str().is_some_and(|detail| detail.starts_with(&format!("{field}: "))),
             "{refused}"
@@ -61,8 +61,8 @@ async fn configuration_reports_agents_triggers_bots_teams_and_email() -> anyhow:
 async fn logo_and_custom_fields_reach_a_widget_that_restricts_origins() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
-    let (_, owner) = person(&cluster, "shop", "olga", "owner").await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let (_, owner) = add_account(&cluster, "shop", "olga", "owner").await?;
     let bearer = format!("Bearer {owner}");
     let set_logo = async |bytes: &[u8]| {
         plain::Connection::open(addr)
@@ -77,7 +77,7 @@ async fn logo_and_custom_fields_reach_a_widget_that_restricts_origins() -> anyho
     let mut appearance = json!({ "offset_y": 80, "label": { "en": "Help" }, "hide_branding": true, "fields": [field] });
     let mut body = appearance.clone();
     body["origins"] = json!(["https://shop.example"]);
-    done_by_any(&cluster, &owner, "PUT", "/v1/appearance", Some(body)).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(body)).await?;
     appearance["logo"] = url.as_str().into();
     configuration_has(addr, json!({ "appearance": appearance })).await?;
     let logo = get(addr, "", &url).await?;
@@ -105,10 +105,14 @@ async fn audio_has_its_type_and_is_served_in_ranges() -> anyhow::Result<()> {
     let url = file["url"].as_str().context("no URL")?;
     // A file is stored in chunks of 262,144 bytes.
     for (range, part) in [("0-1", 0..2), ("262143-524290", 262_143..524_291), ("-5", wav.len() - 5..wav.len())] {
-        let answer = plain::get(addr, url, &[("Range", &format!("bytes={range}"))]).await?;
+        let response = plain::get(addr, url, &[("Range", &format!("bytes={range}"))]).await?;
         let expected = format!("bytes {}-{}/{}", part.start, part.end - 1, wav.len());
-        ensure!(answer.status == 206 && header(&answer.head, "content-range") == Some(&expected), "{}", answer.head);
-        ensure!(answer.body == wav[part] && header(&answer.head, "content-type") == Some("audio/wav"), "{range}");
+        ensure!(
+            response.status == 206 && header(&response.head, "content-range") == Some(&expected),
+            "{}",
+            response.head
+        );
+        ensure!(response.body == wav[part] && header(&response.head, "content-type") == Some("audio/wav"), "{range}");
     }
     ensure!(plain::get(addr, url, &[("Range", "bytes=700000-")]).await?.status == 416);
     ensure!(get(addr, "", url).await?.body == wav);

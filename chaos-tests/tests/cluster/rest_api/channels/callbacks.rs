@@ -192,15 +192,15 @@ impl Callback {
         Connection::open(addr).await?.request("POST", &path, &headers, self.body.as_bytes()).await
     }
 
-    /// Tries the nodes in turns, from the one at `first`, until one returns 200. A refusal other than 503 is an error.
+    /// Tries the nodes in turn, starting at `first`, until one returns 200. A refusal other than 503 is an error.
     pub async fn deliver(&self, nodes: &[String], first: usize) -> anyhow::Result<()> {
         let mut next = first;
-        let answered = wait::until("a response to the callback", SOON * 2, async || {
+        let result = wait::until("a response to the callback", SOON * 2, async || {
             next += 1;
-            self.post(&nodes[(next - 1) % nodes.len()]).await.ok().filter(|answer| answer.status != 503)
+            self.post(&nodes[(next - 1) % nodes.len()]).await.ok().filter(|response| response.status != 503)
         });
-        let answer = answered.await.with_context(|| self.path.clone())?;
-        ensure!(answer.status == 200, "{}: {} {}", self.path, answer.status, answer.text());
+        let response = result.await.with_context(|| self.path.clone())?;
+        ensure!(response.status == 200, "{}: {} {}", self.path, response.status, response.text());
         Ok(())
     }
 }

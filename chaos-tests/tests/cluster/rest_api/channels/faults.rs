@@ -4,7 +4,7 @@ use super::*;
 use chaos_tests::replicas::check_same_state;
 use std::cell::Cell;
 
-/// As many as one page of events holds, with room for other events.
+/// This many messages fit in one page of events, with room for other events.
 const MESSAGES_MAX: u32 = 150;
 
 /// Sends each message to two nodes at once, and then an earlier one again. Returns the texts.
@@ -59,8 +59,8 @@ async fn no_200_before_the_ack() -> anyhow::Result<()> {
     let mut callbacks = callbacks.collect::<anyhow::Result<Vec<_>>>()?;
     // WeCom keeps its messages until the cursor moves, so the desk's next leader fetches this one without a callback.
     callbacks.remove(Kind::Wecom as usize);
-    for answer in try_join_all(callbacks.iter().map(|callback| callback.post(&inbox.nodes[0]))).await? {
-        ensure!(answer.status == 503, "{} {}", answer.status, answer.text());
+    for response in try_join_all(callbacks.iter().map(|callback| callback.post(&inbox.nodes[0]))).await? {
+        ensure!(response.status == 503, "{} {}", response.status, response.text());
     }
     inbox.shop.cluster.restart(&[2, 3]).await?;
     inbox.user(Kind::Wecom, 1).has_written(&["before", "without a quorum"]).await?;
@@ -78,7 +78,7 @@ async fn no_200_before_the_ack() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn outbound_order_survives_failover() -> anyhow::Result<()> {
     let mut inbox = Inbox::start(3).await?;
-    // The first of these platforms has no idempotency keys, and the second has.
+    // The first of these platforms has no idempotency keys, and the second has them.
     for (round, victim) in [(1, Kind::Wechat), (2, Kind::Feishu)] {
         let (texts, mut seqs) = (["first", "second", "third"], Vec::new());
         inbox.shop.cluster.wait_settled().await?;

@@ -67,7 +67,7 @@ async fn routing_reports_search_and_erasure_work_through_channels() -> anyhow::R
     shop.put("/v1/rules", json!({ "routes": [route] })).await?;
     try_join_all(inbox.users(1).map(|user| user.write(1, "my parcel is late"))).await?;
     shop.wait_for(&user.path(""), |view| view["team"] == "t2" && view["agent"] == ann.id.to_string()).await?;
-    done_by_any(&shop.cluster, &ann.token, "POST", &user.path("/events"), Some(json!({ "text": "**Sorry**" }))).await?;
+    call_ok(&shop.cluster, &ann.token, "POST", &user.path("/events"), Some(json!({ "text": "**Sorry**" }))).await?;
     user.mock.shows(&["Sorry"]).await?;
 
     let hits = async |name: &str, count: usize| {
@@ -128,7 +128,7 @@ async fn a_repeated_request_sends_the_whatsapp_template_once() -> anyhow::Result
     let inbox = Inbox::start(1).await?;
     let user = inbox.user(Kind::Whatsapp, 1);
     user.write(1, "Hello").await?;
-    let send = async || ask(&inbox.nodes[0], &inbox.key, "POST", &user.path("/template"), None).await;
+    let send = async || call(&inbox.nodes[0], &inbox.key, "POST", &user.path("/template"), None).await;
     ensure!(send().await?.text().contains("has no message template"));
     let fields = json!({ "template_name": "follow_up", "template_language": "en_US" });
     inbox.shop.put("/v1/channel-accounts/whatsapp", json!({ "fields": fields })).await?;

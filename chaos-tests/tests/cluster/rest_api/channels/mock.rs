@@ -1,4 +1,4 @@
-//! The API of a messaging platform on loopback, which throttles, expires tokens and stalls when a test says so.
+//! A messaging platform's API on loopback, which throttles, expires tokens and stalls on demand.
 //! Invariant: a message with a known idempotency key is not shown to the visitor again.
 
 use super::*;

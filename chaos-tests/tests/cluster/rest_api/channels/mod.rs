@@ -1,4 +1,5 @@
-//! Tests of messaging channels on real nodes. Invariant: every platform is a mock on loopback that the test has started.
+//! Tests of messaging channels on real nodes. Invariant: every platform is a mock on loopback that the test has
+//! started.
 
 pub mod callbacks;
 pub mod mock;
@@ -53,10 +54,11 @@ impl Inbox {
         }
         for node in &nodes {
             // This makes the node catch up with the meta group.
-            ask(node, &shop.owner.token, "GET", "/v1/channel-accounts", None).await?;
+            call(node, &shop.owner.token, "GET", "/v1/channel-accounts", None).await?;
         }
-        let key = key(&nodes[0], &shop.owner.token, "replies", &["conversations:read", "conversations:write"]).await?;
-        let site = operate(&shop.cluster, "POST", "/admin/v1/sites", &json!({ "name": shop.site })).await?;
+        let key =
+            create_key(&nodes[0], &shop.owner.token, "replies", &["conversations:read", "conversations:write"]).await?;
+        let site = admin_call(&shop.cluster, "POST", "/admin/v1/sites", &json!({ "name": shop.site })).await?;
         Ok(Inbox { site: serde_json::from_value(site["site"].clone())?, shop, nodes, key, mocks })
     }
 
@@ -71,8 +73,8 @@ impl Inbox {
 
     /// Waits until the platform's account passes the check.
     async fn wait_for_account(&self, kind: Kind, check: impl Fn(&Value) -> bool) -> anyhow::Result<Value> {
-        let is_it = |account: &Value| account["name"] == kind.name() && check(account);
-        self.shop.wait_for("/v1/channel-accounts", |list| items(&list["accounts"]).iter().any(is_it)).await
+        let is_match = |account: &Value| account["name"] == kind.name() && check(account);
+        self.shop.wait_for("/v1/channel-accounts", |list| items(&list["accounts"]).iter().any(is_match)).await
     }
 }
 
@@ -104,7 +106,7 @@ impl User<'_> {
     /// Adds an event to the conversation through the API, and returns its seq.
     async fn post(self, body: Value) -> anyhow::Result<Value> {
         let Inbox { shop, key, .. } = self.inbox;
-        Ok(done_by_any(&shop.cluster, key, "POST", &self.path("/events"), Some(body)).await?["seq"].take())
+        Ok(call_ok(&shop.cluster, key, "POST", &self.path("/events"), Some(body)).await?["seq"].take())
     }
 
     async fn reply(self, text: &str) -> anyhow::Result<Value> {
@@ -117,23 +119,23 @@ impl User<'_> {
         Ok(items(&page.with_context(|| self.mock.kind.name())?["events"]).to_vec())
     }
 
-    /// Waits until the user's stored messages are exactly these. A file is its media type.
+    /// Waits until the user's stored messages are exactly these. A file is listed as its media type.
     async fn has_written(self, texts: &[impl AsRef<str>]) -> anyhow::Result<()> {
-        let is_it = |events: &[Value]| {
+        let is_match = |events: &[Value]| {
             let own = events.iter().filter(|event| event["kind"] == "message" && event["from"]["kind"] == "visitor");
             let stored = own.map(|event| event["attachments"][0]["type"].as_str().or(event["text"].as_str()));
             stored.eq(texts.iter().map(|text| Some(text.as_ref())))
         };
-        self.wait_for_events(is_it).await.map(drop)
+        self.wait_for_events(is_match).await.map(drop)
     }
 
-    /// Waits until the message at `seq` has had exactly these delivery states. A failure is its reason.
+    /// Waits until the message at `seq` has had exactly these delivery states. A failure is listed as its reason.
     async fn has_states(self, seq: &Value, states: &[&str]) -> anyhow::Result<()> {
-        let is_it = |events: &[Value]| {
+        let is_match = |events: &[Value]| {
             let changes = events.iter().map(|event| &event["delivery"]).filter(|change| change["of"] == *seq);
             changes.filter_map(|change| change["reason"].as_str().or(change["state"].as_str())).eq(states.to_vec())
         };
-        self.wait_for_events(is_it).await.map(drop)
+        self.wait_for_events(is_match).await.map(drop)
     }
 }
 

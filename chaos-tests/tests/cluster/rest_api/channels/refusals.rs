@@ -7,8 +7,14 @@ use chaos_tests::http::Connection;
 use std::path::Path;
 
 async fn expect(addr: &str, callback: &Callback, status: u16) -> anyhow::Result<()> {
-    let answer = callback.post(addr).await?;
-    ensure!(answer.status == status, "{}: {} instead of {status}: {}", callback.path, answer.status, answer.text());
+    let response = callback.post(addr).await?;
+    ensure!(
+        response.status == status,
+        "{}: {} instead of {status}: {}",
+        callback.path,
+        response.status,
+        response.text()
+    );
     Ok(())
 }
 
@@ -50,7 +56,7 @@ async fn only_authentic_callbacks_are_stored() -> anyhow::Result<()> {
         expect(addr, &mock.sign(&format!("<!DOCTYPE xml [<!ENTITY e {entity}>]>{message}"), now_s()?)?, 401).await?;
     }
     ensure!(mock.state().requests.is_empty(), "an entity was loaded");
-    let unknown = ask(addr, &inbox.key, "GET", &inbox.user(Kind::Wechat, 2).path(""), None).await?;
+    let unknown = call(addr, &inbox.key, "GET", &inbox.user(Kind::Wechat, 2).path(""), None).await?;
     ensure!(unknown.status == 404, "{}", unknown.text());
     inbox.shop.delete("/v1/channel-accounts/wechat").await?;
     expect(addr, &mock.callback(1, 4, Content::Text("hello"))?, 404).await
@@ -80,7 +86,7 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
     let proxy = Mock::start(Kind::Api).await?;
     let url = proxy.url.replace("//", &format!("//everdesk:{SECRET}@"));
     let cluster = Cluster::start_with(1, &[&NODE_ARGS[..], &["--channel-proxy", &url]].concat()).await?;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
     let inbox = Inbox::of(Shop::on(cluster, "shop").await?).await?;
     let (shop, mut seen) = (&inbox.shop, String::new());
     for user in inbox.users(1) {
@@ -100,19 +106,19 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
     let accounts = inbox.wait_for_account(Kind::Telegram, is_listed).await?;
     ensure!(accounts["has_proxy"] == true && proxy.state().requests.is_empty(), "only `use_proxy` selects the proxy");
     // A stored secret must not follow a new address, and the proxy is not for addresses that an admin chose.
-    for (change, why) in
+    for (change, reason) in
         [(json!({ "base_url": proxy.url }), "entered again"), (json!({ "use_proxy": true }), "own API")]
     {
         let refused = shop.request(&shop.owner.token, "PUT", "/v1/channel-accounts/telegram", change).await?;
-        ensure!(refused.status == 422 && refused.text().contains(why), "{}", refused.text());
+        ensure!(refused.status == 422 && refused.text().contains(reason), "{}", refused.text());
     }
 
     let audit =
         shop.wait_for("/v1/audit?limit=200", |log| log.to_string().contains("/channel-accounts/api/test")).await?;
     let (events, backups) = (shop.get("/v1/events").await?, shop.cluster.dir().join("backups"));
     shop.cluster.command(&["backup", "create", &backups.display().to_string()], "").await?;
-    let metrics = ask(&inbox.nodes[0], "", "GET", "/metrics", None).await?.text();
-    for (place, text, known) in [
+    let metrics = call(&inbox.nodes[0], "", "GET", "/metrics", None).await?.text();
+    for (source, text, known) in [
         ("the responses", format!("{seen}{accounts}"), "bot_token"),
         ("the events", events.to_string(), "Telegram returned"),
         ("the audit log", audit.to_string(), "telegram"),
@@ -120,8 +126,8 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
         ("the log", std::fs::read_to_string(&shop.cluster.node(1).log)?, "a channel has failed"),
         ("the backup", contents(&backups)?, "phone_number_id"),
     ] {
-        ensure!(text.contains(known), "{known} is not in {place}, so this check shows nothing");
-        ensure!(!text.contains(SECRET), "a secret is in {place}");
+        ensure!(text.contains(known), "{known} is not in {source}, so this check proves nothing");
+        ensure!(!text.contains(SECRET), "a secret is in {source}");
     }
     Ok(())
 }
@@ -129,7 +135,7 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn channels_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
     let cluster = crate::released::start(3).await?;
-    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
     let (shop, mock) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
     let (addr, callback) = (&shop.cluster.node(1).client, mock.callback(1, 1, Content::Text("hello"))?);
     let refused = shop.request(&shop.owner.token, "PUT", "/v1/channel-accounts/api", mock.account()).await?;

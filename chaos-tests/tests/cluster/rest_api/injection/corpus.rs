@@ -1,5 +1,5 @@
 //! Hostile texts, in one list for each kind of attack.
-//! Invariant: JSON can hold each text, and none is the name or the id of anything.
+//! Invariant: each text is valid in JSON, and none is the name or ID of anything.
 
 /// Texts that try to run a script in a page.
 const PAGES: [&str; 22] = [
@@ -48,7 +48,7 @@ const PATHS: [&str; 17] = [
     "./.././db/CURRENT",
 ];
 
-/// Texts that try to add a line to the head of an answer or an e-mail.
+/// Texts that try to inject a header into a response or an email.
 const HEADERS: [&str; 15] = [
     "x\r\nSet-Cookie: everdesk=1",
     "x\r\n\r\n<script>alert(1)</script>",
@@ -81,7 +81,7 @@ const FORMULAS: [&str; 10] = [
     "＝1+1",
 ];
 
-/// Texts that try to pass for something else, or to break whatever reads them.
+/// Texts that try to pass for something else, or to break a parser.
 const ODD: [&str; 16] = [
     "\",\"role\":\"owner\",\"x\":\"",
     "\\\",\\u0022role\\u0022:1}",
@@ -101,7 +101,7 @@ const ODD: [&str; 16] = [
     "%n%n%s%x",
 ];
 
-/// Internal addresses in disguise. `PORT` stands for the port of a listener on this machine.
+/// Internal addresses in disguise. `PORT` is replaced by the port of a local listener.
 const ADDRESSES: [&str; 22] = [
     "http://127.0.0.1:PORT/hook",
     "http://127.1:PORT/hook",
@@ -131,7 +131,8 @@ const ADDRESSES: [&str; 22] = [
 pub fn texts() -> Vec<String> {
     let lists = [&PAGES[..], &PATHS, &HEADERS, &FORMULAS, &ODD];
     let mut all: Vec<String> = lists.into_iter().flatten().map(|&text| text.to_owned()).collect();
-    // The first is longer than a path may be, and longer than most limits. The second is longer than every limit but that of a body.
+    // The first is longer than a path may be, and longer than most limits. The second is longer than every limit but
+    // that of a body.
     all.push("../".repeat(1_500));
     all.push("<b>".repeat(8_000));
     all

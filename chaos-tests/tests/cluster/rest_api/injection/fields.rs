@@ -1,16 +1,16 @@
 //! Lists the text fields of the site's API from its OpenAPI document.
-//! Invariant: every text field of the document is in the list, wherever it stands.
+//! Invariant: every text field of the document is in the list, wherever it is nested.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Where a text stands in a request.
+/// The location of a text in a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
+pub enum Location {
     Path(String),
     Query(String),
     Header(String),
-    /// Names with dots between them. `[]` stands for each item of a list, `{name}` and `{value}` for whatever an object contains.
+    /// A dotted path. `[]` means each item of a list, and `{name}` and `{value}` mean the keys and values of an object.
     Body(String),
 }
 
@@ -20,58 +20,58 @@ pub struct Field {
     pub operation: String,
     pub method: String,
     pub path: String,
-    pub place: Place,
-    /// The document restricts the texts by an enum, a pattern or a constant.
-    pub is_closed: bool,
+    pub location: Location,
+    /// Whether the document restricts the texts with an enum, a pattern or a constant.
+    pub is_restricted: bool,
 }
 
 impl Field {
     /// The name of the field in the tables of the tests, such as `canned_set body text`.
     pub fn name(&self) -> String {
-        let (kind, name) = match &self.place {
-            Place::Path(name) => ("path", name),
-            Place::Query(name) => ("query", name),
-            Place::Header(name) => ("header", name),
-            Place::Body(name) => ("body", name),
+        let (kind, name) = match &self.location {
+            Location::Path(name) => ("path", name),
+            Location::Query(name) => ("query", name),
+            Location::Header(name) => ("header", name),
+            Location::Body(name) => ("body", name),
         };
         format!("{} {kind} {name}", self.operation)
     }
 }
 
 /// Returns every text field of every request.
-pub fn of_document(document: &Value) -> Vec<Field> {
+pub fn text_fields(document: &Value) -> Vec<Field> {
     let mut all = Vec::new();
     for (path, methods) in document["paths"].as_object().into_iter().flatten() {
         for (method, operation) in methods.as_object().into_iter().flatten() {
-            let mut places = Vec::new();
+            let mut locations = Vec::new();
             for parameter in operation["parameters"].as_array().into_iter().flatten() {
                 let name = parameter["name"].as_str().unwrap_or_default();
-                for (at, is_closed) in texts_of(document, &parameter["schema"]) {
+                for (at, is_restricted) in texts_of(document, &parameter["schema"]) {
                     let name = format!("{name}{at}");
-                    let place = match parameter["in"].as_str() {
-                        Some("path") => Place::Path(name),
-                        Some("query") => Place::Query(name),
-                        _ => Place::Header(name),
+                    let location = match parameter["in"].as_str() {
+                        Some("path") => Location::Path(name),
+                        Some("query") => Location::Query(name),
+                        _ => Location::Header(name),
                     };
-                    places.push((place, is_closed));
+                    locations.push((location, is_restricted));
                 }
             }
             let body = &operation["requestBody"]["content"]["application/json"]["schema"];
-            places.extend(texts_of(document, body).into_iter().map(|(at, is)| (Place::Body(at), is)));
-            let field = |(place, is_closed)| Field {
+            locations.extend(texts_of(document, body).into_iter().map(|(at, is)| (Location::Body(at), is)));
+            let field = |(location, is_restricted)| Field {
                 operation: operation["operationId"].as_str().unwrap_or_default().to_owned(),
                 method: method.to_uppercase(),
                 path: path.clone(),
-                place,
-                is_closed,
+                location,
+                is_restricted,
             };
-            all.extend(places.into_iter().map(field));
+            all.extend(locations.into_iter().map(field));
         }
     }
     all
 }
 
-/// Returns the places of text fields in a schema, and whether the document restricts their texts.
+/// Returns the locations of text fields in a schema, and whether the document restricts their texts.
 pub fn texts_of(document: &Value, schema: &Value) -> BTreeMap<String, bool> {
     let mut found = BTreeMap::new();
     walk(document, schema, "", &mut found);
@@ -91,9 +91,9 @@ fn walk(document: &Value, schema: &Value, at: &str, found: &mut BTreeMap<String,
     let types = &schema["type"];
     let is_a = |name: &str| types == name || types.as_array().is_some_and(|types| types.iter().any(|one| one == name));
     if is_a("string") {
-        let is_closed = !schema["enum"].is_null() || !schema["pattern"].is_null() || !schema["const"].is_null();
-        // If one of several alternatives is open, the field is open.
-        *found.entry(at.to_owned()).or_insert(true) &= is_closed;
+        let is_restricted = !schema["enum"].is_null() || !schema["pattern"].is_null() || !schema["const"].is_null();
+        // If one of several alternatives is unrestricted, so is the field.
+        *found.entry(at.to_owned()).or_insert(true) &= is_restricted;
     }
     if is_a("array") {
         walk(document, &schema["items"], &format!("{at}[]"), found);
@@ -110,7 +110,7 @@ fn walk(document: &Value, schema: &Value, at: &str, found: &mut BTreeMap<String,
     }
 }
 
-/// Puts the text in that place of the body. Returns `None` if the body does not have the place.
+/// Puts the text at that location in the body. Returns `None` if the body has no such location.
 pub fn with_text(body: &Value, at: &str, text: &str) -> Option<Value> {
     if at.is_empty() {
         return body.is_string().then(|| text.into());
@@ -145,12 +145,12 @@ pub fn with_text(body: &Value, at: &str, text: &str) -> Option<Value> {
     Some(object.into())
 }
 
-/// Checks whether an answer has the whole text, as a string or as a name.
-pub fn holds(read: &Value, text: &str) -> bool {
+/// Returns whether a response contains the whole text, as a string or as a key.
+pub fn contains_text(read: &Value, text: &str) -> bool {
     match read {
         Value::String(found) => found == text,
-        Value::Array(all) => all.iter().any(|one| holds(one, text)),
-        Value::Object(all) => all.iter().any(|(name, value)| name == text || holds(value, text)),
+        Value::Array(all) => all.iter().any(|one| contains_text(one, text)),
+        Value::Object(all) => all.iter().any(|(name, value)| name == text || contains_text(value, text)),
         _ => false,
     }
 }

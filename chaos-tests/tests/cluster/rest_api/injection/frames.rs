@@ -1,4 +1,5 @@
-//! How each text field of a client's frames is tested: a frame that has it, who sends the frame, and where the text is read back.
+//! Defines how each text field of a client's frames is tested: a frame that has it, who sends the frame, and where the
+//! text is read back.
 //! Invariant: a text field of docs/asyncapi.yaml that is in none of these lists fails the test.
 
 use super::fields::texts_of;
@@ -8,10 +9,10 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone)]
 pub struct Field {
     pub verb: String,
-    /// The place within the verb.
+    /// The location within the verb.
     pub at: String,
-    /// The document restricts the texts by an enum, a pattern or a constant.
-    pub is_closed: bool,
+    /// Whether the document restricts the texts with an enum, a pattern or a constant.
+    pub is_restricted: bool,
 }
 
 impl Field {
@@ -22,11 +23,11 @@ impl Field {
 }
 
 /// Returns every text field of every frame.
-pub fn of_document(document: &Value) -> Vec<Field> {
+pub fn text_fields(document: &Value) -> Vec<Field> {
     let schemas = document["components"]["schemas"].as_object().into_iter().flatten();
     let verbs = schemas.filter_map(|(name, schema)| Some((name.strip_prefix("ask_")?, schema)));
     let fields = verbs.flat_map(|(verb, schema)| {
-        let field = |(at, is_closed)| Field { verb: verb.to_owned(), at, is_closed };
+        let field = |(at, is_restricted)| Field { verb: verb.to_owned(), at, is_restricted };
         texts_of(document, schema).into_iter().map(field)
     });
     fields.collect()
@@ -34,7 +35,7 @@ pub fn of_document(document: &Value) -> Vec<Field> {
 
 /// Where an accepted text is read back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Told {
+pub enum ReadBack {
     /// In the events of the session.
     Events,
     /// In the history that its author reads.
@@ -45,39 +46,40 @@ pub enum Told {
     Online,
     /// In a push to the agent.
     Push,
-    /// Nowhere.
-    Nobody,
+    /// The text is not shown anywhere.
+    Nowhere,
 }
 
-/// Fields whose texts are kept unchanged or refused, and where they are read back.
-const OPEN: [(&str, Told); 13] = [
-    ("about.facts{name}", Told::Session),
-    ("about.facts{value}", Told::Session),
-    ("close.reason", Told::Events),
-    ("hello.device", Told::Nobody),
-    ("send.cid", Told::OwnHistory),
-    ("send.edit.text", Told::Events),
-    ("send.label.label", Told::Events),
-    ("send.note.text", Told::Events),
-    ("send.rate.comment", Told::Events),
-    ("send.react.emoji", Told::Events),
-    ("send.text", Told::Events),
-    ("typing.draft", Told::Push),
-    ("visit.trail[].title", Told::Online),
+/// Fields whose texts are stored unchanged or refused, and where they are read back.
+const OPEN: [(&str, ReadBack); 13] = [
+    ("about.facts{name}", ReadBack::Session),
+    ("about.facts{value}", ReadBack::Session),
+    ("close.reason", ReadBack::Events),
+    ("hello.device", ReadBack::Nowhere),
+    ("send.cid", ReadBack::OwnHistory),
+    ("send.edit.text", ReadBack::Events),
+    ("send.label.label", ReadBack::Events),
+    ("send.note.text", ReadBack::Events),
+    ("send.rate.comment", ReadBack::Events),
+    ("send.react.emoji", ReadBack::Events),
+    ("send.text", ReadBack::Events),
+    ("typing.draft", ReadBack::Push),
+    ("visit.trail[].title", ReadBack::Online),
 ];
 
-/// Fields with a restricted form that the document does not state: a token, the name of a trigger, addresses.
+/// Fields with a restricted format that the document does not state: a token, the name of a trigger, and URLs.
 const CLOSED: [&str; 4] = ["hello.token", "trigger.trigger", "visit.referrer", "visit.trail[].url"];
 
-/// Returns where the field's texts are read back, or `Some(None)` if it has a restricted form and every other text is refused. `None`: nobody has said.
-pub fn told(field: &Field) -> Option<Option<Told>> {
+/// Returns where the field's texts are read back. Returns `Some(None)` if its format is restricted, so that every
+/// hostile text is refused, and `None` if the field is not listed.
+pub fn read_back(field: &Field) -> Option<Option<ReadBack>> {
     let name = field.name();
-    let open = OPEN.iter().find(|(open, _)| *open == name).map(|(_, told)| Some(*told));
-    open.or_else(|| (field.is_closed || CLOSED.contains(&name.as_str())).then_some(None))
+    let open = OPEN.iter().find(|(open, _)| *open == name).map(|(_, source)| Some(*source));
+    open.or_else(|| (field.is_restricted || CLOSED.contains(&name.as_str())).then_some(None))
 }
 
-/// Checks whether an agent sends the field.
-pub fn is_agents(field: &Field) -> bool {
+/// Returns whether an agent sends the field.
+pub fn is_sent_by_agent(field: &Field) -> bool {
     matches!(field.verb.as_str(), "accept" | "decline" | "take" | "seat" | "transfer" | "close" | "dismiss" | "watch")
         || field.at.starts_with("note")
         || field.at.starts_with("label")

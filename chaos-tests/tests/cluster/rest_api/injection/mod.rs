@@ -1,50 +1,52 @@
-//! Tests hostile texts in every field of the API and of the sockets. The fields are read from their documents, so that no new field is forgotten.
-//! Invariant: an accepted text is kept unchanged, and every other one is refused. Whatever is made of a text has the same structure as with a harmless one.
+//! Tests hostile texts in every field of the API and of the sockets. The fields are read from the API documents, so
+//! that no new field is missed.
+//! Invariant: an accepted text is stored unchanged, and every other one is refused. Output that contains a hostile text
+//! has the same structure as with a harmless one.
 
 /// The hostile texts.
 mod corpus;
 
-/// Sends requests and checks the form of the answers.
-mod asker;
+/// Sends requests and checks the format of the responses.
+mod client;
 mod fields;
 mod frames;
 mod operations;
 mod yaml;
 
-/// Tests of the fields, one file for each way to send them.
-mod beside_the_document;
-mod through_the_api;
-mod through_the_sockets;
+/// Tests of the fields, with one file for each way to send them.
+mod api_fields;
+mod public_routes;
+mod socket_fields;
 
-/// Tests of the pages, e-mails, webhooks and tables that contain the texts.
+/// Tests of the pages, emails, webhooks and tables that contain the texts.
+mod rendered_output;
 mod shape;
-mod what_is_made;
 
 use super::*;
 
 /// How many texts of a field were accepted and refused, and which results were wrong.
 #[derive(Debug, Default)]
-struct Tried {
-    taken: usize,
+struct Tally {
+    accepted: usize,
     refused: usize,
     wrong: Vec<String>,
 }
 
-/// Prints the result of each field, and fails if any was wrong. `of` names what has the fields.
-fn judge(done: Vec<(String, anyhow::Result<Tried>)>, of: &str) -> anyhow::Result<()> {
-    let (mut wrong, mut taken, mut refused, count) = (Vec::new(), 0, 0, done.len());
-    for (name, tried) in done {
-        match tried {
-            Ok(mut tried) => {
-                println!("{name}: {} taken, {} refused", tried.taken, tried.refused);
-                taken += tried.taken;
-                refused += tried.refused;
-                wrong.append(&mut tried.wrong);
+/// Prints the result of each field, and fails if any was wrong. `interface` names the API that has the fields.
+fn summarize(results: Vec<(String, anyhow::Result<Tally>)>, interface: &str) -> anyhow::Result<()> {
+    let (mut wrong, mut accepted, mut refused, count) = (Vec::new(), 0, 0, results.len());
+    for (name, tally) in results {
+        match tally {
+            Ok(mut tally) => {
+                println!("{name}: {} accepted, {} refused", tally.accepted, tally.refused);
+                accepted += tally.accepted;
+                refused += tally.refused;
+                wrong.append(&mut tally.wrong);
             }
             Err(error) => wrong.push(format!("{name}: {error:#}")),
         }
     }
-    println!("{count} fields of {of}, {} cases: {taken} taken, {refused} refused", taken + refused);
+    println!("{count} fields of {interface}, {} cases: {accepted} accepted, {refused} refused", accepted + refused);
     ensure!(wrong.is_empty(), "{} of {count}: {wrong:#?}", wrong.len());
     Ok(())
 }

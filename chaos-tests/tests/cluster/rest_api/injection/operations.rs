@@ -1,10 +1,11 @@
-//! How each text field of the site's API is tested: a body that has it, where the text is read back, and whether its form is restricted.
+//! Defines how each text field of the site's API is tested: a body that has it, where the text is read back, and
+//! whether its format is restricted.
 //! Invariant: a text field of the document that is in none of these lists fails the test.
 
-use super::fields::{Field, Place};
+use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
-/// Operations that are open to visitors and everybody. `beside_the_document` tests them.
+/// Operations that are open to visitors or to everyone. `public_routes` tests them.
 pub const OPEN: [&str; 34] = [
     "agents_login",
     "agents_login_challenge",
@@ -42,7 +43,7 @@ pub const OPEN: [&str; 34] = [
     "visitors_transcript_status",
 ];
 
-/// Parameters in paths that are names chosen by people. All others are ids.
+/// Path parameters that are names chosen by users. All others are IDs.
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
@@ -64,7 +65,8 @@ const QUERIES: [&str; 15] = [
     "customers_list query q",
 ];
 
-/// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
+/// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
+/// other text is refused.
 const CLOSED: [&str; 46] = [
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
@@ -138,7 +140,7 @@ const SECRET: [&str; 16] = [
 /// Fields with an address that the node calls.
 pub const ADDRESSES: [&str; 1] = ["webhooks_set body url"];
 
-/// Fields that need a new session for each text. A session accepts such a thing only once, or only a few times in a day.
+/// Fields that need a new session for each text, because a session accepts them only once or a few times a day.
 const FRESH: [&str; 7] = [
     "conversations_answer body choices[]",
     "conversations_answer body text",
@@ -152,7 +154,7 @@ const FRESH: [&str; 7] = [
 /// Which texts a field accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// Each text is kept unchanged, or refused.
+    /// Each text is stored unchanged, or refused.
     Open,
     /// Every hostile text is refused.
     Closed,
@@ -162,25 +164,25 @@ pub enum Form {
     Named,
 }
 
-/// Returns which texts a field accepts, or `None` if nobody has said.
+/// Returns which texts a field accepts, or `None` if the field is not listed.
 pub fn form(field: &Field) -> Option<Form> {
     let name = field.name();
     let has = |list: &[&str]| list.contains(&name.as_str());
-    match &field.place {
+    match &field.location {
         // An import reports refused rows with status 200. `customers_add` tests the same fields.
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
-        Place::Path(part) | Place::Query(part) | Place::Body(part) if is_named(part) => Some(Form::Named),
+        Location::Path(part) | Location::Query(part) | Location::Body(part) if is_named(part) => Some(Form::Named),
         _ if has(&CLOSED) || is_sign_in_body(field) => Some(Form::Closed),
         // The site has no key, so these are always refused.
-        Place::Body(part) if part.starts_with("encrypted.") || name.starts_with("end_to_end") => Some(Form::Closed),
-        Place::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
-        Place::Path(_) => Some(Form::Closed),
+        Location::Body(part) if part.starts_with("encrypted.") || name.starts_with("end_to_end") => Some(Form::Closed),
+        Location::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
+        Location::Path(_) => Some(Form::Closed),
         // A key may be any visible text that a header can hold.
-        Place::Header(_) => Some(Form::Open),
-        Place::Query(_) if has(&QUERIES) => Some(Form::Open),
-        Place::Query(_) | Place::Body(_) if field.is_closed => Some(Form::Closed),
-        Place::Query(_) => None,
-        Place::Body(_) => Some(Form::Open),
+        Location::Header(_) => Some(Form::Open),
+        Location::Query(_) if has(&QUERIES) => Some(Form::Open),
+        Location::Query(_) | Location::Body(_) if field.is_restricted => Some(Form::Closed),
+        Location::Query(_) => None,
+        Location::Body(_) => Some(Form::Open),
     }
 }
 
@@ -191,7 +193,7 @@ fn sign_in_body(operation: &str) -> Option<Value> {
 }
 
 fn is_sign_in_body(field: &Field) -> bool {
-    matches!(field.place, Place::Body(_)) && sign_in_body(&field.operation).is_some()
+    matches!(field.location, Location::Body(_)) && sign_in_body(&field.operation).is_some()
 }
 
 /// Whether a field names an agent, a team, a connector, a host or a secret.
@@ -202,7 +204,7 @@ fn is_named(part: &str) -> bool {
 }
 
 /// Whether the operation needs a site with bots, an LLM and a channel.
-pub fn is_of_bots(operation: &str) -> bool {
+pub fn needs_bots(operation: &str) -> bool {
     let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
     matches!(
         what,
@@ -210,17 +212,17 @@ pub fn is_of_bots(operation: &str) -> bool {
     ) || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
 }
 
-pub fn is_fresh(field: &Field) -> bool {
+pub fn needs_new_session(field: &Field) -> bool {
     FRESH.contains(&field.name().as_str())
 }
 
-/// What a request acts on.
+/// The resources that a request acts on.
 #[derive(Debug, Clone, Default)]
 pub struct Target {
     pub session: String,
     pub visitor: String,
     pub agent: String,
-    /// The name of what the request creates, which only this field uses.
+    /// The name of the resource that the request creates, which only this field uses.
     pub name: String,
     /// A team that only this field uses.
     pub team: String,
@@ -298,7 +300,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "language": "en" }),
         ],
         "me_set_password" => vec![json!({ "old": "a wrong password", "new": "correct horse battery" })],
-        "me_set_push" => vec![crate::asks::push_subscription("https://push.invalid/1")],
+        "me_set_push" => vec![crate::requests::push_subscription("https://push.invalid/1")],
         "me_set_seat" => vec![json!({ "state": "online" })],
         "mail_test" => vec![json!({ "to": "olga@shop.example" })],
         "seats_set" => vec![
@@ -389,7 +391,10 @@ pub fn file(operation: &str) -> Option<Vec<u8>> {
 fn rules() -> Value {
     let never = |test: Value| {
         let mut condition = json!({ "fact": "what nobody says" });
-        condition.as_object_mut().expect("it is one").extend(test.as_object().cloned().unwrap_or_default());
+        condition
+            .as_object_mut()
+            .expect("the condition is an object")
+            .extend(test.as_object().cloned().unwrap_or_default());
         condition
     };
     let when = [never(json!({ "is": ["x"] })), never(json!({ "starts_with": "x" })), never(json!({ "contains": "x" }))];
@@ -414,7 +419,7 @@ fn trigger() -> Value {
 }
 
 /// Returns the path where an accepted text is read back.
-pub fn reads(operation: &str, at: &Target) -> Option<String> {
+pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
     let path = match operation {
         "agents_add" => "/v1/agents?limit=1000",
         "agents_set_profile" => return Some(format!("/v1/agents/{}/profile", at.agent)),
@@ -452,10 +457,10 @@ pub fn reads(operation: &str, at: &Target) -> Option<String> {
     Some(path.to_owned())
 }
 
-/// Returns the form in which a text is kept, as the guide describes it.
-pub fn kept(field: &Field, text: &str) -> String {
+/// Returns a text in the form in which it is stored, as the guide describes it.
+pub fn stored_form(field: &Field, text: &str) -> String {
     match field.name().as_str() {
-        // The answer lists unknown visitors, and cuts their ids to 64 characters.
+        // The response lists unknown visitors, and truncates their IDs to 64 characters.
         "visitors_erase_many body visitors[]" => text.chars().take(64).collect(),
         "blocklist_set path name" | "macros_set path name" | "triggers_set path name" | "views_set path name" => {
             text.trim().to_owned()

@@ -1,15 +1,16 @@
 //! Reduces a page to its structure: its tags with the names of their attributes.
-//! Invariant: whatever is neither a tag as this product writes it nor a text without angle brackets is an error, whatever a browser makes of it.
+//! Invariant: anything other than a tag as this product writes it or a text without angle brackets is an error, however
+//! a browser would parse it.
 
 use anyhow::{Context, bail, ensure};
 
 /// Returns the tags of a page in order.
 /// # Errors
 /// A text has an angle bracket, or a tag has a form that this product does not write.
-pub fn of_page(html: &str) -> anyhow::Result<Vec<String>> {
+pub fn tags_of(html: &str) -> anyhow::Result<Vec<String>> {
     let (mut tags, mut rest) = (Vec::new(), html);
     while let Some(at) = rest.find(['<', '>']) {
-        ensure!(rest.as_bytes()[at] == b'<', "a bracket closes what was not open: {:.80}", &rest[at..]);
+        ensure!(rest.as_bytes()[at] == b'<', "a stray closing bracket: {:.80}", &rest[at..]);
         let inner = &rest[at + 1..];
         if let Some(after) = inner.strip_prefix("!doctype html>") {
             tags.push("!doctype html".to_owned());
@@ -24,11 +25,11 @@ pub fn of_page(html: &str) -> anyhow::Result<Vec<String>> {
         };
         tags.push(tag);
     }
-    ensure!(!html.contains('\u{0}'), "a page holds NUL");
+    ensure!(!html.contains('\u{0}'), "the page contains NUL");
     Ok(tags)
 }
 
-/// Returns the tag's name with the names of its attributes, and the text behind the tag.
+/// Returns the tag's name with the names of its attributes, and the text after the tag.
 fn tag(text: &str) -> anyhow::Result<(String, &str)> {
     let name_end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '/').context("no end")?;
     let (name, mut rest) = text.split_at(name_end);
@@ -36,7 +37,7 @@ fn tag(text: &str) -> anyhow::Result<(String, &str)> {
     let mut tag = name.to_owned();
     loop {
         rest = match rest.strip_prefix(' ') {
-            None => return Ok((tag, rest.strip_prefix('>').context("a tag goes on")?)),
+            None => return Ok((tag, rest.strip_prefix('>').context("an unterminated tag")?)),
             Some(attribute) => {
                 let (name, value) = attribute.split_once("=\"").context("an attribute without a value")?;
                 let is_name = name.chars().all(|c| c.is_ascii_lowercase() || c == '-');
@@ -55,9 +56,9 @@ fn tag(text: &str) -> anyhow::Result<(String, &str)> {
 }
 
 #[test]
-fn a_page_is_its_tags_and_what_is_no_text_is_an_error() {
+fn page_is_reduced_to_its_tags_and_stray_markup_is_an_error() {
     let page = "<!doctype html>\n<html><style>p>a{}</style><p dir=\"auto\" class=\"n\">a &lt; b</p></html>";
-    assert_eq!(of_page(page).unwrap(), ["!doctype html", "html", "style", "p dir class", "/p", "/html"]);
+    assert_eq!(tags_of(page).unwrap(), ["!doctype html", "html", "style", "p dir class", "/p", "/html"]);
     for wrong in [
         "a < b",
         "a > b",
@@ -70,6 +71,6 @@ fn a_page_is_its_tags_and_what_is_no_text_is_an_error() {
         "<p",
         "\u{0}",
     ] {
-        assert!(of_page(wrong).is_err(), "{wrong:?}");
+        assert!(tags_of(wrong).is_err(), "{wrong:?}");
     }
 }

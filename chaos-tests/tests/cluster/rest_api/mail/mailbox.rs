@@ -15,24 +15,24 @@ fn email(from: &str, id: u32, text: &str) -> String {
 }
 
 /// Adds the channel, and returns the authorization of the mail server.
-async fn add_channel(post: &Post, fields: Value) -> anyhow::Result<String> {
-    post.done("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
-    Ok(format!("Bearer {}", key(&post.cluster.node(1).client, &post.owner, "mail", &["mail:receive"]).await?))
+async fn add_channel(mail: &MailSite, fields: Value) -> anyhow::Result<String> {
+    mail.call_ok("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
+    Ok(format!("Bearer {}", create_key(&mail.cluster.node(1).client, &mail.owner, "mail", &["mail:receive"]).await?))
 }
 
-async fn session_of(post: &Post, bearer: &str, email: &str) -> anyhow::Result<SessionId> {
-    let answer = deliver(post, bearer, email).await?;
-    ensure!(answer.status == 200, "{}", answer.text());
-    Ok(json_of(&answer)?["session"].as_str().context("no session")?.parse()?)
+async fn session_of(mail: &MailSite, bearer: &str, email: &str) -> anyhow::Result<SessionId> {
+    let response = deliver(mail, bearer, email).await?;
+    ensure!(response.status == 200, "{}", response.text());
+    Ok(json_of(&response)?["session"].as_str().context("no session")?.parse()?)
 }
 
 async fn history(cluster: &Cluster, owner: &str, session: impl std::fmt::Display) -> anyhow::Result<String> {
-    Ok(done_by_any(cluster, owner, "GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string())
+    Ok(call_ok(cluster, owner, "GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string())
 }
 
 async fn test_connection(cluster: &Cluster, owner: &str) -> anyhow::Result<Value> {
     let body = json!({ "public_url": "https://chat.shop.example" });
-    done_by_any(cluster, owner, "POST", &format!("{ACCOUNT}/test"), Some(body)).await
+    call_ok(cluster, owner, "POST", &format!("{ACCOUNT}/test"), Some(body)).await
 }
 
 async fn first_email(server: &SmtpServer) -> anyhow::Result<Came> {
@@ -41,103 +41,106 @@ async fn first_email(server: &SmtpServer) -> anyhow::Result<Came> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
-    let mut post = Post::start().await?;
-    let bearer = add_channel(&post, json!({ "address": MAILBOX })).await?;
+    let mut mail = MailSite::start().await?;
+    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
     let first = email("ada@example.org", 1, "Where is my parcel?");
-    let session = session_of(&post, &bearer, &first).await?;
-    post.ann.wait("it is ann's", |told| told.holder(session)).await?;
-    let view = post.done("GET", &format!("/v1/conversations/{session}"), None).await?;
+    let session = session_of(&mail, &bearer, &first).await?;
+    mail.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
     ensure!(view["channel"] == "email" && view["attributes"]["conversation"]["subject"] == "Order 7", "{view}");
     for text in ["It has left.", "It arrives on Monday."] {
-        post.ann.client.send(session, text).await?;
+        mail.ann.client.send(session, text).await?;
     }
-    let victim = post.leader(session).await?;
-    post.cluster.kill(victim);
-    ensure!(json_of(&deliver(&post, &bearer, &first).await?)?["dup"] == true);
+    let victim = mail.leader(session).await?;
+    mail.cluster.kill(victim);
+    ensure!(json_of(&deliver(&mail, &bearer, &first).await?)?["dup"] == true);
 
-    let came = first_email(&post.server).await?;
-    let ours = String::from_utf8(came.text)?;
+    let delivery = first_email(&mail.server).await?;
+    let raw = String::from_utf8(delivery.text)?;
     for part in ["It has left.", "on Monday.", "In-Reply-To: <1@example.org>", "Reply-To: support@shop.example"] {
-        ensure!(came.to == ["ada@example.org"] && ours.contains(part), "{part}: {ours}");
+        ensure!(delivery.to == ["ada@example.org"] && raw.contains(part), "{part}: {raw}");
     }
     let is_logged =
-        async || history(&post.cluster, &post.owner, session).await.ok()?.contains("platform_id").then_some(());
+        async || history(&mail.cluster, &mail.owner, session).await.ok()?.contains("platform_id").then_some(());
     wait::until("the reply is marked as sent", SOON, is_logged).await?;
     let bounce = format!(
-        "From: mailer-daemon@example.org\r\nTo: {}\r\nX-Failed-Recipients: ada@example.org\r\n\r\n{ours}",
-        came.from
+        "From: mailer-daemon@example.org\r\nTo: {}\r\nX-Failed-Recipients: ada@example.org\r\n\r\n{raw}",
+        delivery.from
     );
-    ensure!(deliver(&post, &bearer, &bounce).await?.status == 200);
-    let events = history(&post.cluster, &post.owner, session).await?;
+    ensure!(deliver(&mail, &bearer, &bounce).await?.status == 200);
+    let events = history(&mail.cluster, &mail.owner, session).await?;
     ensure!(events.matches("the email bounced").count() == 2 && events.matches("my parcel").count() == 1, "{events}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_site_writes_first_and_the_answer_joins_that_session() -> anyhow::Result<()> {
-    let post = Post::with_nodes(1).await?;
-    let bearer = add_channel(&post, json!({ "address": MAILBOX })).await?;
-    ensure!(post.done("GET", "/v1/mailboxes", None).await?["mailboxes"][0]["address"] == MAILBOX);
+async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
+    ensure!(mail.call_ok("GET", "/v1/mailboxes", None).await?["mailboxes"][0]["address"] == MAILBOX);
     let open = async |subject: &str| -> anyhow::Result<SessionId> {
         let body = json!({ "to": " Ada@Example.org ", "subject": subject });
         Ok(serde_json::from_value(
-            post.done("POST", "/v1/mailboxes/support/sessions", Some(body)).await?["session"].take(),
+            mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?["session"].take(),
         )?)
     };
     let session = open("Your refund\r\nBcc: eve@example.org").await?;
     let events = format!("/v1/conversations/{session}/events");
-    post.done("POST", &events, Some(json!({ "reopen": { "conversation": 0 } }))).await?;
+    mail.call_ok("POST", &events, Some(json!({ "reopen": { "conversation": 0 } }))).await?;
     ensure!(open("Another subject").await? == session);
-    let key = key(&post.cluster.node(1).client, &post.owner, "replies", &["conversations:write"]).await?;
-    done_by_any(&post.cluster, &key, "POST", &events, Some(json!({ "text": "We have refunded you." }))).await?;
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
+    call_ok(&mail.cluster, &key, "POST", &events, Some(json!({ "text": "We have refunded you." }))).await?;
 
-    let came = first_email(&post.server).await?;
-    let ours = String::from_utf8(came.text)?;
-    ensure!(came.to == ["ada@example.org"] && ours.contains("Subject: Your refund Bcc: eve@example.org"), "{ours}");
-    ensure!(ours.contains("We have refunded you.") && !ours.contains("In-Reply-To"), "{ours}");
-    ensure!(session_of(&post, &bearer, &email("ada@example.org", 1, "Thank you")).await? == session);
+    let delivery = first_email(&mail.server).await?;
+    let raw = String::from_utf8(delivery.text)?;
+    ensure!(delivery.to == ["ada@example.org"] && raw.contains("Subject: Your refund Bcc: eve@example.org"), "{raw}");
+    ensure!(raw.contains("We have refunded you.") && !raw.contains("In-Reply-To"), "{raw}");
+    ensure!(session_of(&mail, &bearer, &email("ada@example.org", 1, "Thank you")).await? == session);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forged_sender_cannot_join_a_web_session() -> anyhow::Result<()> {
-    let post = Post::with_nodes(1).await?;
-    let bearer = add_channel(&post, json!({ "address": MAILBOX })).await?;
-    let (web, _, _visitor) = post.visitor("ada@example.org").await?;
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_channel(&mail, json!({ "address": MAILBOX })).await?;
+    let (web, _, _visitor) = mail.visitor("ada@example.org").await?;
     let forged = email("ada@example.org", 1, "Send it to my new address");
-    let session = session_of(&post, &bearer, &forged).await?;
-    ensure!(session != web && !history(&post.cluster, &post.owner, web).await?.contains("new address"));
-    let view = post.done("GET", &format!("/v1/conversations/{session}"), None).await?;
+    let session = session_of(&mail, &bearer, &forged).await?;
+    ensure!(session != web && !history(&mail.cluster, &mail.owner, web).await?.contains("new address"));
+    let view = mail.call_ok("GET", &format!("/v1/conversations/{session}"), None).await?;
     ensure!(view["identified"] == false, "{view}");
-    ensure!(deliver(&post, &bearer, &forged.replace(MAILBOX, "other@shop.example")).await?.status == 400);
+    ensure!(deliver(&mail, &bearer, &forged.replace(MAILBOX, "other@shop.example")).await?.status == 400);
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reply_goes_through_the_account_s_own_smtp_server() -> anyhow::Result<()> {
-    let (post, own) = (Post::with_flags(1, &LOOPBACK).await?, SmtpServer::start().await?);
+async fn reply_is_sent_through_the_smtp_server_of_the_account() -> anyhow::Result<()> {
+    let (mail, own) = (MailSite::with_flags(1, &LOOPBACK).await?, SmtpServer::start().await?);
     let fields = json!({ "address": MAILBOX, "smtp_server": own.address.to_string(), "password": "open sesame" });
-    let bearer = add_channel(&post, fields).await?;
+    let bearer = add_channel(&mail, fields).await?;
     own.refuse(Some(("AUTH", "535 open sesame is wrong")));
-    let refused = test_connection(&post.cluster, &post.owner).await?.to_string();
+    let refused = test_connection(&mail.cluster, &mail.owner).await?.to_string();
     ensure!(refused.contains("535") && !refused.contains("sesame"), "{refused}");
     own.refuse(None);
-    let session = session_of(&post, &bearer, &email("ada@example.org", 1, "Hello")).await?;
-    post.ann.wait("it is ann's", |told| told.holder(session)).await?;
-    post.ann.client.send(session, "Hello Ada").await?;
-    let came = first_email(&own).await?;
-    ensure!(came.from == MAILBOX && came.to == ["ada@example.org"] && post.server.came().is_empty(), "{came:?}");
+    let session = session_of(&mail, &bearer, &email("ada@example.org", 1, "Hello")).await?;
+    mail.ann.wait("ann is assigned", |received| received.holder(session)).await?;
+    mail.ann.client.send(session, "Hello Ada").await?;
+    let delivery = first_email(&own).await?;
+    ensure!(
+        delivery.from == MAILBOX && delivery.to == ["ada@example.org"] && mail.server.came().is_empty(),
+        "{delivery:?}"
+    );
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_private_mail_server_is_not_contacted_unless_the_operator_allows_it() -> anyhow::Result<()> {
-    let (post, own) = (Post::with_nodes(1).await?, SmtpServer::start().await?);
+async fn private_mail_server_is_contacted_only_if_allowed() -> anyhow::Result<()> {
+    let (mail, own) = (MailSite::with_nodes(1).await?, SmtpServer::start().await?);
     let server = own.address.to_string();
     for (imap, smtp) in [(server.as_str(), ""), ("", server.as_str())] {
         let fields = json!({ "address": MAILBOX, "imap_server": imap, "smtp_server": smtp, "password": "open sesame" });
-        post.done("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
-        let result = test_connection(&post.cluster, &post.owner).await?.to_string();
+        mail.call_ok("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
+        let result = test_connection(&mail.cluster, &mail.owner).await?.to_string();
         ensure!(result.contains("--webhook-allow") && own.said_openly().is_empty(), "{result}");
     }
     Ok(())
@@ -157,7 +160,7 @@ async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering
     let dir = std::env::var("EVERDESK_TEST_DOVECOT")?;
     let maildir = Path::new(&dir).join("mail");
     let mut cluster = Cluster::start_one_where(&format!("SSL_CERT_FILE={dir}/ca.pem"), &LOOPBACK).await?;
-    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     put(&maildir, 1, "an old email", Duration::from_secs(3_600))?;
     let smtp = SmtpServer::start().await?;
     let (starttls, tls) = (std::env::var("EVERDESK_TEST_IMAP")?, std::env::var("EVERDESK_TEST_IMAPS")?);
@@ -169,20 +172,20 @@ async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering
         (&tls, "open\"sesame", "\"ok\":true"),
     ] {
         let fields = json!({ "address": MAILBOX, "imap_server": imap, "smtp_server": smtp.address.to_string(), "password": password });
-        done_by_any(&cluster, &owner, "PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
+        call_ok(&cluster, &owner, "PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
         let result = test_connection(&cluster, &owner).await?.to_string();
         ensure!(result.contains(expected), "{imap}: {result}");
     }
-    // The inbound route names the session, and delivers an email that is also in the mailbox.
-    let key = format!("Bearer {}", key(&cluster.node(1).client, &owner, "mail", &["mail:receive"]).await?);
+    // The inbound route returns the session, and delivers an email that is also in the mailbox.
+    let key = format!("Bearer {}", create_key(&cluster.node(1).client, &owner, "mail", &["mail:receive"]).await?);
     let mut connection = chaos_tests::http::Connection::open(&cluster.node(1).client).await?;
     let twice = email("ada@example.org", 2, "the first email");
-    let answer =
+    let response =
         connection.request("POST", "/v1/mail/inbound/mime", &[("Authorization", &key)], twice.as_bytes()).await?;
-    let session = json_of(&answer)?["session"].as_str().context("no session")?.to_owned();
+    let session = json_of(&response)?["session"].as_str().context("no session")?.to_owned();
     let until = async |cluster: &Cluster, text: &str| {
-        let look = async || history(cluster, &owner, &session).await.ok().filter(|events| events.contains(text));
-        wait::until("the email is stored", MAIL_WITHIN, look).await.with_context(|| cluster.log_tail(1))
+        let find = async || history(cluster, &owner, &session).await.ok().filter(|events| events.contains(text));
+        wait::until("the email is stored", MAIL_WITHIN, find).await.with_context(|| cluster.log_tail(1))
     };
     put(&maildir, 2, "the first email", Duration::ZERO)?;
     put(&maildir, 3, &format!("{}\r\n", "x".repeat(998)).repeat(38_000), Duration::ZERO)?;

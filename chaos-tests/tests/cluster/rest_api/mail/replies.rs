@@ -1,21 +1,21 @@
-//! Tests of visitors who answer e-mails, with a mail server that delivers each answer until a node takes it.
+//! Tests of visitors who reply to emails, with a mail server that retries each reply until a node accepts it.
 
 use super::*;
 use chaos_tests::http::Connection;
 
 const PATH: &str = "/v1/mail/inbound/mime";
 
-/// Delivers an e-mail to one node after the other, until one takes or refuses it.
-pub(super) async fn deliver(post: &Post, authorization: &str, email: &str) -> anyhow::Result<Answer> {
+/// Delivers an email to each node in turn, until one accepts or refuses it.
+pub(super) async fn deliver(mail: &MailSite, authorization: &str, email: &str) -> anyhow::Result<Answer> {
     let headers = [("Connection", "close"), ("Authorization", authorization), ("Content-Type", "message/rfc822")];
-    let delivered = wait::until("the e-mail is answered", MAIL_WITHIN, async || {
-        for node in post.cluster.members() {
+    let delivered = wait::until("a node responds to the email", MAIL_WITHIN, async || {
+        for node in mail.cluster.members() {
             let Ok(mut connection) = Connection::open(&node.client).await else { continue };
-            let answered = connection.request("POST", PATH, &headers, email.as_bytes()).await;
-            if let Ok(answer) = answered
-                && answer.status != 503
+            let result = connection.request("POST", PATH, &headers, email.as_bytes()).await;
+            if let Ok(response) = result
+                && response.status != 503
             {
-                return Some(answer);
+                return Some(response);
             }
         }
         None
@@ -23,8 +23,8 @@ pub(super) async fn deliver(post: &Post, authorization: &str, email: &str) -> an
     delivered.await
 }
 
-/// An answer with a file, as Gmail writes it.
-fn answer(from: &str, to: &str, id: u32) -> String {
+/// Returns a reply with a file, as Gmail writes it.
+fn reply_email(from: &str, to: &str, id: u32) -> String {
     let head = format!("From: Ada <{from}>\r\nTo: The shop <{to}>\r\nMessage-ID: <{id}@example.com>\r\n");
     let rest = [
         "Content-Type: multipart/mixed; boundary=\"x\"",
@@ -49,42 +49,46 @@ fn answer(from: &str, to: &str, id: u32) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_by_e_mail_is_one_message_while_a_leader_dies() -> anyhow::Result<()> {
-    let mut post = Post::start().await?;
-    let key = key(&post.cluster.node(1).client, &post.owner, "mail", &["mail:receive"]).await?;
+async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
+    let mut mail = MailSite::start().await?;
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "mail", &["mail:receive"]).await?;
     let bearer = format!("Bearer {key}");
-    let (session, _, visitor) = post.visitor("ada@example.com").await?;
+    let (session, _, visitor) = mail.visitor("ada@example.com").await?;
     drop(visitor);
-    post.ann.client.send(session, "your order has left").await?;
-    post.until_taken("ada@example.com", 1).await?;
-    let came = post.server.taken().into_iter().find(|came| came.to == ["ada@example.com"]).context("no e-mail")?;
-    let parsed = MessageParser::default().parse(&came.text).context("it is no e-mail")?;
-    let to = parsed.reply_to().and_then(|to| to.first()?.address()).context("nobody can answer")?;
+    mail.ann.client.send(session, "your order has left").await?;
+    mail.wait_for_emails("ada@example.com", 1).await?;
+    let delivery =
+        mail.server.taken().into_iter().find(|delivery| delivery.to == ["ada@example.com"]).context("no email")?;
+    let parsed = MessageParser::default().parse(&delivery.text).context("not a valid email")?;
+    let to = parsed.reply_to().and_then(|to| to.first()?.address()).context("no Reply-To address")?;
 
-    let email = answer("Ada@example.com", to, 1);
-    let victim = post.leader(session).await?;
-    post.cluster.kill(victim);
-    let first = deliver(&post, &bearer, &email).await?;
+    let email = reply_email("Ada@example.com", to, 1);
+    let victim = mail.leader(session).await?;
+    mail.cluster.kill(victim);
+    let first = deliver(&mail, &bearer, &email).await?;
     ensure!(first.status == 200, "{}", first.text());
-    post.cluster.restart(&[victim]).await?;
-    // A mail server that did not hear the answer delivers the e-mail again.
-    let again = json_of(&deliver(&post, &bearer, &email).await?)?;
+    mail.cluster.restart(&[victim]).await?;
+    // A mail server that did not get the response delivers the email again.
+    let again = json_of(&deliver(&mail, &bearer, &email).await?)?;
     ensure!(again["dup"] == true && again["seq"] == json_of(&first)?["seq"], "{again}");
 
-    let history = post.done("GET", &format!("/v1/conversations/{session}/events"), None).await?;
+    let history = mail.call_ok("GET", &format!("/v1/conversations/{session}/events"), None).await?;
     let events = history["events"].as_array().context("no events")?;
-    let answers: Vec<String> = events.iter().map(Value::to_string).filter(|text| text.contains("Thank you")).collect();
-    ensure!(answers.len() == 1, "{answers:?}");
-    ensure!(answers[0].contains("\"Thank you!\"") && answers[0].contains("address.txt"), "{answers:?}");
+    let replies: Vec<String> = events.iter().map(Value::to_string).filter(|text| text.contains("Thank you")).collect();
+    ensure!(replies.len() == 1, "{replies:?}");
+    ensure!(replies[0].contains("\"Thank you!\"") && replies[0].contains("address.txt"), "{replies:?}");
 
-    let machine =
-        answer("ada@example.com", to, 2).replacen("Content-Type", "Auto-Submitted: auto-replied\r\nContent-Type", 1);
-    let ignored = json_of(&deliver(&post, &bearer, &machine).await?)?;
+    let auto_reply = reply_email("ada@example.com", to, 2).replacen(
+        "Content-Type",
+        "Auto-Submitted: auto-replied\r\nContent-Type",
+        1,
+    );
+    let ignored = json_of(&deliver(&mail, &bearer, &auto_reply).await?)?;
     ensure!(ignored["seq"].is_null() && ignored["ignored"].is_string(), "{ignored}");
-    let forged = deliver(&post, &bearer, &answer("eve@example.com", to, 3)).await?;
+    let forged = deliver(&mail, &bearer, &reply_email("eve@example.com", to, 3)).await?;
     ensure!(forged.status == 403 && forged.text().contains("was not given to this sender"), "{}", forged.text());
-    post.done("PUT", &format!("/v1/conversations/{session}/block"), Some(json!({}))).await?;
-    let blocked = deliver(&post, &bearer, &answer("ada@example.com", to, 4)).await?;
+    mail.call_ok("PUT", &format!("/v1/conversations/{session}/block"), Some(json!({}))).await?;
+    let blocked = deliver(&mail, &bearer, &reply_email("ada@example.com", to, 4)).await?;
     ensure!(blocked.status == 403 && blocked.text().contains("blocked"), "{}", blocked.text());
-    post.ann.check()
+    mail.ann.check()
 }

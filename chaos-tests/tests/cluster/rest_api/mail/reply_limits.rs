@@ -1,55 +1,55 @@
-//! Tests of the limits of inbound e-mail, and of when reply addresses and links work.
+//! Tests the limits of inbound email, and when reply addresses and links are valid.
 
 use super::replies::deliver;
 use super::*;
 use chaos_tests::http::Connection;
 
-/// One node, and a visitor who has left and received an e-mail with a file.
+/// One node, and a visitor who has left and received an email with a file.
 struct Mailbox {
-    post: Post,
+    mail: MailSite,
     session: SessionId,
     token: String,
-    /// The text of the e-mail, and its reply address.
+    /// The text of the email, and its reply address.
     text: String,
     reply_to: String,
 }
 
 impl Mailbox {
     async fn start() -> anyhow::Result<Mailbox> {
-        Mailbox::of(Post::with_nodes(1).await?).await
+        Mailbox::of(MailSite::with_nodes(1).await?).await
     }
 
-    async fn of(post: Post) -> anyhow::Result<Mailbox> {
-        let (session, token, _) = post.visitor("noa+shop@home.example").await?;
-        let ann = http::login(&post.cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
+    async fn of(mail: MailSite) -> anyhow::Result<Mailbox> {
+        let (session, token, _) = mail.visitor("noa+shop@home.example").await?;
+        let ann = http::login(&mail.cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
         let (path, bearer) = (format!("/v1/conversations/{session}"), format!("Bearer {ann}"));
-        let mut connection = Connection::open(&post.cluster.node(1).client).await?;
+        let mut connection = Connection::open(&mail.cluster.node(1).client).await?;
         let upload = format!("{path}/attachments?name=label.pdf");
         let file = json_of(&connection.request("POST", &upload, &[("Authorization", &bearer)], b"%PDF label").await?)?;
         let message = json!({ "text": "Which colour?", "attachments": [file["id"]] });
-        done_by_any(&post.cluster, &ann, "POST", &format!("{path}/events"), Some(message)).await?;
-        let text = post.until_taken("noa+shop@home.example", 1).await?.remove(0).text;
-        let reply_to = last_reply_to(&post).context("no reply address")?;
-        Ok(Mailbox { post, session, token, text, reply_to })
+        call_ok(&mail.cluster, &ann, "POST", &format!("{path}/events"), Some(message)).await?;
+        let text = mail.wait_for_emails("noa+shop@home.example", 1).await?.remove(0).text;
+        let reply_to = last_reply_to(&mail).context("no reply address")?;
+        Ok(Mailbox { mail, session, token, text, reply_to })
     }
 
     async fn reply(&self, from: &str, to: &str, rest: &str) -> anyhow::Result<Answer> {
-        deliver(&self.post, &format!("Bearer {}", self.post.owner), &format!("From: {from}\r\nTo: {to}\r\n{rest}"))
+        deliver(&self.mail, &format!("Bearer {}", self.mail.owner), &format!("From: {from}\r\nTo: {to}\r\n{rest}"))
             .await
     }
 
     async fn events(&self, session: SessionId) -> anyhow::Result<String> {
-        Ok(self.post.done("GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string())
+        Ok(self.mail.call_ok("GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string())
     }
 
     async fn download(&self, url: &str) -> anyhow::Result<Answer> {
-        self.post.ask("", "GET", url, None).await
+        self.mail.call("", "GET", url, None).await
     }
 }
 
-fn last_reply_to(post: &Post) -> Option<String> {
-    let came = post.server.taken().pop()?;
-    Some(MessageParser::default().parse(&came.text)?.reply_to()?.first()?.address()?.to_owned())
+fn last_reply_to(mail: &MailSite) -> Option<String> {
+    let delivery = mail.server.taken().pop()?;
+    Some(MessageParser::default().parse(&delivery.text)?.reply_to()?.first()?.address()?.to_owned())
 }
 
 /// The last URL in a text that begins with this path.
@@ -62,16 +62,16 @@ fn url_in<'a>(text: &'a str, path: &str) -> anyhow::Result<&'a str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deeply_nested_email_does_not_crash_the_node() -> anyhow::Result<()> {
-    let post = Post::with_nodes(1).await?;
+    let mail = MailSite::with_nodes(1).await?;
     let email = format!("From: eve@example.com\r\n{}", "Content-Type: message/rfc822\r\n\r\n".repeat(40_000));
     let form = format!("--x\r\nContent-Disposition: form-data; name=\"email\"\r\n\r\n{email}\r\n--x--\r\n");
     let fields = "--x\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\nb\r\n".repeat(40_000);
-    let (bearer, multipart) = (format!("Bearer {}", post.owner), "multipart/form-data; boundary=x");
+    let (bearer, multipart) = (format!("Bearer {}", mail.owner), "multipart/form-data; boundary=x");
     for (kind, body, status) in [("message/rfc822", email, 400), (multipart, form, 400), (multipart, fields, 422)] {
-        let mut connection = Connection::open(&post.cluster.node(1).client).await?;
+        let mut connection = Connection::open(&mail.cluster.node(1).client).await?;
         let headers = [("Authorization", bearer.as_str()), ("Content-Type", kind)];
-        let answer = connection.request("POST", "/v1/mail/inbound/mime", &headers, body.as_bytes()).await?;
-        ensure!(answer.status == status, "{} {}", answer.status, answer.text());
+        let response = connection.request("POST", "/v1/mail/inbound/mime", &headers, body.as_bytes()).await?;
+        ensure!(response.status == status, "{} {}", response.status, response.text());
     }
     Ok(())
 }
@@ -80,7 +80,7 @@ async fn a_deeply_nested_email_does_not_crash_the_node() -> anyhow::Result<()> {
 async fn an_email_of_line_breaks_takes_little_memory() -> anyhow::Result<()> {
     let mut mailbox = Mailbox::start().await?;
     let peak =
-        |mailbox: &mut Mailbox| mailbox.post.cluster.process(1).map(|node| node.rss_peak_bytes()).context("no node");
+        |mailbox: &mut Mailbox| mailbox.mail.cluster.process(1).map(|node| node.rss_peak_bytes()).context("no node");
     let before = peak(&mut mailbox)?;
     let (session, _) = mailbox.reply_to.split_at(mailbox.reply_to.find('@').context("no address")? - 10);
     let body = format!("\r\nHello{}", "\n".repeat(10 << 20));
@@ -94,7 +94,7 @@ async fn an_email_of_line_breaks_takes_little_memory() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> anyhow::Result<()> {
+async fn oversized_reply_is_truncated_and_erased_with_its_original() -> anyhow::Result<()> {
     let mailbox = Mailbox::start().await?;
     let label = mailbox.download(url_in(&mailbox.text, "/v1/files/")?).await?;
     ensure!(label.status == 200 && label.body == b"%PDF label", "the visitor gets the agent's file");
@@ -122,10 +122,10 @@ async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> a
     let original = url_in(&events, "/v1/files/")?;
     ensure!(mailbox.download(original).await?.text().contains("好the end"));
 
-    let view = mailbox.post.done("GET", &format!("/v1/conversations/{}", mailbox.session), None).await?;
+    let view = mailbox.mail.call_ok("GET", &format!("/v1/conversations/{}", mailbox.session), None).await?;
     mailbox
-        .post
-        .done("DELETE", &format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?), None)
+        .mail
+        .call_ok("DELETE", &format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?), None)
         .await?;
     ensure!(mailbox.download(original).await?.status == 401, "the original outlives the erasure");
     Ok(())
@@ -134,14 +134,14 @@ async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> a
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::Result<()> {
     let mailbox = Mailbox::start().await?;
-    let cluster = &mailbox.post.cluster;
+    let cluster = &mailbox.mail.cluster;
     for (from, header, status, result) in [
         ("noa@home.example", "X-QQ-AUTO-REPLY: true", 200, "ignored"),
         ("noa@work.example", "Subject: Re", 403, "refused"),
     ] {
-        let answer = mailbox.reply(from, &mailbox.reply_to, &format!("{header}\r\n\r\nI am on holiday")).await?;
+        let response = mailbox.reply(from, &mailbox.reply_to, &format!("{header}\r\n\r\nI am on holiday")).await?;
         let count = cluster.figure(1, &format!(r#"chat_email_received_total{{result="{result}"}}"#)).await?;
-        ensure!(answer.status == status && count > 0.0, "{result}: {count}, {}", answer.text());
+        ensure!(response.status == status && count > 0.0, "{result}: {count}, {}", response.text());
     }
     let events = mailbox.events(mailbox.session).await?;
     ensure!(events.contains("reply from noa@work.example was refused") && !events.contains("holiday"), "{events}");
@@ -151,49 +151,48 @@ async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retention_deletes_the_original_of_a_reply() -> anyhow::Result<()> {
-    let mailbox = Mailbox::of(Post::with_flags(1, &["--retention-day-s", "3"]).await?).await?;
+    let mailbox = Mailbox::of(MailSite::with_flags(1, &["--retention-day-s", "3"]).await?).await?;
     json_of(&mailbox.reply("noa@home.example", &mailbox.reply_to, "\r\nYes\r\n-- \r\nNoa").await?)?;
     let events = mailbox.events(mailbox.session).await?;
     let original = url_in(&events, "/v1/files/")?;
     ensure!(mailbox.download(original).await?.text().contains("From: noa@home.example"));
-    mailbox.post.ann.client.close(mailbox.session).await?;
-    mailbox.post.done("PUT", "/v1/settings", Some(json!({ "retention_days": 1 }))).await?;
+    mailbox.mail.ann.client.close(mailbox.session).await?;
+    mailbox.mail.call_ok("PUT", "/v1/settings", Some(json!({ "retention_days": 1 }))).await?;
     let deleted = wait::until("the original is deleted", 3 * SOON, async || {
-        mailbox.download(original).await.ok().filter(|answer| answer.status == 401)
+        mailbox.download(original).await.ok().filter(|response| response.status == 401)
     });
     deleted.await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_the_visitor_can_reply_to_a_transcript_until_a_merge_or_a_closed_site() -> anyhow::Result<()> {
-    let post = Post::with_nodes(1).await?;
-    let (session, token, _visitor) = post.stranger("first@example.com").await?;
+async fn only_the_visitor_can_reply_until_a_merge_or_site_closure() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, token, _visitor) = mail.unverified_visitor("first@example.com").await?;
     let order = format!("/v1/conversations/{session}/transcript/mail");
-    post.done("POST", &order, Some(json!({ "to": "boss@example.com" }))).await?;
-    post.until_taken("boss@example.com", 1).await?;
-    ensure!(last_reply_to(&post).is_none(), "somebody else can write as the visitor");
-    post.done("POST", &order, Some(json!({}))).await?;
-    let text = post.until_taken("first@example.com", 1).await?.remove(0).text;
-    let reply_to = last_reply_to(&post).context("no reply address")?;
-    let mailbox = Mailbox { post, session, token, text, reply_to };
+    mail.call_ok("POST", &order, Some(json!({ "to": "boss@example.com" }))).await?;
+    mail.wait_for_emails("boss@example.com", 1).await?;
+    ensure!(last_reply_to(&mail).is_none(), "somebody else can write as the visitor");
+    mail.call_ok("POST", &order, Some(json!({}))).await?;
+    let text = mail.wait_for_emails("first@example.com", 1).await?.remove(0).text;
+    let reply_to = last_reply_to(&mail).context("no reply address")?;
+    let mailbox = Mailbox { mail, session, token, text, reply_to };
     let reply = async |from: &str, text: &str| mailbox.reply(from, &mailbox.reply_to, &format!("\r\n{text}")).await;
     ensure!(reply("first@example.com", "one").await?.status == 200);
     ensure!(reply("alias@example.com", "two").await?.status == 403);
     ensure!(mailbox.events(session).await?.contains("reply from alias@example.com was refused"));
 
-    let proof = super::super::visitors::token_of(&mailbox.post.key, ("u2", "Bo", "bo@example.com"), "one");
+    let proof = super::super::visitors::token_of(&mailbox.mail.key, ("u2", "Bo", "bo@example.com"), "one");
     let login = json!({ "identity": { "token": proof }, "was": mailbox.token });
-    let own =
-        done_by_any(&mailbox.post.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(login)).await?;
+    let own = call_ok(&mailbox.mail.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(login)).await?;
     let refused = reply("first@example.com", "three").await?;
     ensure!(own["merged"] == true && refused.status == 403, "{own} {}", refused.text());
 
-    mailbox.post.cluster.command(&["admin", "sites", "close", SITE, "--closed", "true"], "").await?;
+    mailbox.mail.cluster.command(&["admin", "sites", "close", SITE, "--closed", "true"], "").await?;
     let token = own["token"].as_str().context("no token")?;
     for (method, path, body) in
         [("POST", "/v1/visitors/transcript/mail", Some(json!({}))), ("GET", "/v1/visitors/transcript", None)]
     {
-        let refused = mailbox.post.ask(token, method, path, body).await?;
+        let refused = mailbox.mail.call(token, method, path, body).await?;
         ensure!(refused.status == 403, "{path}: {} {}", refused.status, refused.text());
     }
     Ok(())

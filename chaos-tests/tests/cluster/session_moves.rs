@@ -15,35 +15,38 @@ const MOVES: u64 = 20;
 /// Before this move, the node that leads the session's shard is killed.
 const KILL_AT: u64 = 10;
 
-async fn wait(person: &Person, seq: u64) -> anyhow::Result<()> {
-    let told = |told: &Told| told.events.iter().any(|event| event.seq == seq).then_some(());
-    person.wait(&format!("seq {seq} is told"), told).await
+async fn wait_for_seq(person: &Person, seq: u64) -> anyhow::Result<()> {
+    let has_seq = |received: &Told| received.events.iter().any(|event| event.seq == seq).then_some(());
+    person.wait(&format!("seq {seq} is received"), has_seq).await
 }
 
-/// Asks a node to move the session. Returns the status and the body of the answer.
+/// Moves the session through a node's admin API. Returns the status and body of the response.
 async fn move_to(cluster: &Cluster, number: u64, session: &str, agent: &str) -> anyhow::Result<(u16, Value)> {
     let bearer = format!("Bearer {}", cluster.admin_token()?);
     let headers = [("Connection", "close"), ("Authorization", &bearer), ("Content-Type", "application/json")];
     let (path, body) = (format!("/admin/v1/sessions/{session}/move"), json!({ "agent": agent }).to_string());
     let mut connection = Connection::open(&cluster.node(number).admin).await?;
-    let answer = connection.request("POST", &path, &headers, body.as_bytes()).await?;
-    ensure!(header(&answer.head, "content-type").is_some_and(|kind| kind.contains("json")), "{}", answer.text());
-    Ok((answer.status, serde_json::from_slice(&answer.body)?))
+    let response = connection.request("POST", &path, &headers, body.as_bytes()).await?;
+    ensure!(header(&response.head, "content-type").is_some_and(|kind| kind.contains("json")), "{}", response.text());
+    Ok((response.status, serde_json::from_slice(&response.body)?))
 }
 
-/// Runs a command until it succeeds: shards have no leader for moments after a node has died or is back.
+/// Runs a command until it succeeds, because shards briefly have no leader after a node is killed or restarted.
 async fn run(cluster: &Cluster, args: &[&str]) -> anyhow::Result<String> {
     wait::until("the command succeeds", SOON, async || cluster.command(args, "").await.ok()).await
 }
 
 /// A session cannot be moved to an agent who does not exist, is offline, or belongs to another site.
 async fn check_refused(cluster: &Cluster, session: &str) -> anyhow::Result<()> {
-    ensure!(move_to(cluster, 1, session, "a999999").await?.0 == 404, "an agent who is not there");
+    ensure!(move_to(cluster, 1, session, "a999999").await?.0 == 404, "an unknown agent");
     let listed: Value = serde_json::from_str(&cluster.command(&["admin", "agents", "list", "--json"], "").await?)?;
     let cyd = listed["agents"].as_array().and_then(|all| all.iter().find(|agent| agent["name"] == "cyd"));
     let cyd = cyd.and_then(|cyd| cyd["agent"].as_str()).context("no cyd")?;
-    let (status, told) = move_to(cluster, 2, session, cyd).await?;
-    ensure!(status == 422 && told["detail"].as_str().is_some_and(|why| why.contains("not online")), "{told}");
+    let (status, problem) = move_to(cluster, 2, session, cyd).await?;
+    ensure!(
+        status == 422 && problem["detail"].as_str().is_some_and(|reason| reason.contains("not online")),
+        "{problem}"
+    );
     cluster.command(&["site", "add", "elsewhere"], "").await?;
     cluster.command(&["agent", "add", "--site", "elsewhere", "--name", "eve", "--password-stdin"], PASSWORD).await?;
     let listed: Value = serde_json::from_str(
@@ -55,7 +58,7 @@ async fn check_refused(cluster: &Cluster, session: &str) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_session_that_is_moved_while_they_talk_and_a_node_dies_has_one_agent_at_a_time() -> anyhow::Result<()> {
+async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     for name in ["ann", "bob", "cyd"] {
         cluster.add_agent(name, PASSWORD).await?;
@@ -70,7 +73,7 @@ async fn a_session_that_is_moved_while_they_talk_and_a_node_dies_has_one_agent_a
             agents[*at].1.told.lock().events.iter().any(|event| matches!(event.kind, EventKind::Assigned { .. }))
         })
     });
-    let mut has = first.await?;
+    let mut current = first.await?;
 
     check_refused(&cluster, &session).await?;
     let mut dead = None;
@@ -82,7 +85,7 @@ async fn a_session_that_is_moved_while_they_talk_and_a_node_dies_has_one_agent_a
             cluster.kill(leader);
             dead = Some(leader);
         }
-        let to = 1 - has;
+        let to = 1 - current;
         let number = (1..=3).map(|n| 1 + (round + n) % 3).find(|n| dead != Some(*n)).context("no node")?;
         let moving = wait::until("the session is moved", SOON, async || {
             match move_to(&cluster, number, &session, &agents[to].0.to_string()).await {
@@ -96,33 +99,37 @@ async fn a_session_that_is_moved_while_they_talk_and_a_node_dies_has_one_agent_a
         acked.lock().push((ack.seq, text));
         ensure!(view["agent"] == agents[to].0.to_string() && view["state"] == "open", "{view}");
         let from = view["open_from"].as_u64().context("no open_from")?;
-        wait(&agents[to].1, from).await.context("the new agent does not follow it")?;
+        wait_for_seq(&agents[to].1, from).await.context("the new agent does not follow it")?;
         let text = format!("agent {round}");
         let seq = agents[to].1.client.send(id, text.clone()).await.context("the new agent cannot answer")?.seq;
         acked.lock().push((seq, text));
-        match agents[has].1.client.send(id, "still mine?").await {
+        match agents[current].1.client.send(id, "still mine?").await {
             Err(error) if error.to_string().contains("not yours") => {}
-            other => bail!("the agent before may still write: {other:?}"),
+            other => bail!("the previous agent can still write: {other:?}"),
         }
-        has = to;
+        current = to;
     }
-    let command = ["admin", "sessions", "move", &session, "--agent", &agents[1 - has].0.to_string()];
+    let command = ["admin", "sessions", "move", &session, "--agent", &agents[1 - current].0.to_string()];
     if let Some(number) = dead {
         cluster.restart(&[number]).await?;
     }
-    let told = run(&cluster, &command).await?;
-    let owner = &agents[1 - has];
-    ensure!(told.contains(&owner.0.to_string()), "{told}");
+    let output = run(&cluster, &command).await?;
+    let owner = &agents[1 - current];
+    ensure!(output.contains(&owner.0.to_string()), "{output}");
     let view: Value = serde_json::from_str(&run(&cluster, &["admin", "sessions", "show", &session, "--json"]).await?)?;
-    wait(&owner.1, view["open_from"].as_u64().context("no open_from")?).await?;
+    wait_for_seq(&owner.1, view["open_from"].as_u64().context("no open_from")?).await?;
     let closed = wait::until("the last agent closes it", SOON, async || owner.1.client.close(id).await.ok());
     closed.await?;
-    let (status, told) = move_to(&cluster, 1, &session, &agents[0].0.to_string()).await?;
-    ensure!(status == 422 && told["detail"].as_str().is_some_and(|why| why.contains("no conversation")), "{told}");
+    let (status, output) = move_to(&cluster, 1, &session, &agents[0].0.to_string()).await?;
+    ensure!(
+        status == 422 && output["detail"].as_str().is_some_and(|reason| reason.contains("no conversation")),
+        "{output}"
+    );
     check(&visitor, &agents, id, &acked.into_inner()).await
 }
 
-/// Checks that each acked message has its seq, that only the assigned agent wrote, and that this agent was told of every event.
+/// Checks that each acked message has its seq, that only the assigned agent wrote, and that this agent received every
+/// event.
 async fn check(
     visitor: &Person,
     agents: &[(AgentId, Person)],
@@ -132,10 +139,10 @@ async fn check(
     let history = visitor.client.history(session, HistoryFrom::After(0), Some(200)).await?;
     let (mut owner, mut moves) = (None, 0);
     for (event, seq) in history.events.iter().zip(1..) {
-        ensure!(event.seq == seq, "seq {} where {seq} was due", event.seq);
+        ensure!(event.seq == seq, "got seq {}, expected {seq}", event.seq);
         match &event.kind {
             EventKind::Assigned { agent, .. } => {
-                ensure!(owner != Some(*agent), "{agent} got it twice in a row");
+                ensure!(owner != Some(*agent), "{agent} was assigned twice in a row");
                 moves += u64::from(owner.replace(*agent).is_some());
             }
             EventKind::Message { from: Party::Agent(agent), .. } => {
@@ -148,9 +155,10 @@ async fn check(
             | EventKind::Erased { .. }
             | EventKind::Hidden => {}
         }
-        // Both agents are told of the event that moves the session. The first agent is also told of what came before the first assignment.
-        for (agent, told) in agents.iter().filter(|(agent, _)| owner == Some(*agent)) {
-            wait(told, seq).await.with_context(|| format!("{agent} has the session"))?;
+        // Both agents receive the event that moves the session. The first agent also receives the events from before
+        // the first assignment.
+        for (agent, person) in agents.iter().filter(|(agent, _)| owner == Some(*agent)) {
+            wait_for_seq(person, seq).await.with_context(|| format!("{agent} has the session"))?;
         }
     }
     ensure!(moves == MOVES + 1 && owner.is_none(), "{moves} moves, and in the end {owner:?} has it");
@@ -163,7 +171,7 @@ async fn check(
     }
     let messages = history.events.iter().filter(|event| matches!(event.kind, EventKind::Message { .. })).count();
     ensure!(messages == acked.len(), "{messages} messages, {} acked", acked.len());
-    agents.iter().map(|(_, told)| told).chain([visitor]).try_for_each(Person::check)?;
+    agents.iter().map(|(_, person)| person).chain([visitor]).try_for_each(Person::check)?;
     println!("{moves} moves, {messages} messages, {} events", history.events.len());
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tests that a leader which was stopped while another one took over serves and pushes nothing stale when it goes on.
+//! Tests that a leader that was paused while another took over serves and pushes nothing stale when it resumes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use chaos_tests::workload::{Shape, Visitor, Workload};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
 
-const TALK_WITHIN: Duration = Duration::from_secs(60);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 const WATCHERS: usize = 24;
 
-/// A socket to the node that will be stopped, opened before that.
+/// A socket that is connected to the node before the node is paused.
 struct Watcher {
     socket: Socket,
     visitor: Visitor,
@@ -27,7 +27,7 @@ struct Watcher {
 async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(2_000, TALK_WITHIN).await?;
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     let (victim, shards) = cluster.busiest_leader().await?;
     let mut watchers = Vec::new();
     for visitor in load.visitors.iter().take(WATCHERS) {
@@ -37,20 +37,22 @@ async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> a
     let before = load.acks();
     cluster.freeze(victim, Duration::from_secs(10)).await?;
     let meanwhile = load.acks() - before;
-    ensure!(meanwhile > 1_000, "only {meanwhile} acks while n{victim} slept: the others did not take over");
+    ensure!(meanwhile > 1_000, "only {meanwhile} acks while n{victim} was paused: the others did not take over");
 
-    // The old leader goes on and is asked at once. It must not answer from its old state.
-    let mut asks = 0;
+    // The old leader resumes and gets requests at once. It must not answer from its old state.
+    let mut fresh_reads = 0;
     for _ in 0..3 {
         for watcher in &mut watchers {
-            asks += usize::from(history_is_fresh(watcher, &load).await?);
+            fresh_reads += usize::from(history_is_fresh(watcher, &load).await?);
         }
     }
-    ensure!(asks > 0, "no watcher got a history: the test proved nothing");
-    load.talk(2_000, TALK_WITHIN).await?;
+    ensure!(fresh_reads > 0, "no watcher got a history: the test proved nothing");
+    load.talk(2_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
-    println!("n{victim} slept as leader of {shards:?}; {meanwhile} acks meanwhile, {asks} histories asked; {tally:?}");
+    println!(
+        "paused n{victim}, leader of {shards:?}; {meanwhile} acks meanwhile, {fresh_reads} history reads; {tally:?}"
+    );
 
     let histories = oracle::histories(&cluster, victim, &load.visitors).await?;
     for watcher in &mut watchers {
@@ -62,17 +64,21 @@ async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> a
     Ok(())
 }
 
-/// Asks for the newest event and checks that the answer is not stale. Returns false when the node refused or closed, which is correct too.
+/// Requests the newest event and checks that the response is not stale. Returns false if the node refused or closed the
+/// socket, which is also correct.
 async fn history_is_fresh(watcher: &mut Watcher, load: &Workload) -> anyhow::Result<bool> {
     let session = watcher.visitor.session;
     let acked = acked_seqs(load).get(&session).copied().unwrap_or(0);
-    let ask = json!({"id": 1_000_000 + acked, "history": {"session": session.to_string(), "limit": 1}});
-    let answer = match watcher.socket.ask(&ask, ANSWER_WITHIN, &mut watcher.pushes).await {
-        Ok(answer) => answer,
+    let request = json!({"id": 1_000_000 + acked, "history": {"session": session.to_string(), "limit": 1}});
+    let response = match watcher.socket.ask(&request, ANSWER_WITHIN, &mut watcher.pushes).await {
+        Ok(response) => response,
         Err(_) => return Ok(false),
     };
-    let Some(head) = answer["history"]["head"].as_u64() else {
-        ensure!(!answer["error"]["retry_after_ms"].is_null() || answer["error"]["code"] == "unavailable", "{answer}");
+    let Some(head) = response["history"]["head"].as_u64() else {
+        ensure!(
+            !response["error"]["retry_after_ms"].is_null() || response["error"]["code"] == "unavailable",
+            "{response}"
+        );
         return Ok(false);
     };
     ensure!(head >= acked, "{session}: stale history: head {head}, but seq {acked} was acked before the request");
@@ -101,6 +107,6 @@ fn check_pushes(watcher: &Watcher, histories: &Histories) -> anyhow::Result<()> 
         let text = if let EventKind::Message { text, .. } = &stored.kind { Some(&**text) } else { None };
         ensure!(event["text"].as_str() == text, "{event} was pushed, {stored:?} is stored");
     }
-    ensure!(before > 0, "{session}: the watcher was told nothing: the test proved nothing");
+    ensure!(before > 0, "{session}: the watcher received nothing: the test proved nothing");
     Ok(())
 }

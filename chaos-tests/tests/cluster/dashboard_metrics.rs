@@ -1,4 +1,4 @@
-//! Tests that nodes export every metric that the dashboard and the alerts use, and that the metrics of the desk are right.
+//! Tests that nodes export every metric that the dashboard and the alerts use, and that the desk metrics are correct.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use everdesk_client::{ChatClient, Config, http};
 use proto::client::Party;
 
 const PASSWORD: &str = "correct horse battery staple";
-const SOON: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// Series that exist only after a fault.
 const ONLY_AFTER_A_FAULT: [&str; 1] = ["chat_errors_sent_total{code!=\"\"}"];
 
@@ -35,7 +35,7 @@ fn panels() -> anyhow::Result<BTreeMap<String, Vec<String>>> {
         let title = panel["title"].as_str().context("a panel without a title")?.to_owned();
         let exprs = panel["targets"].as_array().into_iter().flatten();
         let exprs: Vec<String> = exprs.filter_map(|target| target["expr"].as_str().map(str::to_owned)).collect();
-        anyhow::ensure!(!exprs.is_empty(), "{title}: shows nothing");
+        anyhow::ensure!(!exprs.is_empty(), "{title}: has no expression");
         anyhow::ensure!(panels.insert(title.clone(), exprs).is_none(), "two panels are called {title}");
     }
     Ok(panels)
@@ -63,7 +63,7 @@ async fn total(cluster: &Cluster, name: &str) -> anyhow::Result<f64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_figure_of_the_dashboard_and_the_alerts_is_exported_by_a_node_under_load() -> anyhow::Result<()> {
+async fn nodes_export_all_dashboard_and_alert_metrics_under_load() -> anyhow::Result<()> {
     let panels = panels()?;
     for part in ["Connections", "Messages per second", "p99 of each stage of a message", "Leaders per node"] {
         assert!(panels.contains_key(part), "no panel {part}");
@@ -73,7 +73,7 @@ async fn every_figure_of_the_dashboard_and_the_alerts_is_exported_by_a_node_unde
     }
     let alerts = std::fs::read_to_string(monitoring().join("alerts.yml"))?;
     let exprs: Vec<&str> = alerts.lines().filter_map(|line| line.trim().strip_prefix("expr: ")).collect();
-    assert_eq!(exprs.len(), alerts.matches("- alert: ").count(), "an alert has its expression on one line");
+    assert_eq!(exprs.len(), alerts.matches("- alert: ").count(), "each alert must have its expression on one line");
 
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 30, ..Shape::default() }).await?;
@@ -81,7 +81,7 @@ async fn every_figure_of_the_dashboard_and_the_alerts_is_exported_by_a_node_unde
 
     let mut sums: BTreeMap<String, f64> = BTreeMap::new();
     for node in cluster.nodes() {
-        let here = series(&node.client).await?;
+        let exported = series(&node.client).await?;
         let shown =
             panels.iter().flat_map(|(title, exprs)| exprs.iter().map(move |expr| (title.as_str(), expr.as_str())));
         for (title, expr) in shown.chain(exprs.iter().map(|expr| ("alerts.yml", *expr))) {
@@ -89,20 +89,20 @@ async fn every_figure_of_the_dashboard_and_the_alerts_is_exported_by_a_node_unde
                 continue;
             }
             for name in names_in(expr) {
-                assert!(here.contains_key(&name), "{title}: node {} exports no {name}", node.number);
+                assert!(exported.contains_key(&name), "{title}: node {} exports no {name}", node.number);
             }
         }
-        for (name, value) in here {
+        for (name, value) in exported {
             *sums.entry(name).or_default() += value;
         }
     }
     // A panel that stays at zero under load shows nothing.
     for (title, exprs) in &panels {
-        let moves = exprs.iter().flat_map(|expr| names_in(expr)).any(|name| sums[&name] > 0.0);
+        let is_nonzero = exprs.iter().flat_map(|expr| names_in(expr)).any(|name| sums[&name] > 0.0);
         let quiet = ["Faults", "Shards without a leader", "Dead nodes", "Replication lag", "Waiting visitors"];
         assert!(
-            moves || exprs[0].contains("up{") || quiet.contains(&title.as_str()),
-            "{title}: all is zero under load"
+            is_nonzero || exprs[0].contains("up{") || quiet.contains(&title.as_str()),
+            "{title}: all series are zero under load"
         );
     }
     for stage in ["decode", "route", "propose", "fsync", "commit", "apply", "push"] {
@@ -114,7 +114,7 @@ async fn every_figure_of_the_dashboard_and_the_alerts_is_exported_by_a_node_unde
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_figures_of_the_desk_follow_who_waits_and_who_is_served() -> anyhow::Result<()> {
+async fn desk_metrics_track_waiting_and_assigned_visitors() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     cluster.add_agent("ann", PASSWORD).await?;
     let nodes = cluster.clients_from(0);
@@ -123,14 +123,14 @@ async fn the_figures_of_the_desk_follow_who_waits_and_who_is_served() -> anyhow:
     visitor.send(new.session, "is anybody there?").await?;
 
     let desk = async |waiting: f64, assigned: f64, online: f64| {
-        let what = format!("{waiting} wait, {assigned} have an agent, {online} agents are online");
-        wait::until(&what, SOON, async || {
-            let is = [
+        let what = format!("{waiting} waiting, {assigned} assigned, {online} agents online");
+        wait::until(&what, TIMEOUT, async || {
+            let actual = [
                 total(&cluster, "chat_desk_waiting").await.ok()?,
                 total(&cluster, "chat_desk_assigned").await.ok()?,
                 total(&cluster, "chat_desk_agents_online").await.ok()?,
             ];
-            (is == [waiting, assigned, online]).then_some(())
+            (actual == [waiting, assigned, online]).then_some(())
         })
         .await
     };

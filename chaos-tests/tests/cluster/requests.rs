@@ -1,16 +1,16 @@
-//! Sends HTTP requests to a node's listeners. Invariant: a refusal is returned as an answer, not as an error.
+//! Sends HTTP requests to a node's listeners. An error status is returned as a response, not as an `Err`.
 
 use anyhow::Context;
 use chaos_tests::http::{Answer, Connection};
 use serde_json::Value;
 
 /// Sends a request with a bearer token, or without one if `token` is empty.
-pub async fn ask(addr: &str, token: &str, method: &str, path: &str, body: Option<&Value>) -> anyhow::Result<Answer> {
-    ask_with_key(addr, token, method, path, body, None).await
+pub async fn call(addr: &str, token: &str, method: &str, path: &str, body: Option<&Value>) -> anyhow::Result<Answer> {
+    call_with_key(addr, token, method, path, body, None).await
 }
 
-/// Like `ask`, with an `Idempotency-Key`.
-pub async fn ask_with_key(
+/// Like `call`, with an `Idempotency-Key`.
+pub async fn call_with_key(
     addr: &str,
     token: &str,
     method: &str,
@@ -31,11 +31,11 @@ pub async fn ask_with_key(
     Connection::open(addr).await?.request(method, path, &headers, text.as_bytes()).await
 }
 
-pub fn json_of(answer: &Answer) -> anyhow::Result<Value> {
-    serde_json::from_slice(&answer.body).with_context(|| format!("{} {}", answer.status, answer.text()))
+pub fn json_of(response: &Answer) -> anyhow::Result<Value> {
+    serde_json::from_slice(&response.body).with_context(|| format!("{} {}", response.status, response.text()))
 }
 
-/// The body of `PUT /v1/me/push` for a browser at this address. Its keys are those of RFC 8291, appendix A.
+/// Returns the body of `PUT /v1/me/push` for a browser at this endpoint. The keys are from RFC 8291, appendix A.
 pub fn push_subscription(endpoint: &str) -> Value {
     let p256dh = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
     let keys = serde_json::json!({ "p256dh": p256dh, "auth": "BTBZMqHH6r4Tts7J_aSIgg" });

@@ -1,8 +1,10 @@
-//! Tests every text field of the site's API with every hostile text, at one node.
+//! Tests every text field of the site's API with every hostile text, on one node.
 
-use super::asker::{Asker, Request, encoded};
-use super::fields::{Field, Place, holds, of_document, with_text};
-use super::operations::{ADDRESSES, Form, OPEN, Target, bodies, file, form, is_fresh, is_of_bots, kept, reads};
+use super::client::{CheckedClient, Request, encoded};
+use super::fields::{Field, Location, contains_text, text_fields, with_text};
+use super::operations::{
+    ADDRESSES, Form, OPEN, Target, bodies, file, form, needs_bots, needs_new_session, read_back_path, stored_form,
+};
 use super::*;
 use chaos_tests::receiver::Receiver;
 use chaos_tests::socket::Socket;
@@ -10,15 +12,15 @@ use futures_util::StreamExt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Lanes that are tested at the same time.
-const AT_ONCE: usize = 6;
+/// The number of lanes that are tested at the same time.
+const CONCURRENCY: usize = 6;
 /// Longer texts are not put into paths or queries.
 const LINE_BYTES_MAX: usize = 5_000;
 
 /// The tags that a bot's Markdown can produce.
 pub const MARKDOWN_TAGS: [&str; 9] = ["a", "br", "code", "li", "ol", "p", "pre", "strong", "ul"];
 
-/// A site, and the credentials of those who send requests.
+/// A site, and the credentials for its requests.
 struct Site {
     cluster: Cluster,
     owner: String,
@@ -26,17 +28,17 @@ struct Site {
     key: String,
     /// An agent who is online.
     ann: AgentId,
-    anns: String,
-    _at_desk: Person,
+    ann_token: String,
+    _console: Person,
     bob: AgentId,
     listener: Receiver,
-    /// Stands for an LLM that returns nothing.
+    /// A stand-in for an LLM that returns nothing.
     llm: Receiver,
-    made: AtomicU64,
+    counter: AtomicU64,
 }
 
-/// What the requests of a field act on, and the visitor's socket.
-struct Stage {
+/// The resources that the requests of a field act on, and the visitor's socket.
+struct Setup {
     target: Target,
     visitor: Option<Socket>,
 }
@@ -45,13 +47,13 @@ impl Site {
     async fn start(args: &[&str]) -> anyhow::Result<Site> {
         let cluster = Cluster::start_with(1, args).await?;
         let addr = cluster.node(1).client.clone();
-        let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
-        let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
-        let (bob, _) = person(&cluster, SITE, "bob", "agent").await?;
-        let (_, at_desk) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
+        let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+        let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+        let (bob, _) = add_account(&cluster, SITE, "bob", "agent").await?;
+        let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
         let names: Vec<&str> = node::api::SCOPES.iter().map(|(_, name)| *name).collect();
-        let key = key(&addr, &owner, "all", &names).await?;
-        let mut asker = Asker::new(&addr);
+        let key = create_key(&addr, &owner, "all", &names).await?;
+        let mut client = CheckedClient::new(&addr);
         for (path, body) in [
             (format!("/v1/seats/{ann}"), json!({ "capacity": 10_000 })),
             ("/v1/teams/t9".to_owned(), json!({ "name": "nobody" })),
@@ -60,23 +62,36 @@ impl Site {
             ("/v1/mail".to_owned(), json!({ "on": true, "missed_after_s": 0 })),
         ] {
             let (method, token) = ("PUT".to_owned(), owner.clone());
-            asker.json(&Request { method, path, token, body: Some(body), ..Request::default() }).await?;
+            client.json(&Request { method, path, token, body: Some(body), ..Request::default() }).await?;
         }
         wait_for_bots(&cluster, &owner).await?;
         let (listener, llm) = (Receiver::start("127.0.0.1").await?, Receiver::start("127.0.0.1").await?);
-        Ok(Site { cluster, owner, key, ann, anns, _at_desk: at_desk, bob, listener, llm, made: AtomicU64::new(0) })
+        Ok(Site {
+            cluster,
+            owner,
+            key,
+            ann,
+            ann_token,
+            _console: console,
+            bob,
+            listener,
+            llm,
+            counter: AtomicU64::new(0),
+        })
     }
 
     fn addr(&self) -> &str {
         &self.cluster.node(1).client
     }
 
-    /// Returns the token of somebody who may set the field.
+    /// Returns a token that may set the field.
     fn token(&self, field: &Field) -> &str {
         match field.name().as_str() {
             // Only the agent who has the conversation can react.
-            "conversations_send body react.emoji" => &self.anns,
-            _ if matches!(field.operation.as_str(), "conversations_assist" | "conversations_take_over") => &self.anns,
+            "conversations_send body react.emoji" => &self.ann_token,
+            _ if matches!(field.operation.as_str(), "conversations_assist" | "conversations_take_over") => {
+                &self.ann_token
+            }
             _ if field.operation == "conversations_invite" || !field.path.starts_with("/v1/conversations") => {
                 &self.owner
             }
@@ -84,8 +99,8 @@ impl Site {
         }
     }
 
-    async fn stage(&self, field: &Field, asker: &mut Asker) -> anyhow::Result<Stage> {
-        let number = self.made.fetch_add(1, Ordering::Relaxed);
+    async fn setup(&self, field: &Field, client: &mut CheckedClient) -> anyhow::Result<Setup> {
+        let number = self.counter.fetch_add(1, Ordering::Relaxed);
         let agent = if field.operation == "conversations_transfer" { self.ann } else { self.bob };
         let (name, team) = (format!("n{number}"), format!("t{}", 100 + number));
         let name = match field.operation.as_str() {
@@ -99,35 +114,35 @@ impl Site {
         };
         let mut target = Target { agent: agent.to_string(), name, team, llm_url: self.llm.url(), ..Target::default() };
         if !field.path.contains("{session}") && !field.path.contains("{visitor}") {
-            return Ok(Stage { target, visitor: None });
+            return Ok(Setup { target, visitor: None });
         }
         let new = http::create_visitor(self.addr(), SITE).await?;
         (target.session, target.visitor) = (new.session.to_string(), new.visitor.to_string());
         let mut socket = Socket::hello(self.addr(), &new.token, None).await?;
         if field.operation == "conversations_invite" {
-            return Ok(Stage { target, visitor: Some(socket) });
+            return Ok(Setup { target, visitor: Some(socket) });
         }
         let hello = json!({ "id": 2, "send": { "session": target.session, "cid": "c", "text": "hello" } });
-        let answer = socket.ask(&hello, SOON, &mut Vec::new()).await?;
-        ensure!(!answer["ack"].is_null(), "{answer}");
+        let response = socket.ask(&hello, SOON, &mut Vec::new()).await?;
+        ensure!(!response["ack"].is_null(), "{response}");
         target.seq = 1;
         if field.name() == "conversations_send body edit.text" {
             let path = format!("/v1/conversations/{}/events", target.session);
             let body = Some(json!({ "text": "a first one" }));
-            let said = Request { method: "POST".into(), path, token: self.key.clone(), body, ..Request::default() };
-            target.seq = asker.json(&said).await?["seq"].as_u64().context("no seq")?;
+            let send = Request { method: "POST".into(), path, token: self.key.clone(), body, ..Request::default() };
+            target.seq = client.json(&send).await?["seq"].as_u64().context("no seq")?;
         }
         if field.name() == "conversations_send body react.emoji" {
-            self._at_desk
-                .wait("it is ann's", |told| told.holder(new.session).filter(|agent| *agent == self.ann))
+            self._console
+                .wait("ann is assigned", |received| received.holder(new.session).filter(|agent| *agent == self.ann))
                 .await?;
         }
-        Ok(Stage { target, visitor: None })
+        Ok(Setup { target, visitor: None })
     }
 
     /// Returns the request with this text in the field, or `None` if no body has the field.
     fn request(&self, field: &Field, at: &Target, text: &str) -> Option<Request> {
-        let fill = |place: &str| field.path.replace(&format!("{{{place}}}"), &encoded(text));
+        let fill = |location: &str| field.path.replace(&format!("{{{location}}}"), &encoded(text));
         let all = bodies(&field.operation, at);
         let mut request = Request {
             method: field.method.clone(),
@@ -137,48 +152,53 @@ impl Site {
             file: file(&field.operation),
             ..Request::default()
         };
-        match &field.place {
-            Place::Path(name) => request.path = at.path(&fill(name)),
-            Place::Query(name) => request.path = format!("{}?{name}={}", request.path, encoded(text)),
-            Place::Header(_) => request.key = Some(text.to_owned()),
-            Place::Body(place) => request.body = Some(all.iter().find_map(|body| with_text(body, place, text))?),
+        match &field.location {
+            Location::Path(name) => request.path = at.path(&fill(name)),
+            Location::Query(name) => request.path = format!("{}?{name}={}", request.path, encoded(text)),
+            Location::Header(_) => request.key = Some(text.to_owned()),
+            Location::Body(location) => {
+                request.body = Some(all.iter().find_map(|body| with_text(body, location, text))?)
+            }
         }
         Some(request)
     }
 
-    async fn try_field(&self, field: &Field) -> anyhow::Result<Tried> {
-        let (mut tried, mut asker) = (Tried::default(), Asker::new(self.addr()));
-        let form = form(field).context("nobody has said what it is")?;
+    async fn try_field(&self, field: &Field) -> anyhow::Result<Tally> {
+        let (mut tally, mut client) = (Tally::default(), CheckedClient::new(self.addr()));
+        let form = form(field).context("the field is not listed in `operations`")?;
         let mut texts = corpus::texts();
         let is_address = ADDRESSES.contains(&field.name().as_str());
         if is_address {
             texts.extend(corpus::addresses(self.listener.address.port()));
         }
-        match field.place {
-            Place::Body(_) => {}
-            Place::Header(_) => texts.retain(|text| text.len() < 200 && !text.contains(char::is_control)),
+        match field.location {
+            Location::Body(_) => {}
+            Location::Header(_) => texts.retain(|text| text.len() < 200 && !text.contains(char::is_control)),
             _ => texts.retain(|text| text.len() < LINE_BYTES_MAX),
         }
-        let mut stage = self.stage(field, &mut asker).await?;
+        let mut setup = self.setup(field, &mut client).await?;
         for text in texts {
-            if is_fresh(field) && tried.taken > 0 {
-                stage = self.stage(field, &mut asker).await?;
+            if needs_new_session(field) && tally.accepted > 0 {
+                setup = self.setup(field, &mut client).await?;
             }
             if is_address {
                 // Each webhook has a name of its own, so that none is replaced before it is called.
-                stage.target.name = format!("h{}", tried.taken);
+                setup.target.name = format!("h{}", tally.accepted);
             }
-            let judged = self.try_text(field, form, &stage, &text, &mut asker).await;
-            match judged.with_context(|| format!("{} {text:.80?}", field.name())) {
-                Ok(true) => tried.taken += 1,
-                Ok(false) => tried.refused += 1,
-                Err(error) => tried.wrong.push(format!("{error:#}")),
+            let result = self.try_text(field, form, &setup, &text, &mut client).await;
+            match result.with_context(|| format!("{} {text:.80?}", field.name())) {
+                Ok(true) => tally.accepted += 1,
+                Ok(false) => tally.refused += 1,
+                Err(error) => tally.wrong.push(format!("{error:#}")),
             }
         }
-        let is_open = form == Form::Open || form == Form::Secret && is_of_bots(&field.operation);
-        let is_read = is_open && matches!(field.place, Place::Body(_));
-        ensure!(!is_read || tried.taken > 0 || !tried.wrong.is_empty(), "all was refused: that shows nothing");
-        Ok(tried)
+        let is_open = form == Form::Open || form == Form::Secret && needs_bots(&field.operation);
+        let is_read = is_open && matches!(field.location, Location::Body(_));
+        ensure!(
+            !is_read || tally.accepted > 0 || !tally.wrong.is_empty(),
+            "every text was refused: this proved nothing"
+        );
+        Ok(tally)
     }
 
     /// Returns whether the text was accepted.
@@ -186,17 +206,17 @@ impl Site {
         &self,
         field: &Field,
         form: Form,
-        stage: &Stage,
+        setup: &Setup,
         text: &str,
-        asker: &mut Asker,
+        client: &mut CheckedClient,
     ) -> anyhow::Result<bool> {
-        let _is_open = &stage.visitor;
-        let request = self.request(field, &stage.target, text).context("no body has a place for it")?;
-        let answer = asker.ask(&request).await?;
-        if answer.status >= 300 {
+        let _is_open = &setup.visitor;
+        let request = self.request(field, &setup.target, text).context("no sample body has the field")?;
+        let response = client.call(&request).await?;
+        if response.status >= 300 {
             return Ok(false);
         }
-        ensure!(form != Form::Closed, "it has a closed form, and this was taken: {}", answer.text());
+        ensure!(form != Form::Closed, "the field is restricted, but the text was accepted: {}", response.text());
         if form == Form::Named {
             return Ok(true);
         }
@@ -205,36 +225,40 @@ impl Site {
             .iter()
             .any(|of| field.name().starts_with(of))
         {
-            let page = answer.text();
-            ensure!(!(page.starts_with("<!doctype") && page.contains("alert(")), "it is in the page");
+            let page = response.text();
+            ensure!(!(page.starts_with("<!doctype") && page.contains("alert(")), "the page contains the script");
             return Ok(true);
         }
-        let told = body_of(&answer)?;
+        let body = body_of(&response)?;
         if form == Form::Secret {
-            ensure!(!holds(&told, text), "it is told");
+            ensure!(!contains_text(&body, text), "the response reveals the secret");
         } else if field.name() == "conversations_upload query name" {
-            is_name_of_a_file(told["name"].as_str().context("no name")?)?;
-        } else if matches!(field.place, Place::Path(_) | Place::Body(_)) && field.method != "DELETE" {
-            let read = match reads(&field.operation, &stage.target) {
+            check_file_name(body["name"].as_str().context("no name")?)?;
+        } else if matches!(field.location, Location::Path(_) | Location::Body(_)) && field.method != "DELETE" {
+            let read = match read_back_path(&field.operation, &setup.target) {
                 Some(path) => {
                     let (method, token) = ("GET".to_owned(), self.owner.clone());
-                    asker.json(&Request { method, path, token, ..Request::default() }).await?
+                    client.json(&Request { method, path, token, ..Request::default() }).await?
                 }
-                None => told,
+                None => body,
             };
-            ensure!(holds(&read, &kept(field, text)), "it is not kept as it was written: {:.2000}", read.to_string());
+            ensure!(
+                contains_text(&read, &stored_form(field, text)),
+                "the text was not stored unchanged: {:.2000}",
+                read.to_string()
+            );
         }
         if field.name() == "conversations_answer body text" {
-            self.check_markdown(&stage.target.session, asker).await?;
+            self.check_markdown(&setup.target.session, client).await?;
         }
         Ok(true)
     }
 
     /// Checks that a bot's answer adds only the tags of the Markdown subset to a transcript.
-    async fn check_markdown(&self, session: &str, asker: &mut Asker) -> anyhow::Result<()> {
+    async fn check_markdown(&self, session: &str, client: &mut CheckedClient) -> anyhow::Result<()> {
         let (path, token) = (format!("/v1/conversations/{session}/transcript"), self.owner.clone());
-        let page = asker.ask(&Request { method: "GET".into(), path, token, ..Request::default() }).await?.text();
-        let tags = shape::of_page(&page)?;
+        let page = client.call(&Request { method: "GET".into(), path, token, ..Request::default() }).await?.text();
+        let tags = shape::tags_of(&page)?;
         let start = tags.iter().rposition(|tag| tag == "div dir").context("the answer is not in the transcript")?;
         for tag in tags[start + 1..].iter().take_while(|tag| *tag != "/div") {
             let name = tag.trim_start_matches('/').split(' ').next().unwrap_or_default();
@@ -244,23 +268,23 @@ impl Site {
     }
 
     /// Tests the fields of the operations that need bots, or else of all others.
-    async fn try_all(&self, of_bots: bool) -> anyhow::Result<()> {
+    async fn try_all(&self, for_bots: bool) -> anyhow::Result<()> {
         let document = Request { method: "GET".into(), path: "/v1/openapi.json".into(), ..Request::default() };
-        let document = Asker::new(self.addr()).json(&document).await?;
+        let document = CheckedClient::new(self.addr()).json(&document).await?;
         let is_guarded = |field: &Field| !OPEN.contains(&field.operation.as_str());
-        let all: Vec<Field> = of_document(&document).into_iter().filter(is_guarded).collect();
+        let all: Vec<Field> = text_fields(&document).into_iter().filter(is_guarded).collect();
         ensure!(all.len() > 150, "the document was not read: {}", all.len());
         let unknown: Vec<String> = all
             .iter()
             .filter(|field| form(field).is_none() || self.request(field, &Target::default(), "x").is_none())
             .map(Field::name)
             .collect();
-        ensure!(unknown.is_empty(), "say in `operations` how these are exercised: {unknown:#?}");
+        ensure!(unknown.is_empty(), "add these fields to `operations`: {unknown:#?}");
         // All operations have the same header, so it is tested with one of them.
         let fields = all
             .into_iter()
-            .filter(|field| is_of_bots(&field.operation) == of_bots)
-            .filter(|field| !matches!(field.place, Place::Header(_)) || field.operation == "conversations_send");
+            .filter(|field| needs_bots(&field.operation) == for_bots)
+            .filter(|field| !matches!(field.location, Location::Header(_)) || field.operation == "conversations_send");
         let mut lanes: BTreeMap<String, Vec<Field>> = BTreeMap::new();
         for field in fields {
             lanes.entry(lane(&field.operation).to_owned()).or_default().push(field);
@@ -268,33 +292,33 @@ impl Site {
         let run = |fields: Vec<Field>| async move {
             let mut done = Vec::new();
             for field in fields {
-                let tried = self.try_field(&field).await.with_context(|| field.name());
-                done.push((field.name(), tried));
+                let tally = self.try_field(&field).await.with_context(|| field.name());
+                done.push((field.name(), tally));
             }
             done
         };
-        let done: Vec<(String, anyhow::Result<Tried>)> = futures_util::stream::iter(lanes.into_values().map(run))
-            .buffer_unordered(AT_ONCE)
+        let done: Vec<(String, anyhow::Result<Tally>)> = futures_util::stream::iter(lanes.into_values().map(run))
+            .buffer_unordered(CONCURRENCY)
             .flat_map(futures_util::stream::iter)
             .collect()
             .await;
-        judge(done, "the API")
+        summarize(done, "the API")
     }
 }
 
 /// The JSON of a response, or the list of its server-sent events.
-fn body_of(answer: &Answer) -> anyhow::Result<Value> {
-    if chaos_tests::http::header(&answer.head, "content-type") != Some("text/event-stream") {
-        return if answer.body.is_empty() { Ok(Value::Null) } else { json_of(answer) };
+fn body_of(response: &Answer) -> anyhow::Result<Value> {
+    if chaos_tests::http::header(&response.head, "content-type") != Some("text/event-stream") {
+        return if response.body.is_empty() { Ok(Value::Null) } else { json_of(response) };
     }
     let event = |text: &str| -> anyhow::Result<Value> {
         Ok(serde_json::from_str(text.strip_prefix("data: ").context("an event has no data")?)?)
     };
-    answer.text().split_terminator("\n\n").map(event).collect()
+    response.text().split_terminator("\n\n").map(event).collect()
 }
 
 /// Checks a file's name by the rules of docs/reference/attachments.md.
-fn is_name_of_a_file(name: &str) -> anyhow::Result<()> {
+fn check_file_name(name: &str) -> anyhow::Result<()> {
     let is_hidden =
         |c: char| c.is_control() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{feff}');
     ensure!(!name.is_empty() && name.len() <= 255 && name != "." && name != "..", "{name:?}");
@@ -302,7 +326,7 @@ fn is_name_of_a_file(name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the files beside a node's data directory and at its top.
+/// Returns the files next to a node's data directory and at its top level.
 fn files(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
     let mut found = BTreeSet::new();
     for dir in [cluster.dir(), &cluster.node(1).data_dir] {
@@ -314,18 +338,18 @@ fn files(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_text_of_the_api_is_kept_as_it_was_written_or_refused() -> anyhow::Result<()> {
+async fn every_api_text_is_stored_unchanged_or_refused() -> anyhow::Result<()> {
     let site = Site::start(&[]).await?;
     let before = files(&site.cluster)?;
     site.try_all(false).await?;
-    hooks_reach_nothing(&site).await?;
+    check_webhooks_blocked(&site).await?;
     let after: Vec<String> = files(&site.cluster)?.difference(&before).cloned().collect();
-    ensure!(after.is_empty(), "somebody wrote {after:?}");
+    ensure!(after.is_empty(), "a request created {after:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::Result<()> {
+async fn every_bot_text_is_stored_unchanged_or_refused() -> anyhow::Result<()> {
     let site = Site::start(&["--webhook-allow", "127.0.0.0/8"]).await?;
     let module = crate::bots::plugins::module("i64.const 0", &[])?;
     for name in ["main", "vault"] {
@@ -339,7 +363,7 @@ async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::R
         ("/v1/channel-accounts/app", channels::api_account(&site.llm.url())),
         ("/v1/channel-accounts/support", json!({ "platform": "email", "fields": { "address": "help@shop.example" } })),
     ] {
-        done_by_any(&site.cluster, &site.owner, "PUT", path, Some(body)).await?;
+        call_ok(&site.cluster, &site.owner, "PUT", path, Some(body)).await?;
     }
     let before = files(&site.cluster)?;
     site.try_all(true).await?;
@@ -347,37 +371,38 @@ async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::R
     Ok(())
 }
 
-/// Returns the lane of an operation. Operations of one lane run one after the other, because one may remove what another one creates.
+/// Returns the lane of an operation. The operations of a lane run one after another, because one may remove what
+/// another creates.
 fn lane(operation: &str) -> &str {
     let (what, _) = operation.split_once('_').unwrap_or((operation, ""));
     if what == "conversations" { operation } else { what }
 }
 
-/// Checks that webhooks with an accepted address on this machine are tried, and never reach its listener.
-async fn hooks_reach_nothing(site: &Site) -> anyhow::Result<()> {
-    let mut asker = Asker::new(site.addr());
+/// Checks that webhooks with an accepted local address are attempted, and never reach the listener.
+async fn check_webhooks_blocked(site: &Site) -> anyhow::Result<()> {
+    let mut client = CheckedClient::new(site.addr());
     let get = |path: String| Request { method: "GET".into(), path, token: site.owner.clone(), ..Request::default() };
-    let hooks = asker.json(&get("/v1/webhooks".into())).await?;
+    let hooks = client.json(&get("/v1/webhooks".into())).await?;
     let new = http::create_visitor(site.addr(), SITE).await?;
     let mut socket = Socket::hello(site.addr(), &new.token, None).await?;
     let hello = json!({ "id": 2, "send": { "session": new.session.to_string(), "cid": "c", "text": "hello" } });
     socket.ask(&hello, SOON, &mut Vec::new()).await?;
-    let mut tried = 0;
+    let mut attempted = 0;
     for hook in hooks["webhooks"].as_array().context("no list")? {
         let (name, url) = (hook["name"].as_str().context("no name")?, hook["url"].as_str().context("no url")?);
         if !url.contains(&site.listener.address.port().to_string()) {
             continue;
         }
         let path = format!("/v1/webhooks/{}", encoded(name));
-        let failed = wait::until("it is tried, and fails", SOON, async || {
-            let standing = asker.json(&get(path.clone())).await.ok()?;
-            let lags = standing["lags"].as_array()?.iter().any(|lag| lag["tries"].as_u64() > Some(0));
-            (lags || standing["dead"].as_u64() > Some(0)).then_some(())
+        let failed = wait::until("the delivery is attempted and fails", SOON, async || {
+            let status = client.json(&get(path.clone())).await.ok()?;
+            let lags = status["lags"].as_array()?.iter().any(|lag| lag["tries"].as_u64() > Some(0));
+            (lags || status["dead"].as_u64() > Some(0)).then_some(())
         });
         failed.await.with_context(|| url.to_owned())?;
-        tried += 1;
+        attempted += 1;
     }
-    println!("{tried} webhooks were taken under names of this machine, and reached nothing");
-    ensure!(site.listener.connections() == 0, "somebody called within");
+    println!("{attempted} webhooks with local addresses were accepted and reached nothing");
+    ensure!(site.listener.connections() == 0, "a webhook reached the local listener");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tests what deployments rely on: an admin token that is chosen beforehand, and `everdesk health`.
+//! Tests the features that deployments rely on: a preset admin token and `everdesk health`.
 //! Unlike docker/test.sh, they need no container engine.
 
 use anyhow::Context;
@@ -8,17 +8,17 @@ use chaos_tests::http as plain;
 const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_founded_with_a_known_admin_token_opens_with_it_at_every_node() -> anyhow::Result<()> {
+async fn preset_admin_token_works_on_every_node() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let file = dir.path().join("token");
     std::fs::write(&file, format!("{TOKEN}\n"))?;
-    let file = file.to_str().context("a plain path")?;
+    let file = file.to_str().context("the path is not UTF-8")?;
     let cluster = Cluster::start_with(3, &["--admin-token-file", file]).await?;
     for node in cluster.nodes() {
         let status = async |bearer: &str| {
             let header = format!("Bearer {bearer}");
-            let answer = plain::get(&node.admin, "/admin/v1/cluster", &[("authorization", &header)]).await?;
-            anyhow::Ok(answer.status)
+            let response = plain::get(&node.admin, "/admin/v1/cluster", &[("authorization", &header)]).await?;
+            anyhow::Ok(response.status)
         };
         assert_eq!(status(TOKEN).await?, 200, "node {}", node.number);
         assert_eq!(status(&TOKEN[1..]).await?, 401, "node {}", node.number);
@@ -27,7 +27,7 @@ async fn a_cluster_founded_with_a_known_admin_token_opens_with_it_at_every_node(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_health_check_passes_at_a_ready_node_and_fails_at_none() -> anyhow::Result<()> {
+async fn health_check_passes_only_for_a_ready_node() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let check = async |args: &[&str]| {
         let out = tokio::process::Command::new(cluster.binary()).arg("health").args(args).output().await?;
@@ -36,9 +36,9 @@ async fn a_health_check_passes_at_a_ready_node_and_fails_at_none() -> anyhow::Re
     let client = cluster.node(1).client.as_str();
     assert_eq!(check(&["--listen", client]).await?, (Some(0), "ready".to_owned()));
     assert_eq!(check(&["--listen", client, "--live"]).await?, (Some(0), "live".to_owned()));
-    // The peer port listens but serves no clients, so the check must not take it for a ready node.
-    let (code, said) = check(&["--listen", &cluster.node(1).peer, "--within-ms", "500"]).await?;
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.starts_with("error: ") && said.lines().count() == 1, "{said}");
+    // The peer port is open but serves no clients, so the check must not mistake it for a ready node.
+    let (code, output) = check(&["--listen", &cluster.node(1).peer, "--within-ms", "500"]).await?;
+    assert_eq!(code, Some(1), "{output}");
+    assert!(output.starts_with("error: ") && output.lines().count() == 1, "{output}");
     Ok(())
 }

@@ -1,6 +1,6 @@
-//! Tests hostile texts in the routes that are open to visitors, pages and logins.
+//! Tests hostile texts in the public routes for visitors, pages and logins.
 
-use super::asker::{Asker, Request, encoded};
+use super::client::{CheckedClient, Request, encoded};
 use super::*;
 
 /// Longer texts are not put into paths.
@@ -18,8 +18,8 @@ fn second_steps(text: &str) -> [(&'static str, Value); 4] {
     ]
 }
 
-/// Returns a request for each field, with the text in it. `good` is the token of a visitor.
-fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request)> {
+/// Returns a request for each field, with the text in it. `visitor_token` is a valid token.
+fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str, Request)> {
     let get = |path: String, token: &str| Request {
         method: "GET".into(),
         path,
@@ -32,24 +32,18 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
     let mut all = vec![
         ("a site to log in to", post("/v1/agents/login".into(), json!({ "site": text, "name": "x", "password": "x" }))),
         ("a name to log in", post("/v1/agents/login".into(), json!({ "site": SITE, "name": text, "password": "x" }))),
-        ("a token of identity", post(visitors.clone(), json!({ "identity": { "token": text } }))),
-        (
-            "a name of identity",
-            post(visitors.clone(), json!({ "identity": { "hmac": { "user": text, "hash": "0" } } })),
-        ),
-        (
-            "a hash of identity",
-            post(visitors.clone(), json!({ "identity": { "hmac": { "user": "x", "hash": text } } })),
-        ),
+        ("an identity token", post(visitors.clone(), json!({ "identity": { "token": text } }))),
+        ("an identity user", post(visitors.clone(), json!({ "identity": { "hmac": { "user": text, "hash": "0" } } }))),
+        ("an identity hash", post(visitors.clone(), json!({ "identity": { "hmac": { "user": "x", "hash": text } } }))),
         (
             "a link for the first owner",
             post("/v1/setup".into(), json!({ "link": text, "site": "x", "name": "x", "password": "long enough" })),
         ),
-        ("a session of before", post(visitors, json!({ "identity": { "token": "x" }, "was": text }))),
+        ("a previous session", post(visitors, json!({ "identity": { "token": "x" }, "was": text }))),
     ];
     all.extend(second_steps(text).map(|(path, body)| (path, post(path.into(), body))));
     let mut mail = post("/v1/visitors/transcript/mail".into(), json!({ "to": text }));
-    mail.token = good.to_owned();
+    mail.token = visitor_token.to_owned();
     all.push(("an address for a transcript", mail));
     if text.len() > LINE_BYTES_MAX {
         return all;
@@ -65,10 +59,10 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
         ("a site of a callback", post(format!("/v1/channels/{part}"), json!({}))),
         ("a channel of a callback", get(format!("/v1/channels/{SITE}/{part}?echostr={part}"), "")),
         ("a site for visitors", post(format!("/v1/sites/{part}/visitors"), json!({}))),
-        ("a form of a transcript", get(format!("/v1/visitors/transcript?format={part}"), good)),
-        ("a session of an image", get(format!("/v1/images/{part}/0a1b2c3d4e5f60718293a4b5c6d7e8f9"), good)),
-        ("an attachment", get(format!("/v1/files/{session}/{part}"), good)),
-        ("a thumbnail", get(format!("/v1/images/{session}/{part}/thumbnail"), good)),
+        ("a transcript format", get(format!("/v1/visitors/transcript?format={part}"), visitor_token)),
+        ("a session of an image", get(format!("/v1/images/{part}/0a1b2c3d4e5f60718293a4b5c6d7e8f9"), visitor_token)),
+        ("an attachment", get(format!("/v1/files/{session}/{part}"), visitor_token)),
+        ("a thumbnail", get(format!("/v1/images/{session}/{part}/thumbnail"), visitor_token)),
         ("a signature", get(format!("/v1/files/{session}/0a1b2c3d4e5f60718293a4b5c6d7e8f9?until=1&sign={part}"), "")),
         (
             "a time of a signature",
@@ -89,20 +83,19 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
 }
 
 #[tokio::test]
-async fn texts_in_routes_of_visitors_and_pages_are_refused_and_named_files_are_kept_by_a_plain_name()
--> anyhow::Result<()> {
+async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let new = http::create_visitor(&cluster.node(1).client, SITE).await?;
-    let (session, mut asker) = (new.session.to_string(), Asker::new(&cluster.node(1).client));
+    let (session, mut client) = (new.session.to_string(), CheckedClient::new(&cluster.node(1).client));
     let (mut wrong, mut cases, mut fields, mut usual_page) = (Vec::new(), 0, 0, None);
     for text in corpus::texts() {
         let all = requests(&text, &session, &new.token);
         fields = fields.max(all.len() + 2);
         for (what, request) in all {
             cases += 1;
-            match asker.ask(&request).await {
-                Ok(answer) if (400..500).contains(&answer.status) => {}
-                Ok(answer) => wrong.push(format!("{what} {text:.60?}: {}", answer.status)),
+            match client.call(&request).await {
+                Ok(response) if (400..500).contains(&response.status) => {}
+                Ok(response) => wrong.push(format!("{what} {text:.60?}: {}", response.status)),
                 Err(error) => wrong.push(format!("{what} {text:.60?}: {error:#}")),
             }
         }
@@ -110,39 +103,40 @@ async fn texts_in_routes_of_visitors_and_pages_are_refused_and_named_files_are_k
             continue;
         }
         cases += 2;
-        // The page only has a button. Whether the address is valid is checked when somebody clicks it.
+        // The page only has a button. The link is validated when the button is clicked.
         let (method, path) = ("GET".to_owned(), format!("/v1/unsubscribe/{0}?key={0}", encoded(&text)));
-        let page = asker.ask(&Request { method, path, ..Request::default() }).await?;
+        let page = client.call(&Request { method, path, ..Request::default() }).await?;
         let usual = usual_page.get_or_insert_with(|| page.body.clone());
         if page.status != 200 || page.body != *usual {
             wrong.push(format!("the page to unsubscribe {text:.60?}: {}", page.text()));
         }
-        // There are not more files than a session accepts in a day.
+        // The number of uploads stays within a session's daily limit.
         let (method, path) = ("POST".to_owned(), format!("/v1/attachments?name={}", encoded(&text)));
         let upload =
             Request { method, path, token: new.token.clone(), file: Some(b"a text".to_vec()), ..Request::default() };
-        let told = asker.json(&upload).await?;
-        let name = told["name"].as_str().context("no name")?;
+        let file = client.json(&upload).await?;
+        let name = file["name"].as_str().context("no name")?;
         let is_plain =
             !name.is_empty() && name.len() <= 255 && !name.contains(['/', '\\']) && !name.contains(char::is_control);
         if !is_plain {
             wrong.push(format!("the name of a file {text:.60?}: {name:?}"));
         }
-        // The file's name in the header by which a browser saves it.
-        let url = told["url"].as_str().context("no url")?.to_owned();
-        let saved = asker.ask(&Request { method: "GET".into(), path: url, ..Request::default() }).await?;
-        let how = chaos_tests::http::header(&saved.head, "content-disposition").unwrap_or_default().to_owned();
-        let parts =
-            how.strip_prefix("attachment; filename=\"").and_then(|rest| rest.split_once("\"; filename*=UTF-8''"));
-        let is_right = parts.is_some_and(|(plain, encoded)| {
+        // Check the file's name in the `Content-Disposition` header.
+        let url = file["url"].as_str().context("no url")?.to_owned();
+        let saved = client.call(&Request { method: "GET".into(), path: url, ..Request::default() }).await?;
+        let disposition = chaos_tests::http::header(&saved.head, "content-disposition").unwrap_or_default().to_owned();
+        let parts = disposition
+            .strip_prefix("attachment; filename=\"")
+            .and_then(|rest| rest.split_once("\"; filename*=UTF-8''"));
+        let is_safe = parts.is_some_and(|(plain, encoded)| {
             let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | ' ' | '%');
             plain.chars().chain(encoded.chars()).all(is_plain) && !plain.contains('%')
         });
-        if !is_right || saved.body != b"a text" {
-            wrong.push(format!("the header of a file {text:.60?}: {how}"));
+        if !is_safe || saved.body != b"a text" {
+            wrong.push(format!("the header of a file {text:.60?}: {disposition}"));
         }
     }
-    println!("{fields} fields beside the document, {cases} cases");
+    println!("{fields} fields of public routes, {cases} cases");
     ensure!(wrong.is_empty(), "{} of {cases}: {wrong:#?}", wrong.len());
     Ok(())
 }

@@ -1,0 +1,78 @@
+//! Tests the queue position and expected wait that a visitor receives as the queue moves. The estimate itself is tested
+//! in the `chat` crate.
+//! Invariant: the last position that a visitor received is their current position.
+
+use super::*;
+use chaos_tests::person::Told;
+use proto::client::Place;
+
+/// Waits until the last position that a visitor received is `position`, with or without an expected wait.
+async fn wait_for_position(visitor: &Person, position: u64, is_known: bool) -> anyhow::Result<Place> {
+    let newest = |received: &Told| {
+        received
+            .places
+            .last()
+            .filter(|place| place.position == position && place.wait_ms.is_some() == is_known)
+            .cloned()
+    };
+    visitor.wait(&format!("position {position}, wait known: {is_known}"), newest).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(3).await?;
+    let agents = connect_agents(&cluster, ["ann"]).await?;
+    let (agent, ann) = &agents[0];
+    set_seat(&cluster, *agent, 1, &[]).await?;
+    let mut visitors = Vec::new();
+    for at in 0..5 {
+        let (new, visitor) = Person::visitor(&cluster, at).await?;
+        visitor.client.send(new.session, "hello").await?;
+        if at == 0 {
+            visitor.wait("the first visitor is assigned", |received| received.holder(new.session)).await?;
+        } else {
+            // Nobody has been served from the queue yet, so the expected wait is not known.
+            wait_for_position(&visitor, at as u64, false).await?;
+        }
+        visitors.push((new.session, visitor));
+    }
+    // The next visitor is served, and the others move up. The second of them expects to wait twice as long as the
+    // first.
+    let serve = async |ended: usize| {
+        ann.client.close(visitors[ended].0).await?;
+        let next = &visitors[ended + 1];
+        let holder = next.1.wait("the next visitor is assigned", |received| received.holder(next.0)).await?;
+        ensure!(holder == *agent, "{holder}");
+        ann.wait("ann receives the assignment", |received| (received.holder(next.0) == Some(*agent)).then_some(()))
+            .await
+    };
+    serve(0).await?;
+    let mut waits = Vec::new();
+    for (position, at) in (1..).zip(2..5) {
+        waits.push(wait_for_position(&visitors[at].1, position, true).await?.wait_ms.context("no expected wait")?);
+    }
+    ensure!(waits[0] > 0 && waits == [waits[0], 2 * waits[0], 3 * waits[0]], "{waits:?}");
+
+    // The result does not depend on which node leads the desk or has the visitor's socket.
+    let victim = leader(&cluster, DESK).await?;
+    cluster.kill(victim);
+    serve(1).await?;
+    let (third, fourth) =
+        (wait_for_position(&visitors[3].1, 1, true).await?, wait_for_position(&visitors[4].1, 2, true).await?);
+    ensure!(fourth.wait_ms == third.wait_ms.map(|wait| 2 * wait), "{third:?} {fourth:?}");
+    cluster.restart(&[victim]).await?;
+    // When a visitor gives up, those behind them move up.
+    visitors[3].1.client.close(visitors[3].0).await?;
+    wait_for_position(&visitors[4].1, 1, true).await?;
+    ann.client.close(visitors[2].0).await?;
+    visitors[4].1.wait("the last visitor is assigned", |received| received.holder(visitors[4].0)).await?;
+    let positions: Vec<u64> = visitors[4].1.told.lock().places.iter().map(|place| place.position).collect();
+    ensure!(positions.is_sorted_by(|one, next| one >= next) && positions.first() == Some(&4), "{positions:?}");
+    let served = visitors[0].1.told.lock().places.clone();
+    ensure!(
+        served.iter().all(|place| place.position == 0),
+        "a visitor who was assigned at once got a queue position: {served:?}"
+    );
+    visitors[4].1.client.close(visitors[4].0).await?;
+    wait_until_idle(&cluster).await
+}
