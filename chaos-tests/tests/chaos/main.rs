@@ -28,7 +28,7 @@ fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
     for kind in KINDS {
         match kind.possible(&abilities) {
             Ok(()) => possible.push(kind),
-            Err(why) => println!("SKIPPED {}: {why}", kind.name()),
+            Err(reason) => println!("SKIPPED {}: {reason}", kind.name()),
         }
     }
     let dir = tempfile::tempdir()?;
@@ -50,6 +50,6 @@ fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
         // The report and the history are kept, so that the cause can be found.
         println!("kept: {}", dir.keep().display());
     }
-    ensure!(ended == Ended::Passed, "the run ended as {ended:?}; its summary stands above");
+    ensure!(ended == Ended::Passed, "the run ended as {ended:?}; see the summary above");
     Ok(())
 }

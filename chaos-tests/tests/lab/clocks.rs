@@ -8,7 +8,7 @@ use chaos_tests::lab::clock::NodeClock;
 use chaos_tests::lab::net::Network;
 
 use crate::rig::{Rig, binary, pause, until};
-use crate::{alone, is_skipped};
+use crate::{exclusive, is_skipped};
 
 const ACK_WITHIN: Duration = Duration::from_secs(30);
 const HOUR_MS: i64 = 3_600_000;
@@ -19,7 +19,7 @@ fn now_ms() -> anyhow::Result<i64> {
 
 #[test]
 fn a_node_whose_clock_jumps_keeps_serving() -> anyhow::Result<()> {
-    let _alone = alone();
+    let _guard = exclusive();
     if is_skipped(&[Network::available(), NodeClock::available(), binary().map(drop)]) {
         return Ok(());
     }
@@ -27,38 +27,39 @@ fn a_node_whose_clock_jumps_keeps_serving() -> anyhow::Result<()> {
     let clock = Arc::new(NodeClock::new(rig.dir.path(), "1", 0)?);
     rig.node(1).prefix = clock.vars().prefix();
     rig.start_all()?;
-    println!("whole, with node 1 under a clock of its own; leaders {:?}", rig.leaders(1)?);
-    let mut told = 0;
+    println!("cluster is up, and node 1 has its own clock; leaders {:?}", rig.leaders(1)?);
+    let mut followed = 0;
     for jump_ms in [0, 100, -100, HOUR_MS, 0, -HOUR_MS, 0] {
         clock.set(jump_ms)?;
         let mut seen = Vec::new();
         for _ in 0..8 {
-            seen.push(rig.say(&[1], ACK_WITHIN)?.ts_ms - now_ms()?);
+            seen.push(rig.send_message(&[1], ACK_WITHIN)?.ts_ms - now_ms()?);
         }
         let logged = last_logged(&rig.log_tail(1));
         println!("clock of node 1 off by {jump_ms} ms: messages are off by {seen:?} ms; last log line {logged}");
-        // A message gets its time from the leader of its shard. Node 1 leads every shard at first, but some move to other nodes.
+        // A message gets its timestamp from the leader of its shard. Node 1 leads every shard at first, but some move
+        // to other nodes.
         let moved = seen.iter().filter(|seen| (**seen - jump_ms).abs() < 1_000).count();
-        told += usize::from(moved > 0);
-        ensure!(rig.ended(1).is_none() && rig.is_ready(1), "node 1 does not serve:\n{}", rig.log_tail(1));
+        followed += usize::from(moved > 0);
+        ensure!(rig.exit_status(1).is_none() && rig.is_ready(1), "node 1 does not serve:\n{}", rig.log_tail(1));
     }
-    ensure!(told >= 4, "the time of messages followed only {told} jumps");
+    ensure!(followed >= 4, "the time of messages followed only {followed} jumps");
     let strobing = clock.strobe(HOUR_MS, Duration::from_millis(200))?;
     for _ in 0..5 {
-        rig.say(&[1], ACK_WITHIN)?;
+        rig.send_message(&[1], ACK_WITHIN)?;
     }
     pause(Duration::from_secs(1));
     println!("{} jumps; ready {:?}", strobing.stop()?, rig.ready_status(1));
-    rig.wait_whole()?;
-    rig.say(&[1, 2, 3], ACK_WITHIN).map(drop)
+    rig.wait_replicated()?;
+    rig.send_message(&[1, 2, 3], ACK_WITHIN).map(drop)
 }
 
-/// For the start of three nodes and the first comparison.
-const TOLD_WITHIN: Duration = Duration::from_secs(30);
+/// The time allowed for three nodes to start and compare their clocks.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
-fn a_clock_that_is_hours_ahead_is_told_at_every_node() -> anyhow::Result<()> {
-    let _alone = alone();
+fn clock_that_is_hours_ahead_is_reported_on_every_node() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&[Network::available(), NodeClock::available(), binary().map(drop)]) {
         return Ok(());
     }
@@ -67,12 +68,12 @@ fn a_clock_that_is_hours_ahead_is_told_at_every_node() -> anyhow::Result<()> {
     let clock = NodeClock::new(rig.dir.path(), "3", 3 * HOUR_MS + HOUR_MS / 2)?;
     rig.node(3).prefix = clock.vars().prefix();
     rig.start_all()?;
-    let told = |number: u64| {
+    let clock_warning = |number: u64| {
         let status = rig.command(number, &["status"]).ok()?;
         status.lines().find(|line| line.contains("n3") && line.contains("clock")).map(str::to_owned)
     };
     for number in 1..=3 {
-        let line = until(&format!("node {number} tells it"), TOLD_WITHIN, || told(number))?;
+        let line = until(&format!("node {number} reports the offset"), REPORT_TIMEOUT, || clock_warning(number))?;
         println!("node {number}: {line}");
         ensure!(line.contains("3h"), "{line}");
     }

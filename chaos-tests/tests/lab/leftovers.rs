@@ -1,4 +1,4 @@
-//! Tests that `owner::sweep` removes what a killed lab left behind, and nothing that a living lab uses.
+//! Tests that `owner::sweep` removes the leftovers of a killed lab, and nothing that a running lab uses.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -11,7 +11,7 @@ use chaos_tests::lab::net::{End, Network};
 use chaos_tests::lab::{owner, shapes};
 
 use crate::rig::until;
-use crate::{alone, is_skipped};
+use crate::{exclusive, is_skipped};
 
 const CHILD: &str = "LAB_TEST_LEAVE_EVERYTHING";
 
@@ -36,13 +36,13 @@ fn devices() -> anyhow::Result<usize> {
     Ok(String::from_utf8_lossy(&out.stdout).lines().filter(|line| line.contains(": edlab")).count())
 }
 
-fn has_ended(pid: &str) -> bool {
+fn has_exited(pid: &str) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-    // A zombie has ended too: its new parent may not have reaped it yet.
+    // A zombie has exited too, but its new parent may not have reaped it yet.
     status.is_empty() || status.contains("State:\tZ")
 }
 
-/// Not a test of its own: this is the process that the next test starts and kills.
+/// This is not a real test, but the process that the next test starts and kills.
 #[test]
 fn leave_everything() -> anyhow::Result<()> {
     if std::env::var_os(CHILD).is_none() {
@@ -54,7 +54,7 @@ fn leave_everything() -> anyhow::Result<()> {
     let _small = SmallDisk::new(8)?;
     let _delaying = network.delay(&shapes::all_links(&[1, 2]), Delay::fixed(Duration::from_millis(5)))?;
     let prefix = network.exec_in(End::Node(1));
-    // This process outlives its parent, as nothing ends it.
+    // This process outlives its parent, because nothing kills it.
     let stray = Command::new(&prefix[0]).args(&prefix[1..]).args(["sleep", "300"]).spawn()?;
     println!("stray {}", stray.id());
     std::thread::park();
@@ -62,8 +62,8 @@ fn leave_everything() -> anyhow::Result<()> {
 }
 
 #[test]
-fn what_a_killed_lab_left_is_swept_and_what_lives_is_not() -> anyhow::Result<()> {
-    let _alone = alone();
+fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&[Network::can_delay(), PowerDisk::available()]) {
         return Ok(());
     }
@@ -76,19 +76,21 @@ fn what_a_killed_lab_left_is_swept_and_what_lives_is_not() -> anyhow::Result<()>
         .spawn()?;
     let pid = child.id();
     let mut lines = BufReader::new(child.stdout.take().context("piped")?).lines().map_while(Result::ok);
-    let stray = lines.find_map(|line| Some(line.split_once("stray ")?.1.trim().to_owned())).context("it failed")?;
+    let stray = lines
+        .find_map(|line| Some(line.split_once("stray ")?.1.trim().to_owned()))
+        .context("the child process failed")?;
     owner::sweep();
-    let living = traces(pid)?;
-    ensure!(living.len() >= 8, "what a living lab has was swept: {living:?}");
+    let resources = traces(pid)?;
+    ensure!(resources.len() >= 8, "a running lab was swept: {resources:?}");
     child.kill()?;
     child.wait()?;
-    let begun = Instant::now();
+    let start = Instant::now();
     owner::sweep();
-    let took = begun.elapsed();
-    println!("{} things of a killed lab swept in {took:?}", living.len());
+    let took = start.elapsed();
+    println!("{} resources of a killed lab swept in {took:?}", resources.len());
     until("nothing is left", Duration::from_secs(5), || traces(pid).ok()?.is_empty().then_some(()))
         .with_context(|| format!("left: {:?}", traces(pid)))?;
-    until("the stray process has ended", Duration::from_secs(5), || has_ended(&stray).then_some(()))?;
+    until("the stray process has exited", Duration::from_secs(5), || has_exited(&stray).then_some(()))?;
     ensure!(devices()? <= before, "its device is left");
     let own_pid = std::process::id();
     ensure!(!traces(own_pid)?.is_empty(), "our own network was swept");

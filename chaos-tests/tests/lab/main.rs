@@ -1,4 +1,5 @@
-//! Tests that the lab's faults take effect on real nodes. Invariant: one test runs at a time, and it leaves nothing behind.
+//! Tests that the lab's faults take effect on real nodes. Invariant: one test runs at a time, and it leaves nothing
+//! behind.
 
 mod rig;
 
@@ -14,8 +15,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// Two clusters at once would slow each other down on two cores.
-fn alone() -> MutexGuard<'static, ()> {
+/// Serializes the tests, because two clusters at once would slow each other down on two cores.
+fn exclusive() -> MutexGuard<'static, ()> {
     ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

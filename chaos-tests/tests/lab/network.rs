@@ -9,7 +9,7 @@ use chaos_tests::lab::net::{CLIENT_PORT, End, Network};
 use chaos_tests::lab::shapes;
 
 use crate::rig::{Rig, binary, connect_time, pause, until};
-use crate::{alone, is_skipped};
+use crate::{exclusive, is_skipped};
 
 const ACK_WITHIN: Duration = Duration::from_secs(30);
 
@@ -18,76 +18,79 @@ fn needs() -> [Result<(), String>; 2] {
 }
 
 #[test]
-fn two_networks_at_once_have_their_own_subnets_and_leave_nothing() -> anyhow::Result<()> {
-    let _alone = alone();
+fn two_networks_have_separate_subnets_and_leave_nothing() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&[Network::available()]) {
         return Ok(());
     }
-    let begun = Instant::now();
+    let start = Instant::now();
     let (one, two) = (Network::new(5)?, Network::new(3)?);
-    let made = begun.elapsed();
+    let setup_time = start.elapsed();
     ensure!(one.address(End::Node(1)) != two.address(End::Node(1)), "both have {}", one.address(End::Node(1)));
-    // Nothing listens there. The refusal shows that the packet arrived and that the answer came back.
-    let begun = Instant::now();
+    // Nothing listens there. The refusal shows that the packet arrived and that the reply came back.
+    let start = Instant::now();
     let refused = std::net::TcpStream::connect(one.host_port(5, CLIENT_PORT));
     let is_refused = refused.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionRefused);
     ensure!(is_refused, "node 5 of the first network is not reached");
-    println!("networks of 5 and 3 nodes made in {made:?}; first packet and answer in {:?}", begun.elapsed());
-    let begun = Instant::now();
+    println!("networks of 5 and 3 nodes created in {setup_time:?}; first round trip in {:?}", start.elapsed());
+    let start = Instant::now();
     drop((one, two));
-    println!("both removed in {:?}", begun.elapsed());
+    println!("both removed in {:?}", start.elapsed());
     Ok(())
 }
 
 #[test]
 fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
-    let _alone = alone();
+    let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
-    let begun = Instant::now();
+    let start = Instant::now();
     let rig = Rig::started(3)?;
-    println!("3 nodes in namespaces whole in {:?}", begun.elapsed());
+    println!("3 nodes in namespaces replicated in {:?}", start.elapsed());
     let nodes = rig.network.numbers();
     let before = rig.leaders(1)?;
     let victim = before[1].unwrap_or(1);
     let other = if victim == 1 { 2 } else { 1 };
-    let (pairs, begun) = (shapes::leader_minority(victim, &nodes), Instant::now());
+    let (pairs, start) = (shapes::leader_minority(victim, &nodes), Instant::now());
     rig.network.set_cuts(&pairs)?;
-    println!("cut in {:?}: n{victim} leads g1; leaders {before:?}", begun.elapsed());
+    println!("cut in {:?}: n{victim} leads g1; leaders {before:?}", start.elapsed());
     until("the others lead every group", Duration::from_secs(30), || {
         let now = rig.leaders(other).ok()?;
         now.iter().all(|leader| leader.is_some_and(|leader| leader != victim)).then_some(())
     })?;
-    println!("other leaders of all groups after {:?}", begun.elapsed());
+    println!("other leaders of all groups after {:?}", start.elapsed());
     let others: Vec<u64> = nodes.iter().copied().filter(|&node| node != victim).collect();
-    println!("without n{victim}: {:?}", rig.say(&others, ACK_WITHIN)?);
-    // A client that tries the isolated node first, and knows another one.
-    let asked = Instant::now();
-    let found = rig.say(&[victim, other], Duration::from_secs(60)).map(|acked| acked.took);
-    println!("a client of n{victim}, then n{other}, after {:?}: {found:?}", asked.elapsed());
-    let says = until("it says so", Duration::from_secs(10), || (rig.ready_status(victim) == Some(503)).then_some(()));
-    let served = rig.say(&[victim], Duration::from_secs(8)).map(|acked| acked.took);
-    match (says, served) {
+    println!("without n{victim}: {:?}", rig.send_message(&others, ACK_WITHIN)?);
+    // This client tries the isolated node first, and knows another one.
+    let sent_at = Instant::now();
+    let found = rig.send_message(&[victim, other], Duration::from_secs(60)).map(|acked| acked.took);
+    println!("a client of n{victim}, then n{other}, after {:?}: {found:?}", sent_at.elapsed());
+    let unready = until("the isolated node reports that it is not ready", Duration::from_secs(10), || {
+        (rig.ready_status(victim) == Some(503)).then_some(())
+    });
+    let served = rig.send_message(&[victim], Duration::from_secs(8)).map(|acked| acked.took);
+    match (unready, served) {
         (Err(_), Err(error)) => println!("FOUND: n{victim} is cut off and answers 200 to /health/ready, and {error:#}"),
-        (says, served) => println!("n{victim}, cut off: says so {says:?}, serves {served:?}"),
+        (unready, served) => println!("n{victim}, cut off: unready {unready:?}, serves {served:?}"),
     }
-    let begun = Instant::now();
+    let start = Instant::now();
     rig.network.heal_all()?;
-    let healed = begun.elapsed();
+    let healed = start.elapsed();
     until("all are ready", Duration::from_secs(60), || nodes.iter().all(|&node| rig.is_ready(node)).then_some(()))?;
-    println!("healed in {healed:?}; all ready after {:?}", begun.elapsed());
-    rig.wait_whole()?;
-    println!("whole after {:?}; {:?}", begun.elapsed(), rig.network.dropped()?);
+    println!("healed in {healed:?}; all ready after {:?}", start.elapsed());
+    rig.wait_replicated()?;
+    println!("replicated after {:?}; {:?}", start.elapsed(), rig.network.dropped()?);
     ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
-    rig.say(&[victim], ACK_WITHIN)?;
+    rig.send_message(&[victim], ACK_WITHIN)?;
     Ok(())
 }
 
-/// One node reaches all others, and the others reach only that node, so that nobody else can have a quorum. The old leader still sends it heartbeats.
+/// One node reaches all others, and the others reach only that node, so no other node can have a quorum. The old leader
+/// still sends it heartbeats.
 #[test]
-fn a_leader_without_a_quorum_gives_way_to_the_only_node_that_has_one() -> anyhow::Result<()> {
-    let _alone = alone();
+fn leader_without_a_quorum_yields_to_the_only_node_with_one() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
@@ -97,20 +100,20 @@ fn a_leader_without_a_quorum_gives_way_to_the_only_node_that_has_one() -> anyhow
     let hub = if leader == 1 { 2 } else { 1 };
     let spokes: Vec<u64> = nodes.iter().copied().filter(|&node| node != hub).collect();
     rig.network.set_cuts(&shapes::all_links(&spokes))?;
-    let begun = Instant::now();
+    let start = Instant::now();
     until("the node in the middle leads meta", Duration::from_secs(20), || {
         (rig.leaders(hub).ok()?.first() == Some(&Some(hub))).then_some(())
     })?;
-    println!("n{hub} leads meta in place of n{leader} after {:?}", begun.elapsed());
+    println!("n{hub} leads meta in place of n{leader} after {:?}", start.elapsed());
     rig.network.heal_all()?;
-    rig.wait_whole()?;
+    rig.wait_replicated()?;
     ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
-    rig.say(&nodes, ACK_WITHIN).map(drop)
+    rig.send_message(&nodes, ACK_WITHIN).map(drop)
 }
 
 #[test]
-fn every_shape_of_a_cut_heals() -> anyhow::Result<()> {
-    let _alone = alone();
+fn cluster_recovers_from_every_partition_shape() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
@@ -131,92 +134,93 @@ fn every_shape_of_a_cut_heals() -> anyhow::Result<()> {
         pause(Duration::from_secs(2));
         let ready: Vec<Option<u16>> = nodes.iter().map(|&node| rig.ready_status(node)).collect();
         let administered = nodes.iter().filter(|&&node| rig.leaders(node).is_ok()).count();
-        let served = rig.say(&nodes, Duration::from_secs(8)).map(|acked| acked.took);
+        let served = rig.send_message(&nodes, Duration::from_secs(8)).map(|acked| acked.took);
         rig.network.heal_all()?;
-        let begun = Instant::now();
-        rig.wait_whole()?;
+        let start = Instant::now();
+        rig.wait_replicated()?;
         until("all ready", ACK_WITHIN, || nodes.iter().all(|&node| rig.is_ready(node)).then_some(()))?;
-        let healed = begun.elapsed();
+        let healed = start.elapsed();
         let dropped = rig.network.dropped()?.by_cuts - before;
-        println!("{name}: ready {ready:?}, message {served:?}, {dropped} packets dropped, whole again in {healed:?}");
+        println!("{name}: ready {ready:?}, message {served:?}, {dropped} packets dropped, recovered in {healed:?}");
         ensure!(dropped > 0, "{name}: no packet was dropped");
         ensure!(administered == 3, "{name}: only {administered} nodes answered the administrator");
-        rig.say(&nodes, ACK_WITHIN)?;
+        rig.send_message(&nodes, ACK_WITHIN)?;
     }
     let flapping = rig.network.flap(&shapes::isolate(2, &nodes), Duration::from_millis(700))?;
     pause(Duration::from_secs(8));
     let turns = flapping.stop()?;
-    let begun = Instant::now();
-    rig.wait_whole()?;
-    println!("flapping: {turns} turns, whole again in {:?}", begun.elapsed());
-    rig.say(&nodes, ACK_WITHIN).map(drop)
+    let start = Instant::now();
+    rig.wait_replicated()?;
+    println!("flapping: {turns} turns, recovered in {:?}", start.elapsed());
+    rig.send_message(&nodes, ACK_WITHIN).map(drop)
 }
 
 #[test]
 fn a_fifth_of_the_packets_lost_is_survived() -> anyhow::Result<()> {
-    let _alone = alone();
+    let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
     let rig = Rig::started(3)?;
     let nodes = rig.network.numbers();
-    let before = rig.say(&nodes, ACK_WITHIN)?.took;
-    let begun = Instant::now();
+    let before = rig.send_message(&nodes, ACK_WITHIN)?.took;
+    let start = Instant::now();
     rig.network.lose(&shapes::all_links(&nodes), 20)?;
-    println!("loss of 20 % set in {:?}; a message took {before:?} before", begun.elapsed());
+    println!("loss of 20 % set in {:?}; a message took {before:?} before", start.elapsed());
     let mut took = Vec::new();
     for _ in 0..5 {
-        took.push(rig.say(&nodes, ACK_WITHIN)?.took);
+        took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
     }
     let dropped = rig.network.dropped()?;
     rig.network.heal_all()?;
-    let begun = Instant::now();
-    rig.wait_whole()?;
-    println!("messages took {took:?}; {dropped:?}; whole {:?} after the end", begun.elapsed());
+    let start = Instant::now();
+    rig.wait_replicated()?;
+    println!("messages took {took:?}; {dropped:?}; recovered {:?} after the loss ended", start.elapsed());
     ensure!(dropped.by_loss > 20, "only {} packets were lost: this proved nothing", dropped.by_loss);
     Ok(())
 }
 
 #[test]
-fn packets_that_come_50_ms_late_are_survived() -> anyhow::Result<()> {
-    let _alone = alone();
+fn cluster_survives_a_50_ms_packet_delay() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&[Network::can_delay(), binary().map(drop)]) {
         return Ok(());
     }
     let rig = Rig::started(3)?;
     let nodes = rig.network.numbers();
     let target = rig.network.host_port(2, CLIENT_PORT);
-    let (quick, begun) = (connect_time(&target)?, Instant::now());
+    let (quick, start) = (connect_time(&target)?, Instant::now());
     let clients = rig.network.delay(&shapes::clients_of(2), Delay::fixed(Duration::from_millis(50)))?;
-    let set = begun.elapsed();
+    let set = start.elapsed();
     let slow = connect_time(&target)?;
     println!("set in {set:?}: a connection took {quick:?}, now {slow:?}");
-    ensure!(slow >= Duration::from_millis(100), "there and back took {slow:?} with 50 ms each");
-    ensure!(slow < Duration::from_millis(150), "there and back took {slow:?} with 50 ms each");
-    let begun = Instant::now();
+    ensure!(slow >= Duration::from_millis(100), "the round trip took {slow:?} with 50 ms each way");
+    ensure!(slow < Duration::from_millis(150), "the round trip took {slow:?} with 50 ms each way");
+    let start = Instant::now();
     drop(clients);
-    println!("undone in {:?}: a connection takes {:?}", begun.elapsed(), connect_time(&target)?);
-    let before = rig.say(&nodes, ACK_WITHIN)?.took;
+    println!("undone in {:?}: a connection takes {:?}", start.elapsed(), connect_time(&target)?);
+    let before = rig.send_message(&nodes, ACK_WITHIN)?.took;
     let between = Delay { fixed: Duration::from_millis(50), jitter: Duration::from_millis(20), reorder: true };
     let peers = rig.network.delay(&shapes::all_links(&nodes), between)?;
     let mut took = Vec::new();
     for _ in 0..5 {
-        took.push(rig.say(&nodes, ACK_WITHIN)?.took);
+        took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
     }
     println!("50 to 70 ms out of order between nodes: messages took {took:?}, {before:?} before");
     ensure!(took.iter().all(|took| *took > Duration::from_millis(90)), "no message waited for a follower");
     let ready: Vec<Option<u16>> = nodes.iter().map(|&node| rig.ready_status(node)).collect();
     println!("ready {ready:?}; the delayer used {:?} s of a core", cpu_s(peers.pid()));
     drop(peers);
-    rig.wait_whole()?;
-    println!("then {:?}", rig.say(&nodes, ACK_WITHIN)?.took);
+    rig.wait_replicated()?;
+    println!("then {:?}", rig.send_message(&nodes, ACK_WITHIN)?.took);
     Ok(())
 }
 
-/// Tests round trips that take longer than a heartbeat. By default, openraft would drop such answers, and no read would find its quorum.
+/// Tests round trips that take longer than a heartbeat. By default, openraft would drop such replies, and no read would
+/// reach its quorum.
 #[test]
 fn nodes_far_apart_serve_with_the_default_timings() -> anyhow::Result<()> {
-    let _alone = alone();
+    let _guard = exclusive();
     if is_skipped(&[Network::can_delay(), binary().map(drop)]) {
         return Ok(());
     }
@@ -226,20 +230,20 @@ fn nodes_far_apart_serve_with_the_default_timings() -> anyhow::Result<()> {
         let peers = rig.network.delay(&shapes::all_links(&nodes), Delay::fixed(Duration::from_millis(one_way_ms)))?;
         let mut took = Vec::new();
         for _ in 0..5 {
-            took.push(rig.say(&nodes, ACK_WITHIN)?.took);
+            took.push(rig.send_message(&nodes, ACK_WITHIN)?.took);
         }
         let ready: Vec<Option<u16>> = nodes.iter().map(|&node| rig.ready_status(node)).collect();
         println!("{one_way_ms} ms each way with the default timings: messages took {took:?}; ready {ready:?}");
         drop(peers);
-        rig.wait_whole()?;
+        rig.wait_replicated()?;
     }
-    println!("without the delay: {:?}", rig.say(&nodes, ACK_WITHIN)?.took);
+    println!("without the delay: {:?}", rig.send_message(&nodes, ACK_WITHIN)?.took);
     Ok(())
 }
 
 #[test]
 fn a_dead_delayer_lets_packets_pass() -> anyhow::Result<()> {
-    let _alone = alone();
+    let _guard = exclusive();
     if is_skipped(&[Network::can_delay()]) {
         return Ok(());
     }
@@ -247,8 +251,8 @@ fn a_dead_delayer_lets_packets_pass() -> anyhow::Result<()> {
     let target = network.host_port(1, CLIENT_PORT);
     let delaying = network.delay(&shapes::clients_of(1), Delay::fixed(Duration::from_millis(200)))?;
     let refused = || {
-        let begun = Instant::now();
-        std::net::TcpStream::connect(&target).map_or_else(|_| begun.elapsed(), |_| Duration::MAX)
+        let start = Instant::now();
+        std::net::TcpStream::connect(&target).map_or_else(|_| start.elapsed(), |_| Duration::MAX)
     };
     let slow = refused();
     std::process::Command::new("sh").args(["-c", r#"kill -KILL "$0""#, &delaying.pid().to_string()]).status()?;
@@ -256,19 +260,19 @@ fn a_dead_delayer_lets_packets_pass() -> anyhow::Result<()> {
         let took = refused();
         (took < Duration::from_millis(50)).then_some(took)
     })?;
-    println!("an answer took {slow:?}, and {quick:?} once the delayer was killed");
-    ensure!(slow >= Duration::from_millis(400), "there and back took {slow:?} with 200 ms each");
+    println!("a reply took {slow:?}, and {quick:?} once the delayer was killed");
+    ensure!(slow >= Duration::from_millis(400), "the round trip took {slow:?} with 200 ms each way");
     Ok(())
 }
 
 #[test]
-fn a_node_of_little_bandwidth_serves() -> anyhow::Result<()> {
-    let _alone = alone();
+fn node_with_low_bandwidth_still_serves() -> anyhow::Result<()> {
+    let _guard = exclusive();
     if is_skipped(&needs()) {
         return Ok(());
     }
     let rig = Rig::started(3)?;
-    let begun = Instant::now();
+    let start = Instant::now();
     let limited = match rig.network.limit(3, 1_000) {
         Ok(limited) => limited,
         Err(error) => {
@@ -276,17 +280,17 @@ fn a_node_of_little_bandwidth_serves() -> anyhow::Result<()> {
             return Ok(());
         }
     };
-    println!("limited in {:?}; {:?}", begun.elapsed(), rig.say(&[3], ACK_WITHIN)?);
-    // 250 kB, about the size of the demo page, must take as long as the limit says.
-    let begun = Instant::now();
+    println!("limited in {:?}; {:?}", start.elapsed(), rig.send_message(&[3], ACK_WITHIN)?);
+    // Sending 250 kB, about the size of the demo page, must take as long as the limit implies.
+    let start = Instant::now();
     let bytes = transfer(&rig.network)?;
-    let took = begun.elapsed();
+    let took = start.elapsed();
     let rate = bytes as f64 * 8.0 / took.as_secs_f64() / 1000.0;
     println!("{bytes} bytes in {took:?}: {rate:.0} kbit/s of 1000");
-    ensure!(rate < 1_300.0, "the limit is not kept: {rate:.0} kbit/s");
-    let begun = Instant::now();
+    ensure!(rate < 1_300.0, "the limit is exceeded: {rate:.0} kbit/s");
+    let start = Instant::now();
     drop(limited);
-    println!("undone in {:?}", begun.elapsed());
+    println!("undone in {:?}", start.elapsed());
     Ok(())
 }
 
@@ -308,10 +312,10 @@ c.sendall(b"%d"%n)"#;
     let mut stream = std::net::TcpStream::connect((network.address(End::Node(3)), 5000))?;
     stream.write_all(&vec![7; 250_000])?;
     stream.shutdown(std::net::Shutdown::Write)?;
-    let mut told = String::new();
-    stream.read_to_string(&mut told)?;
+    let mut count = String::new();
+    stream.read_to_string(&mut count)?;
     child.wait()?;
-    Ok(told.parse()?)
+    Ok(count.parse()?)
 }
 
 /// Returns the CPU time that a process has used, in seconds.

@@ -1,4 +1,4 @@
-//! A small cluster of real nodes in a network of the lab. Invariant: dropping it ends its processes, by their process ids.
+//! A small cluster of real nodes in a lab network. Invariant: dropping it kills its processes by their process IDs.
 
 use std::fs::OpenOptions;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -14,22 +14,22 @@ use chaos_tests::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};
 use chaos_tests::lab::owner;
 use cluster::meta::REPLICATION;
 
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub const READY_WITHIN: Duration = Duration::from_secs(60);
 
-/// Calls `look` until it returns something.
-pub fn until<T>(what: &str, within: Duration, mut look: impl FnMut() -> Option<T>) -> anyhow::Result<T> {
+/// Calls `poll` until it returns `Some`.
+pub fn until<T>(what: &str, within: Duration, mut poll: impl FnMut() -> Option<T>) -> anyhow::Result<T> {
     let deadline = Instant::now() + within;
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return Ok(found);
         }
         ensure!(Instant::now() < deadline, "not within {within:?}: {what}");
-        pause(LOOK_EVERY);
+        pause(POLL_INTERVAL);
     }
 }
 
-/// A pause that is part of a fault.
+/// Sleeps for the duration of a fault.
 pub fn pause(time: Duration) {
     let end = Instant::now() + time;
     while let Some(left) = end.checked_duration_since(Instant::now()) {
@@ -46,7 +46,7 @@ pub struct Node {
     pub number: u64,
     pub data_dir: PathBuf,
     pub log: PathBuf,
-    /// Words before the program on its command line, e.g. to preload a library.
+    /// Arguments before the program on its command line, for example to preload a library.
     pub prefix: Vec<String>,
     is_member: bool,
     child: Option<Child>,
@@ -62,7 +62,7 @@ pub struct Rig {
 /// A message that was acknowledged.
 #[derive(Debug, Clone, Copy)]
 pub struct Acked {
-    /// The time that the node gave the message, in milliseconds since 1970.
+    /// The timestamp that the node gave the message, in milliseconds since 1970.
     pub ts_ms: i64,
     pub took: Duration,
 }
@@ -96,7 +96,7 @@ impl Rig {
             self.start(number)?;
             self.wait_ready(number)?;
         }
-        self.wait_whole()
+        self.wait_replicated()
     }
 
     pub fn node(&mut self, number: u64) -> &mut Node {
@@ -130,32 +130,32 @@ impl Rig {
     }
 
     pub fn wait_ready(&mut self, number: u64) -> anyhow::Result<Duration> {
-        let begun = Instant::now();
+        let start = Instant::now();
         let what = format!("node {number} is ready");
-        let ready = until(&what, READY_WITHIN, || match self.ended(number) {
+        let ready = until(&what, READY_WITHIN, || match self.exit_status(number) {
             Some(status) => Some(Err(status)),
             None => self.is_ready(number).then_some(Ok(())),
         });
         match ready {
             Ok(Ok(())) => self.node(number).is_member = true,
-            Ok(Err(status)) => bail!("node {number} ended with {status}; its log:\n{}", self.log_tail(number)),
+            Ok(Err(status)) => bail!("node {number} exited with {status}; its log:\n{}", self.log_tail(number)),
             Err(error) => bail!("{error}; its log:\n{}", self.log_tail(number)),
         }
-        Ok(begun.elapsed())
+        Ok(start.elapsed())
     }
 
     /// Waits until every group has a leader and all its replicas vote, and all nodes agree on that.
-    pub fn wait_whole(&self) -> anyhow::Result<()> {
+    pub fn wait_replicated(&self) -> anyhow::Result<()> {
         let numbers = self.network.numbers();
         // The meta group comes first, and has a replica on every node of these clusters.
         let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(REPLICATION) };
         let mut last = String::new();
-        let whole = until("every node sees a leader and all replicas of every group", READY_WITHIN, || {
+        let replicated = until("every node sees a leader and all replicas of every group", READY_WITHIN, || {
             let mut seen = None;
             for &number in &numbers {
                 last = self.command(number, &["status"]).unwrap_or_else(|error| format!("{error:#}"));
                 let groups = leaders_in(&last);
-                let is_whole = !groups.is_empty()
+                let is_replicated = !groups.is_empty()
                     && groups
                         .iter()
                         .enumerate()
@@ -164,7 +164,7 @@ impl Rig {
                 let leaders: Vec<_> = groups.into_iter().map(|(leader, _)| leader).collect();
                 let detail = self.command(number, &["status", "--json"]).unwrap_or_default();
                 let voters = detail.matches("\"voter\":true").count();
-                if !is_whole
+                if !is_replicated
                     || voters != (0..leaders.len()).map(wanted).sum::<usize>()
                     || *seen.get_or_insert_with(|| leaders.clone()) != leaders
                 {
@@ -173,7 +173,7 @@ impl Rig {
             }
             Some(())
         });
-        whole.with_context(|| format!("last status:\n{last}"))
+        replicated.with_context(|| format!("last status:\n{last}"))
     }
 
     pub fn is_ready(&self, number: u64) -> bool {
@@ -201,45 +201,45 @@ impl Rig {
     }
 
     /// Sends a message as a new visitor through these nodes, and waits for its ack.
-    pub fn say(&self, by: &[u64], within: Duration) -> anyhow::Result<Acked> {
-        self.say_all(by, &["is anybody there?"], within)
+    pub fn send_message(&self, nodes: &[u64], within: Duration) -> anyhow::Result<Acked> {
+        self.send_messages(nodes, &["is anybody there?"], within)
     }
 
     /// Sends several messages, and returns the ack of the last one.
-    pub fn say_all(&self, by: &[u64], texts: &[&str], within: Duration) -> anyhow::Result<Acked> {
+    pub fn send_messages(&self, nodes: &[u64], texts: &[&str], within: Duration) -> anyhow::Result<Acked> {
         let (lines, count) = (texts.join("\n") + "\n", texts.len());
         let mut command = Command::new(&self.binary);
         command.args(["chat", "--as", "visitor", "--json"]);
-        for &number in by {
+        for &number in nodes {
             command.args(["--node", &self.network.host_port(number, CLIENT_PORT)]);
         }
-        let begun = Instant::now();
+        let start = Instant::now();
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().context("chat")?;
         let mut stdin = child.stdin.take().context("piped")?;
         let mut stderr = child.stderr.take().context("piped")?;
         let printed = BufReader::new(child.stdout.take().context("piped")?).lines();
-        let (told, acked) = sync_channel(1);
+        let (sender, acked) = sync_channel(1);
         let reader = std::thread::spawn(move || {
             let acks = printed.map_while(Result::ok).filter_map(|line| ack_in(&line));
             acks.take(count).enumerate().filter(|(at, _)| at + 1 == count).for_each(|(_, ts_ms)| {
-                let _ = told.send(ts_ms);
+                let _ = sender.send(ts_ms);
             });
         });
-        // A client that gave up does not read. What it printed is in the error below.
+        // A client that gave up does not read its input. Its output is in the error below.
         let _ = stdin.write_all(lines.as_bytes());
         let ack = acked.recv_timeout(within);
-        let took = begun.elapsed();
+        let took = start.elapsed();
         let _ = child.kill();
         let _ = child.wait();
         let _ = reader.join();
-        let mut said = String::new();
-        stderr.read_to_string(&mut said)?;
-        let ts_ms = ack.with_context(|| format!("no acknowledgement by {by:?} within {within:?}: {}", said.trim()))?;
+        let mut errors = String::new();
+        stderr.read_to_string(&mut errors)?;
+        let ts_ms = ack.with_context(|| format!("no ack through {nodes:?} within {within:?}: {}", errors.trim()))?;
         Ok(Acked { ts_ms, took })
     }
 
-    pub fn ended(&mut self, number: u64) -> Option<ExitStatus> {
+    pub fn exit_status(&mut self, number: u64) -> Option<ExitStatus> {
         self.node(number).child.as_mut().and_then(|child| child.try_wait().ok().flatten())
     }
 
@@ -290,7 +290,7 @@ fn leaders_in(status: &str) -> Vec<(Option<u64>, usize)> {
     lines.map(read).collect()
 }
 
-/// Returns the time in a frame that holds an ack.
+/// Returns the timestamp of an ack frame.
 fn ack_in(line: &str) -> Option<i64> {
     let (_, rest) = line.split_once("\"ack\":")?;
     let (_, rest) = rest.split_once("\"ts\":")?;
@@ -303,15 +303,15 @@ fn http_status(addr: &str, path: &str) -> Option<u16> {
     stream.set_read_timeout(Some(Duration::from_secs(2))).ok()?;
     stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: lab\r\n\r\n").as_bytes()).ok()?;
     let mut text = String::new();
-    // If the connection breaks after the answer, the answer is still there.
+    // If the connection breaks after the response, the response is still in the buffer.
     let _ = stream.read_to_string(&mut text);
     text.split(' ').nth(1)?.parse().ok()
 }
 
-/// Measures how long a connection takes: one way there and one back.
+/// Measures how long it takes to connect, which is one round trip.
 pub fn connect_time(addr: &str) -> anyhow::Result<Duration> {
     let addr: SocketAddr = addr.parse()?;
-    let begun = Instant::now();
+    let start = Instant::now();
     TcpStream::connect_timeout(&addr, Duration::from_secs(20))?;
-    Ok(begun.elapsed())
+    Ok(start.elapsed())
 }

@@ -1,5 +1,6 @@
-//! Tests rolling upgrades: the nodes of a cluster change between two builds while visitors write. `make upgrade-test` and `make upgrade-release-test` run them.
-//! Invariant: the build that stands for the next release is never shipped.
+//! Tests rolling upgrades, in which nodes switch between two builds while visitors write. `make upgrade-test` and `make
+//! upgrade-release-test` run them.
+//! Invariant: the build that simulates the next release is never shipped.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,21 +12,22 @@ use chaos_tests::{oracle, restored, wait};
 use everdesk_client::Via;
 use proto::version::{VERSION_MAX, VERSION_MIN};
 
-/// The version of the build that stands for the next release.
+/// The version of the build that simulates the next release.
 const NEXT: u16 = VERSION_MAX + 1;
-const TALK_WITHIN: Duration = Duration::from_secs(120);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
 const STOP_WITHIN: Duration = Duration::from_secs(30);
-const SOON: Duration = Duration::from_secs(60);
-/// The value of `finalize_after_s` in its test. Sending messages after each change of a build takes less time.
-const AFTER: Duration = Duration::from_secs(20);
-/// With more entries than this, a new replica needs a snapshot. A leader keeps 2,000 for followers that were away briefly.
-const PAST_THE_LOG: u64 = 3_500;
-/// Time within which a long log is purged, as this happens every 30 s.
-const CUT_BY: Duration = Duration::from_secs(35);
-const PAST_THE_LOG_WITHIN: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The value of `finalize_after_s` in its test. Sending messages after each switch of builds takes less time.
+const FINALIZE_AFTER: Duration = Duration::from_secs(20);
+/// With more entries than this, a new replica needs a snapshot. A leader keeps 2,000 for followers that were briefly
+/// offline.
+const SNAPSHOT_ENTRIES: u64 = 3_500;
+/// A long log is purged within this time, because purging runs every 30 s.
+const PURGE_DELAY: Duration = Duration::from_secs(35);
+const LONG_LOG_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Few messages are in flight, which gives many small entries, so that logs are purged soon.
-const TALK: Shape = Shape {
+const LOAD: Shape = Shape {
     visitors: 24,
     agents: 4,
     send_twice: false,
@@ -53,24 +55,24 @@ impl Upgrade {
 
     async fn between(old: PathBuf, new: PathBuf) -> anyhow::Result<Upgrade> {
         let cluster = Cluster::start_build(old.clone(), 3, &[]).await?;
-        let load = Workload::start(&cluster, &TALK).await?;
+        let load = Workload::start(&cluster, &LOAD).await?;
         let upgrade = Upgrade { cluster, load, old, new };
-        upgrade.talk().await?;
+        upgrade.send_load().await?;
         Ok(upgrade)
     }
 
-    async fn talk(&self) -> anyhow::Result<()> {
-        self.load.talk(3_000, TALK_WITHIN).await
+    async fn send_load(&self) -> anyhow::Result<()> {
+        self.load.talk(3_000, LOAD_TIMEOUT).await
     }
 
     /// Changes a node's binary as an operator does: stops the node, replaces the binary, and starts the node again.
-    async fn change(&mut self, node: u64, to: &Path) -> anyhow::Result<()> {
+    async fn switch_binary(&mut self, node: u64, to: &Path) -> anyhow::Result<()> {
         let process = self.cluster.process(node).context("not running")?;
         let status = process.terminate(STOP_WITHIN).await?;
         assert_eq!(status.code(), Some(0), "{}", self.cluster.log_tail(node));
         self.cluster.use_binary(node, to);
         self.cluster.run(node).await?;
-        self.talk().await
+        self.send_load().await
     }
 
     /// Adds a node with this binary.
@@ -94,22 +96,23 @@ impl Upgrade {
             let status = self.cluster.overview().await.ok()?;
             nodes.iter().all(|node| status.led_by(*node).is_empty()).then_some(())
         };
-        wait::until("nobody of the drained leads", SOON, drained).await
+        wait::until("the drained nodes lead no shard", TIMEOUT, drained).await
     }
 
-    /// Adds a node with the binary `build`, which gets its data as a snapshot. The nodes in `drained` lead nothing, so only the other build sends it.
-    async fn snapshot_reaches(&mut self, build: &Path, drained: &[u64]) -> anyhow::Result<u64> {
+    /// Adds a node with the binary `build`, which gets its data as a snapshot. The nodes in `drained` lead nothing, so
+    /// only the other build can send it.
+    async fn add_node_by_snapshot(&mut self, build: &Path, drained: &[u64]) -> anyhow::Result<u64> {
         self.drain(drained, false).await?;
         // Sessions are spread over shards by a hash: one shard may have many, another none.
-        let cut = async || {
+        let find_long_log = async || {
             let status = self.cluster.overview().await.ok()?;
-            let is_long = |shard: &&ShardStatus| shard.applied.is_some_and(|index| index > PAST_THE_LOG);
+            let is_long = |shard: &&ShardStatus| shard.applied.is_some_and(|index| index > SNAPSHOT_ENTRIES);
             let mut long = status.data_shards().filter(is_long);
             long.find(|shard| shard.replicas.iter().any(|replica| drained.contains(&replica.node)))
                 .map(|shard| shard.shard)
         };
-        let long = wait::until("a log is long enough to be cut", PAST_THE_LOG_WITHIN, cut).await?;
-        wait::pause(CUT_BY).await;
+        let long = wait::until("a log is long enough to be purged", LONG_LOG_TIMEOUT, find_long_log).await?;
+        wait::pause(PURGE_DELAY).await;
         let senders: Vec<u64> =
             self.cluster.members().map(|node| node.number).filter(|node| !drained.contains(node)).collect();
         let sent = |cluster: &Cluster| -> usize {
@@ -124,21 +127,21 @@ impl Upgrade {
             shard.replicas.iter().find(|replica| drained.contains(&replica.node)).context("no replica to move")?;
         let (replica, to) = (format!("r{}", moved.replica), format!("n{node}"));
         self.cluster.command(&["admin", "move", &replica, &to], "").await?;
-        let taken = async || (sent(&self.cluster) > before).then_some(());
-        wait::until("a snapshot is sent to the new node", SOON, taken).await?;
-        let holds = async || {
+        let is_sent = async || (sent(&self.cluster) > before).then_some(());
+        wait::until("a snapshot is sent to the new node", TIMEOUT, is_sent).await?;
+        let is_voter = async || {
             let status = self.cluster.overview().await.ok()?;
             let voter =
                 |shard: &ShardStatus| shard.replicas.iter().any(|replica| replica.node == node && replica.voter);
             status.data_shards().any(voter).then_some(())
         };
-        wait::until("the new node votes", SOON, holds).await?;
-        self.talk().await?;
+        wait::until("the new node votes", TIMEOUT, is_voter).await?;
+        self.send_load().await?;
         self.drain(drained, true).await?;
         Ok(node)
     }
 
-    async fn counted_by_all(&self, name: &str) -> anyhow::Result<u64> {
+    async fn metric_total(&self, name: &str) -> anyhow::Result<u64> {
         let mut sum = 0.0;
         for node in self.cluster.members() {
             sum += self.cluster.figure(node.number, name).await?;
@@ -146,9 +149,9 @@ impl Upgrade {
         Ok(sum as u64)
     }
 
-    async fn refused_start(&mut self, node: u64, text: &str) -> anyhow::Result<()> {
+    async fn expect_start_refused(&mut self, node: u64, text: &str) -> anyhow::Result<()> {
         self.cluster.spawn(node).await?;
-        let status = self.cluster.process(node).context("not running")?.wait(SOON).await?;
+        let status = self.cluster.process(node).context("not running")?.wait(TIMEOUT).await?;
         let log = self.cluster.log_tail(node);
         assert!(!status.success() && log.contains(text), "{status}: {log}");
         Ok(())
@@ -159,7 +162,7 @@ impl Upgrade {
         self.wait_version(version).await
     }
 
-    /// Returns the version in force in the cluster, and in each shard of node 1.
+    /// Returns the active version of the cluster, and of each shard on node 1.
     async fn versions(&self) -> anyhow::Result<(u16, Vec<u16>)> {
         let text = self.cluster.command(&["admin", "upgrade", "status", "--json"], "").await?;
         let status: serde_json::Value = serde_json::from_str(&text)?;
@@ -173,7 +176,7 @@ impl Upgrade {
             let (cluster, shards) = self.versions().await.ok()?;
             (cluster == version && shards.iter().all(|shard| *shard == version)).then_some(())
         };
-        wait::until(&format!("version {version} is in force"), SOON, everywhere).await
+        wait::until(&format!("version {version} is active"), TIMEOUT, everywhere).await
     }
 }
 
@@ -184,26 +187,26 @@ async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow
     let (old, new) = (PathBuf::from(old), binary()?);
     let mut up = Upgrade::between(old.clone(), new.clone()).await?;
     let (released, _) = up.versions().await?;
-    up.change(1, &new).await?;
+    up.switch_binary(1, &new).await?;
     up.cluster.kill(3);
-    up.talk().await?;
+    up.send_load().await?;
     up.cluster.restart(&[3]).await?;
-    up.change(2, &new).await?;
+    up.switch_binary(2, &new).await?;
     // Both builds lead shards now.
     up.cluster.wait_settled().await?;
-    up.talk().await?;
+    up.send_load().await?;
 
     // The release must be able to read what this build has written.
-    up.change(2, &old).await?;
-    up.change(2, &new).await?;
-    up.change(3, &new).await?;
-    restored::wait_whole(&up.cluster, SOON).await?;
+    up.switch_binary(2, &old).await?;
+    up.switch_binary(2, &new).await?;
+    up.switch_binary(3, &new).await?;
+    restored::wait_whole(&up.cluster, TIMEOUT).await?;
     assert_eq!(up.versions().await?.0, released, "the version changes only when it is finalized");
     if released < VERSION_MAX {
         up.finalize(VERSION_MAX).await?;
     }
-    up.talk().await?;
-    up.change(1, &new).await?;
+    up.send_load().await?;
+    up.switch_binary(1, &new).await?;
 
     up.load.stop().await?;
     let tally = oracle::check(&up.cluster, &up.load).await?;
@@ -217,92 +220,101 @@ async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow
 async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Result<()> {
     let mut up = Upgrade::start().await?;
     let (old, new) = (up.old.clone(), up.new.clone());
-    up.change(1, &new).await?;
+    up.switch_binary(1, &new).await?;
     // A node of the old build dies while both builds run.
     up.cluster.kill(3);
-    up.talk().await?;
+    up.send_load().await?;
     up.cluster.restart(&[3]).await?;
-    up.change(2, &new).await?;
+    up.switch_binary(2, &new).await?;
     up.cluster.wait_settled().await?;
     let status = up.cluster.overview().await?;
     assert!((1..=3).all(|node| !status.led_by(node).is_empty()), "leaders on both builds: {}", status.raw);
-    up.talk().await?;
+    up.send_load().await?;
 
-    // Snapshots in both directions: from leaders of the new build to a node of the old one, then the other way round.
-    let fourth = up.snapshot_reaches(&old, &[3]).await?;
-    let fifth = up.snapshot_reaches(&new, &[1, 2]).await?;
+    // Send snapshots in both directions: from leaders of the new build to a node of the old one, and then the reverse.
+    let fourth = up.add_node_by_snapshot(&old, &[3]).await?;
+    let fifth = up.add_node_by_snapshot(&new, &[1, 2]).await?;
 
     // One node goes back to the old build, and to the new one again.
-    up.change(2, &old).await?;
-    up.change(2, &new).await?;
-    assert_eq!(up.counted_by_all("chat_next_tally_total").await?, 0, "nothing new before it is in force");
-    let refused = up.cluster.command(&["admin", "upgrade", "finalize"], "").await.expect_err("two are old");
+    up.switch_binary(2, &old).await?;
+    up.switch_binary(2, &new).await?;
+    assert_eq!(
+        up.metric_total("chat_next_tally_total").await?,
+        0,
+        "new features must stay off until the version is active"
+    );
+    let refused =
+        up.cluster.command(&["admin", "upgrade", "finalize"], "").await.expect_err("two nodes run the old build");
     let refused = format!("{refused:#}");
     assert!(refused.contains("must be upgraded first: n3, n4"), "{refused}");
-    up.change(3, &new).await?;
-    up.change(fourth, &new).await?;
-    restored::wait_whole(&up.cluster, SOON).await?;
+    up.switch_binary(3, &new).await?;
+    up.switch_binary(fourth, &new).await?;
+    restored::wait_whole(&up.cluster, TIMEOUT).await?;
 
     let refused = format!(
         "at version {NEXT}, but this build supports {VERSION_MIN} to {VERSION_MAX}: use a build that supports version {NEXT}"
     );
-    // One node is down while the version comes into force. Its directory has no mark of that, so its peers must tell it.
+    // One node is down while the version is activated. Its directory has no record of that, so it must learn it from
+    // its peers.
     let process = up.cluster.process(fifth).context("not running")?;
     process.terminate(STOP_WITHIN).await?;
     up.finalize(NEXT).await?;
-    up.talk().await?;
+    up.send_load().await?;
     up.cluster.use_binary(fifth, &old);
-    up.refused_start(fifth, &format!("the cluster is {refused}")).await?;
+    up.expect_start_refused(fifth, &format!("the cluster is {refused}")).await?;
     up.cluster.use_binary(fifth, &new);
     up.cluster.run(fifth).await?;
-    up.talk().await?;
+    up.send_load().await?;
     for counter in ["chat_next_tally_total", "chat_next_tallied_total"] {
-        let moved = async || (up.counted_by_all(counter).await.ok()? > 0).then_some(());
-        wait::until(&format!("{counter} moves"), SOON, moved).await?;
+        let moved = async || (up.metric_total(counter).await.ok()? > 0).then_some(());
+        wait::until(&format!("{counter} moves"), TIMEOUT, moved).await?;
     }
 
-    // The old build is refused twice: by the mark on the data directory, and when it wants to join.
+    // The old build is refused twice: by the version file in the data directory, and when it tries to join.
     let process = up.cluster.process(2).context("not running")?;
     process.terminate(STOP_WITHIN).await?;
     up.cluster.use_binary(2, &old);
-    up.refused_start(2, &format!("the data directory is {refused}")).await?;
+    up.expect_start_refused(2, &format!("the data directory is {refused}")).await?;
     up.cluster.use_binary(2, &new);
     up.cluster.run(2).await?;
-    let stranger = up.cluster.add_node(None)?;
-    up.cluster.use_binary(stranger, &old);
-    up.refused_start(stranger, &format!("the cluster is {refused}")).await?;
-    up.cluster.forget(stranger);
+    let joiner = up.cluster.add_node(None)?;
+    up.cluster.use_binary(joiner, &old);
+    up.expect_start_refused(joiner, &format!("the cluster is {refused}")).await?;
+    up.cluster.forget(joiner);
 
-    up.talk().await?;
+    up.send_load().await?;
     up.load.stop().await?;
     let tally = oracle::check(&up.cluster, &up.load).await?;
     let (p99, longest) = up.load.waits();
     println!("upgraded 5 nodes: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
-    assert!(tally.reconnects > 0, "nobody had to move: the upgrade proved nothing");
+    assert!(tally.reconnects > 0, "no client reconnected: the upgrade proved nothing");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_version_comes_into_force_by_itself_once_every_node_has_spoken_it_for_so_long() -> anyhow::Result<()> {
+async fn version_activates_once_all_nodes_support_it_long_enough() -> anyhow::Result<()> {
     let mut up = Upgrade::start().await?;
     let (old, new) = (up.old.clone(), up.new.clone());
     let text = up
         .cluster
-        .command(&["admin", "settings", "set", "finalize_after_s", "--value", &AFTER.as_secs().to_string()], "")
+        .command(
+            &["admin", "settings", "set", "finalize_after_s", "--value", &FINALIZE_AFTER.as_secs().to_string()],
+            "",
+        )
         .await?;
     assert!(text.contains("20"), "{text}");
-    up.change(1, &new).await?;
-    up.change(2, &new).await?;
-    wait::pause(AFTER + AFTER / 4).await;
-    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node is of the old build");
-    // All nodes speak the version, but not for long enough: the time begins anew when one goes back.
-    up.change(3, &new).await?;
-    up.change(3, &old).await?;
-    wait::pause(AFTER + AFTER / 4).await;
-    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node is of the old build again");
-    up.change(3, &new).await?;
+    up.switch_binary(1, &new).await?;
+    up.switch_binary(2, &new).await?;
+    wait::pause(FINALIZE_AFTER + FINALIZE_AFTER / 4).await;
+    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node runs the old build");
+    // All nodes support the version, but not for long enough, because the timer restarts when one is rolled back.
+    up.switch_binary(3, &new).await?;
+    up.switch_binary(3, &old).await?;
+    wait::pause(FINALIZE_AFTER + FINALIZE_AFTER / 4).await;
+    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node runs the old build again");
+    up.switch_binary(3, &new).await?;
     up.wait_version(NEXT).await?;
-    up.talk().await?;
+    up.send_load().await?;
     up.load.stop().await?;
     let tally = oracle::check(&up.cluster, &up.load).await?;
     println!("{tally:?}");
