@@ -74,10 +74,10 @@ export class Selection extends Observable<SelectionState> {
 
   /** Checks every conversation of the view, including those that the list has not loaded. */
   async selectAll(): Promise<void> {
-    const { entries, total } = this.#lists.state
+    const { entries, total, isPartial: isListPartial } = this.#lists.state
     const { filters } = this
     const sessions = new Set(entries.slice(0, SELECTION_MAX).map(({ session }) => session))
-    if (!filters || total <= entries.length) return this.#set(sessions, 'selected')
+    if (!filters || total <= entries.length) return this.#set(sessions, isListPartial ? 'failed' : 'selected')
     this.#set(new Set(sessions), 'loading')
     let isPartial = false
     for (let next: string | null = ''; next !== null && sessions.size < SELECTION_MAX; ) {

@@ -21,8 +21,9 @@ export function SlaTag({ state: { session, view } }: { state: ConversationState 
   useEffect(() => {
     if (!canBeDue) return setSla(undefined)
     let isCurrent = true
-    api.get<{ lines: LineView[] }>(`inbox/lines?sessions=${session}`).then(
-      ({ lines }) => isCurrent && setSla(lines[0]?.sla),
+    api.get<{ lines: LineView[]; partial: boolean }>(`inbox/lines?sessions=${session}`).then(
+      // The deadline still applies while the conversation's shard is unavailable.
+      ({ lines: [line], partial }) => isCurrent && (line || !partial) && setSla(line?.sla),
       () => {},
     )
     return () => {

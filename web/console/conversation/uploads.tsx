@@ -1,3 +1,4 @@
+import { isOffline } from '../../protocol/network.ts'
 import type { Upload } from '../../protocol/state.ts'
 import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
 import { file, image } from '../../ui/action-icons.ts'
@@ -40,7 +41,9 @@ export function Uploads(props: {
                 {name}
               </span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
-              {upload.state === 'waiting' && <small>{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</small>}
+              {upload.state === 'waiting' && (
+                <small>{say(upload.isLimited ? 'file.limited' : isOffline() ? 'file.waiting' : 'net.unsent')}</small>
+              )}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
               {upload.failure && (
                 <small role="alert">{say(isProxyLimit ? 'file.big_proxy' : WHY[upload.failure])}</small>

@@ -69,12 +69,16 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
         {mailboxes.length > 0 && dialogButton('email', say('email.new'))}
         {canAdd && dialogButton('add', say('cust.add'))}
       </div>
-      {results.isPartial && <p class="strip warn">{say('cust.partial')}</p>}
+      <div role="status">{results.isPartial && <p class="strip warn">{say('cust.partial')}</p>}</div>
       <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
         {results.customers.length > 0 ? (
           <CustomerTable customers={results.customers} />
         ) : (
-          <Empty status={results.status} isFiltered={query.trim() !== '' || cursors.length > 0} onRetry={reload} />
+          <Empty
+            status={results.isPartial && results.status === 'done' ? 'failed' : results.status}
+            isFiltered={query.trim() !== '' || cursors.length > 0}
+            onRetry={reload}
+          />
         )}
       </div>
       <Pager results={results} cursors={cursors} onChange={goTo} />

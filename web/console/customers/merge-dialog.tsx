@@ -38,7 +38,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
   const say = useCustomerWords()
   const { api } = useScreen().desk
   const [query, setQuery] = useState('')
-  const { customers, status } = useCustomers(query, null, CANDIDATES_MAX)
+  const { customers, status, isPartial } = useCustomers(query, null, CANDIDATES_MAX)
   const { run, problem } = useAction()
   const load = async (id: string): Promise<Candidate> => {
     const customer = await api.get<Customer>(`customers/${id}`)
@@ -69,7 +69,8 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       onPick={option => option.pick()}
       onClose={onClose}
     >
-      {options.length === 0 && <p class="empty">{say(empty)}</p>}
+      {options.length === 0 && !isPartial && <p class="empty">{say(empty)}</p>}
+      <div role="status">{isPartial && <p class="strip warn">{say('cust.partial')}</p>}</div>
       <ProblemAlert problem={problem} />
     </Picker>
   )

@@ -7,14 +7,25 @@ import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { pollInterval } from './poll-interval.ts'
 import { isCounted, isSearch, queryOf, type SavedView } from './views.ts'
 
-export interface CountsState {
-  /** Null: not known yet. */
-  site: CountsView | null
-  /** By the names of saved views, as far as they can be counted. */
-  saved: Readonly<Record<string, number>>
-  /** Visitors with a page open; null: not known. */
-  onSite: number | null
+/** A `partial` count is a lower bound. A `stale` count is the last known one, because the latest request failed. */
+export type Accuracy = 'exact' | 'partial' | 'stale'
+
+export interface Count {
+  value: number
+  accuracy: Accuracy
 }
+
+export interface CountsState {
+  /** Null until the first response. */
+  site: CountsView | null
+  siteAccuracy: Accuracy
+  /** The saved views that can be counted, by name. */
+  saved: Readonly<Record<string, Count>>
+  /** The visitors who have a page open. Null until the first response. */
+  onSite: Count | null
+}
+
+export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved: {}, onSite: null }
 
 /** Changes trigger a count, but conversations become at risk without one. */
 const LOOK_EVERY_MS = 15_000
@@ -26,10 +37,11 @@ const SAVED_EVERY_MS = 30_000
 export class Counts {
   #api: SiteApi
   #onChange: (figures: CountsState) => void
-  #figures: CountsState = { site: null, saved: {}, onSite: null }
+  #figures = NO_COUNTS
   #views: readonly SavedView[] = []
   #lookedAt = 0
   #savedAt = 0
+  #dueAt = Number.POSITIVE_INFINITY
   #timer: ReturnType<typeof setTimeout> | undefined
   #isStopped = false
   /** Nobody tells of changes. */
@@ -52,27 +64,32 @@ export class Counts {
     void this.#countSaved().then(saved => this.#update({ saved }))
   }
 
-  /** Something changed: it is counted again soon, however often that is said. */
+  /** Counts again soon. A further call never postpones that, so a steady stream of changes cannot freeze the counts. */
   refreshSoon(): void {
-    this.#schedule(Math.max(300, this.#lookedAt + LOOK_EVERY_MS_MIN - Date.now()))
+    const wait_ms = Math.max(300, this.#lookedAt + LOOK_EVERY_MS_MIN - Date.now())
+    if (Date.now() + wait_ms < this.#dueAt) this.#schedule(wait_ms)
   }
 
   #schedule(wait_ms: number) {
     clearTimeout(this.#timer)
+    this.#dueAt = Date.now() + wait_ms
     if (!this.#isStopped) this.#timer = setTimeout(() => void this.#refresh(), wait_ms)
   }
 
   async #refresh() {
     this.#lookedAt = Date.now()
-    const [site, saved, online] = await Promise.all([
+    this.#dueAt = Number.POSITIVE_INFINITY
+    const [site, online] = await Promise.all([
       this.#api.get<CountsView>('inbox/counts').catch(() => null),
-      this.#countSaved(),
       this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null),
     ])
-    // Figures without a part of the site would fall, and rise again a moment later.
-    const isWhole = site && !(site.partial && this.#figures.site)
-    this.#update({ ...(isWhole && { site }), saved, ...(online && { onSite: online.count }) })
-    this.#schedule(pollInterval(this.isBlind || site?.partial ? LOOK_EVERY_MS_MIN : LOOK_EVERY_MS))
+    const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
+    // Saved views are counted less often, but the start and the end of an outage affect them too.
+    if (siteAccuracy !== this.#figures.siteAccuracy) this.#savedAt = 0
+    const onSite = online ? countOf(online.count, online.partial) : markStale(this.#figures.onSite)
+    this.#update({ ...(site && { site }), siteAccuracy, onSite })
+    this.#update({ saved: await this.#countSaved() })
+    this.#schedule(pollInterval(this.isBlind || siteAccuracy !== 'exact' ? LOOK_EVERY_MS_MIN : LOOK_EVERY_MS))
   }
 
   async #countSaved(): Promise<CountsState['saved']> {
@@ -81,8 +98,8 @@ export class Counts {
     const counted = this.#views.slice(0, SAVED_MAX).map(async ({ name, filters }) => {
       if (isSearch(filters) || !isCounted(filters)) return []
       const page = await this.#api.get<InboxPage>(`inbox?limit=1&${queryOf(filters)}`).catch(() => null)
-      const count = page && !page.partial ? page.total : this.#figures.saved[name]
-      return count == null ? [] : [[name, count] as const]
+      const count = page ? countOf(page.total, page.partial) : markStale(this.#figures.saved[name])
+      return count ? [[name, count] as const] : []
     })
     return Object.fromEntries((await Promise.all(counted)).flat())
   }
@@ -93,4 +110,18 @@ export class Counts {
     this.#figures = figures
     this.#onChange(figures)
   }
+}
+
+const countOf = (value: number | null, isPartial: boolean): Count | null =>
+  value === null ? null : { value, accuracy: isPartial ? 'partial' : 'exact' }
+
+const markStale = (count: Count | null | undefined): Count | null => (count ? { ...count, accuracy: 'stale' } : null)
+
+/** One number of the site's counts, with their accuracy. Until they have loaded, `fallback` is used. */
+export function siteCount(
+  { site, siteAccuracy }: CountsState,
+  read: (site: CountsView) => number | undefined,
+  fallback?: number,
+): Count | null {
+  return site ? { value: read(site) ?? 0, accuracy: siteAccuracy } : countOf(fallback ?? null, false)
 }

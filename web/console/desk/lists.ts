@@ -2,19 +2,21 @@
 // conversations are known from the socket alone; what else a line says is asked for session by session (row-loader.ts).
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import { isTemporary } from '../../api/site-api.ts'
 import type { HitView, OnlineView } from '../../api/types.ts'
 import type { InboxChanges, LineView } from '../../protocol/agent-frames.ts'
 import { decryptAll } from '../../protocol/end-to-end/events.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
-import { Counts, type CountsState } from './counts.ts'
+import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
 import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
-import { searchPages } from './search-pages.ts'
+import { type SearchItems, searchPages } from './search-pages.ts'
+import { plainSnippet } from './snippet.ts'
 import {
   compareBy,
   type Filters,
@@ -53,6 +55,8 @@ export interface ListState {
   ownRows: readonly InboxRow[]
   isLoaded: boolean
   hasFailed: boolean
+  /** Part of the cluster did not respond, so entries may be missing or out of date. */
+  isPartial: boolean
   saved: readonly SavedView[]
   figures: CountsState
 }
@@ -64,7 +68,9 @@ const MEND_EVERY_MS = 30_000
 /** Conversations become at risk without an update. */
 const RISK_EVERY_MS = 10_000
 const LOOK_EVERY_MS = 4000
-const PARTIAL_AGAIN_MS = 2000
+/** The delay before an incomplete or failed list is loaded again. It grows with the duration of the request. */
+const RETRY_MS_MIN = 2000
+const RETRY_MS_MAX = 10_000
 const VISITORS_PAGE = 200
 const VISITORS_MAX = 10_000
 const HITS_MAX = 100
@@ -85,8 +91,9 @@ export class Lists extends Observable<ListState> {
     ownRows: [],
     isLoaded: false,
     hasFailed: false,
+    isPartial: false,
     saved: [],
-    figures: { site: null, saved: {}, onSite: null },
+    figures: NO_COUNTS,
   }
   /** By what they were asked for; the one that was shown last stands last. */
   #inboxes = new Map<string, Inbox>()
@@ -103,6 +110,7 @@ export class Lists extends Observable<ListState> {
   #found: readonly SearchResult[] = []
   #isFound = false
   #hasFailed = false
+  #isPartial = false
   #isLive = false
   /** The agent's conversations of a moment ago. */
   #own = new Map<string, InboxRow | undefined>()
@@ -117,8 +125,11 @@ export class Lists extends Observable<ListState> {
     this.#desk = desk
     this.#asked = new RowLoader(desk.api, () => this.#changed())
     this.#counts = new Counts(desk.api, figures => {
+      // The counts are polled more often than a live list, so they notice an outage first.
+      const isNewOutage = figures.siteAccuracy === 'partial' && this.#state.figures.siteAccuracy !== 'partial'
       this.#state = { ...this.#state, figures }
       this.#changed()
+      if (isNewOutage) void this.#refresh()
     })
     const { agent } = desk.account
     this.#closed = new Inbox(desk.api, { state: 'closed', agent }, 'last', () => this.#changed())
@@ -144,7 +155,7 @@ export class Lists extends Observable<ListState> {
   selectView(view: ViewId): void {
     if (view === this.#state.view) return
     this.#found = []
-    this.#isFound = this.#hasFailed = false
+    this.#isFound = this.#hasFailed = this.#isPartial = false
     this.#state = { ...this.#state, view }
     this.#state = this.#computeState()
     this.#changed()
@@ -291,58 +302,74 @@ export class Lists extends Observable<ListState> {
     const begun = Date.now()
     const { view } = this.#state
     const inbox = this.#inbox()
-    if (view === 'mine' || begun - this.#openLoadedAt >= MEND_EVERY_MS) {
-      this.#openLoadedAt = begun
-      void this.#open.load()
-    }
+    const isOpenDue = view === 'mine' || begun - this.#openLoadedAt >= MEND_EVERY_MS
+    if (isOpenDue) this.#openLoadedAt = begun
+    const loadingOpen = isOpenDue && this.#open.load()
     if (inbox) await inbox.load()
-    else if (view === 'mine') await this.#closed.load()
+    else if (view === 'mine') await Promise.all([loadingOpen, this.#closed.load()])
     else if (view !== 'mentions') await this.#loadResults(view, turn)
     if (turn !== this.#turn) return
     this.#changed()
     const isMended = this.#isLive && (inbox || view === 'mine')
     const mendEvery = view === 'risk' ? RISK_EVERY_MS : MEND_EVERY_MS
-    const every = inbox?.isPartial ? PARTIAL_AGAIN_MS : isMended ? mendEvery : LOOK_EVERY_MS
-    // Long lists are asked for less often.
-    this.#timer = setTimeout(() => void this.#refresh(), pollInterval(Math.max(every, 10 * (Date.now() - begun))))
+    // Long lists are loaded less often. A request that is slow because of an outage must not delay the recovery.
+    const backoff_ms = 10 * (Date.now() - begun)
+    const { isPartial, hasFailed } = this.#computeState()
+    const delay_ms =
+      isPartial || hasFailed
+        ? Math.min(Math.max(RETRY_MS_MIN, backoff_ms), RETRY_MS_MAX)
+        : Math.max(isMended ? mendEvery : LOOK_EVERY_MS, backoff_ms)
+    this.#timer = setTimeout(() => void this.#refresh(), pollInterval(delay_ms))
   }
 
   async #loadResults(view: ViewId, turn: number) {
     const found = await (view === 'visitors' ? this.#fetchVisitors() : this.#fetchHits(view)).catch(() => null)
     if (turn !== this.#turn) return
-    if (found) this.#found = reuseUnchanged(this.#found, found)
+    if (found) this.#found = reuseUnchanged(this.#found, found.items)
+    this.#isPartial = found?.isPartial ?? false
     this.#isFound ||= found !== null
     this.#hasFailed = found === null
   }
 
-  async #fetchVisitors(): Promise<SearchResult[]> {
+  async #fetchVisitors(): Promise<SearchItems<SearchResult>> {
     const found: SearchResult[] = []
+    let isPartial = false
     for (let next: string | null = ''; next !== null && found.length < VISITORS_MAX; ) {
       const path = `visitors/online?limit=${VISITORS_PAGE}${next && `&after=${encodeURIComponent(next)}`}`
-      const page: { visitors: OnlineView[]; next: string | null } = await this.#desk.api.get(path)
+      const page: { visitors: OnlineView[]; next: string | null; partial: boolean } = await this.#desk.api.get(path)
       found.push(...page.visitors.map(online => ({ session: online.session, online })))
+      isPartial ||= page.partial
       next = page.next
     }
-    return found
+    return { items: found, isPartial }
   }
 
   /** Customers whose name or address matches, and then conversations with a matching message, the newest first. */
-  async #fetchHits(view: ViewId): Promise<SearchResult[]> {
+  async #fetchHits(view: ViewId): Promise<SearchItems<SearchResult>> {
     const filters = filtersOf(view, this.#state.saved)
-    if (!filters) return []
+    if (!filters) return { items: [], isPartial: false }
     const { api } = this.#desk
     const { q, by, ...others } = filters
     const byName = `inbox?who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
-    const [{ hits }, customers] = await Promise.all([
-      api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&${queryOf(filters)}`),
-      // A text that is too long for a name can still match messages.
-      q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX).catch(() => []) : [],
+    const [messages, customers] = await Promise.all([
+      // The message search fails entirely while one shard is unavailable, but names can still match.
+      api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&${queryOf(filters)}`).catch(error => {
+        if (!isTemporary(error)) throw error
+      }),
+      q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX) : { items: [], isPartial: false },
     ])
-    const found = new Map<string, SearchResult>(customers.map(({ session }) => [session, { session }]))
-    for (const { session, seq, snippet } of hits) {
-      if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet } })
+    if (!messages && customers.items.length === 0) throw new Error('the search is unavailable')
+    const found = new Map<string, SearchResult>(customers.items.map(({ session }) => [session, { session }]))
+    for (const hit of messages?.hits ?? []) {
+      const { session, seq } = hit
+      if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet: plainSnippet(hit) } })
     }
-    return [...found.values()]
+    const isPartial = !messages || customers.isPartial
+    // Results that are already shown stay until a complete response replaces them.
+    for (const shown of isPartial ? this.#found : []) {
+      if (!messages || !found.has(shown.session)) found.set(shown.session, shown)
+    }
+    return { items: [...found.values()], isPartial }
   }
 
   #mentionResult({ session, seq }: { session: string; seq: number }): SearchResult {
@@ -378,25 +405,27 @@ export class Lists extends Observable<ListState> {
     const { isSeated, mentions } = this.#desk.state
     const inbox = this.#inbox()
     if (inbox) {
-      const { isLoaded, hasFailed, hasMore } = inbox
+      const { isLoaded, hasFailed, isPartial, hasMore } = inbox
       const entries = inbox.lines.map(line => this.#entryOf({ session: line.session }, line))
       const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? AHEAD_OF_TOTAL : 0))
-      return this.#stateWith(entries, { total, isLoaded, hasFailed })
+      return this.#stateWith(entries, { total, isLoaded, hasFailed, isPartial })
     }
-    if (view === 'mine')
-      return this.#stateWith(this.#ownEntries(), { done: this.#resolvedEntries(), isLoaded: isSeated })
+    if (view === 'mine') {
+      const isPartial = this.#open.isPartial || this.#closed.isPartial
+      return this.#stateWith(this.#ownEntries(), { done: this.#resolvedEntries(), isLoaded: isSeated, isPartial })
+    }
     const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#found
     const entries = found.map(each => this.#entryOf(each, this.row(each.session)))
     return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#isFoundState)
   }
 
   get #isFoundState() {
-    return { isLoaded: this.#isFound, hasFailed: this.#hasFailed }
+    return { isLoaded: this.#isFound, hasFailed: this.#hasFailed, isPartial: this.#isPartial }
   }
 
   #stateWith(entries: readonly ListEntry[], more: Partial<ListState>): ListState {
     const { entries: before, done } = this.#state
-    const blank = { total: entries.length, done: [], isLoaded: false, hasFailed: false }
+    const blank = { total: entries.length, done: [], isLoaded: false, hasFailed: false, isPartial: false }
     return {
       ...this.#state,
       ...blank,

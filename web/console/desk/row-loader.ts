@@ -5,15 +5,19 @@ import type { SiteApi } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { type InboxRow, rowFromView } from './inbox-row.ts'
+import { pollInterval } from './poll-interval.ts'
 
 const SESSIONS_MAX = 100
 const FRESH_MS = 10_000
+const RETRY_MS = 4000
 
 export class RowLoader {
   #api: SiteApi
   #onChange: () => void
   #lines = new Map<string, { line: InboxRow | undefined; at: number }>()
   #wanted = new Set<string>()
+  #visible: readonly string[] = []
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
   #isAsking = false
 
   constructor(api: SiteApi, onChange: () => void) {
@@ -27,6 +31,7 @@ export class RowLoader {
 
   /** These sessions are in sight. */
   setVisible(sessions: readonly string[]): void {
+    this.#visible = sessions
     for (const session of sessions) {
       const known = this.#lines.get(session)
       if (!known || Date.now() - known.at > FRESH_MS) this.#wanted.add(session)
@@ -36,6 +41,8 @@ export class RowLoader {
 
   stop(): void {
     this.#wanted.clear()
+    this.#visible = []
+    clearTimeout(this.#retryTimer)
   }
 
   async #fetchNext() {
@@ -46,9 +53,14 @@ export class RowLoader {
     const sessions = [...this.#wanted].slice(0, SESSIONS_MAX)
     for (const session of sessions) this.#wanted.delete(session)
     const path = `inbox/lines?sessions=${sessions.join(',')}`
-    const told = await this.#api.get<{ lines: LineView[] }>(path).catch(() => null)
+    const told = await this.#api.get<{ lines: LineView[]; partial: boolean }>(path).catch(() => null)
     this.#isAsking = false
-    if (told) this.#cacheRows(sessions, told.lines)
+    // A row that is missing from a partial response may still exist, so the cached one stays until the retry.
+    if (told) this.#cacheRows(told.partial ? told.lines.map(({ session }) => session) : sessions, told.lines)
+    if (told?.partial) {
+      clearTimeout(this.#retryTimer)
+      this.#retryTimer = setTimeout(() => this.setVisible(this.#visible), pollInterval(RETRY_MS))
+    }
     void this.#fetchNext()
   }
 

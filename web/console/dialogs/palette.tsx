@@ -1,6 +1,4 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { SiteResponse } from '../../api/schemas.ts'
-import type { HitView } from '../../api/types.ts'
 import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { search, users } from '../../ui/console-icons.ts'
@@ -14,14 +12,15 @@ import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { COMMANDS, type Command } from '../commands.ts'
-import { searchPages } from '../desk/search-pages.ts'
+import { NO_RESULTS, quickSearch } from '../desk/quick-search.ts'
+import { plainSnippet } from '../desk/snippet.ts'
 import { filterView } from '../desk/views.ts'
+import { SearchNotice } from '../outage/search-notice.tsx'
 import { isSupervisor } from '../permissions.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
 const ASK_AFTER_MS = 200
-const HITS_MAX = 6
 const OTHERS_MAX = 6
 
 const isCheck = (command: string) => command.startsWith('bulk.')
@@ -33,7 +32,7 @@ export function CommandPalette() {
   const { people, site, me } = useDesk()
   const { saved } = useStore(screen.lists)
   const [query, setQuery] = useState('')
-  const { hits, visitors } = useHits(query)
+  const { hits, customers: visitors, status, retry } = useQuickSearch(query)
   const sought = query.trim()
 
   const optionOf = (act: Command): Option => ({
@@ -83,7 +82,9 @@ export function CommandPalette() {
   )
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,
-    text: hit.snippet.map(({ text }) => text).join(''),
+    text: plainSnippet(hit)
+      .map(({ text }) => text)
+      .join(''),
     icon: bubble,
     hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, say)} · ${timeFormats(say.locale).ago(hit.ts, say('now'))}`,
     pick: () => screen.select(hit.session, hit.seq),
@@ -116,6 +117,7 @@ export function CommandPalette() {
   ]
   return (
     <Picker label={say('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
+      <SearchNotice status={status} onRetry={retry} />
       <KeyboardHints>
         <span>
           <kbd>?</kbd>
@@ -126,38 +128,30 @@ export function CommandPalette() {
   )
 }
 
-type Customer = SiteResponse<'Customer'>
-
-interface Hits {
-  hits: readonly HitView[]
-  /** Customers whose name, email address, phone number or attributes match. */
-  visitors: readonly Customer[]
-}
-
-const NONE: Hits = { hits: [], visitors: [] }
-
-/** What is found with these words, a moment after the last key. */
-function useHits(query: string): Hits {
+/** Searches for the query a moment after the last keystroke. */
+function useQuickSearch(query: string) {
   const { desk, lists } = useScreen()
-  const [found, setFound] = useState<Hits>(NONE)
+  const [results, setResults] = useState(NO_RESULTS)
+  const [attempt, setAttempt] = useState(0)
   useEffect(() => {
-    let isWanted = true
-    const sought = query.trim()
-    if (!sought) return setFound(NONE)
-    const timer = setTimeout(async () => {
-      const words = encodeURIComponent(sought)
-      const [{ hits }, visitors] = await Promise.all([
-        desk.api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&q=${words}`).catch(() => NONE),
-        searchPages<Customer>(desk.api, `customers?q=${words}`, 'customers', HITS_MAX).catch(() => []),
-      ])
-      if (!isWanted) return
-      lists.requestRows(hits.map(({ session }) => session))
-      setFound({ hits, visitors })
-    }, ASK_AFTER_MS)
+    let isCurrent = true
+    const text = query.trim()
+    if (!text) return setResults(NO_RESULTS)
+    const search = () =>
+      quickSearch(desk.api, text, next => {
+        if (!isCurrent) return
+        lists.requestRows(next.hits.map(({ session }) => session))
+        setResults(next)
+      })
+    const timer = setTimeout(search, ASK_AFTER_MS)
     return () => {
-      isWanted = false
+      isCurrent = false
       clearTimeout(timer)
     }
-  }, [query])
-  return found
+  }, [query, attempt])
+  const retry = () => {
+    setResults({ ...results, status: 'slow' })
+    setAttempt(attempt + 1)
+  }
+  return { ...results, retry }
 }

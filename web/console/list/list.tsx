@@ -8,6 +8,7 @@ import { useStore } from '../../ui/store.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
 import { InstallHint } from '../install-hint.tsx'
+import { ListNotice } from '../outage/list-notice.tsx'
 import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { FilterBar } from './filter-bar.tsx'
@@ -47,11 +48,12 @@ export function ConversationList() {
         <span class="gap" />
         {canOrder && (
           <MenuRoot
+            class="list-order"
             buttonClass="btn bare small"
             label={say('con.order', { order: say(ORDERS[order]) })}
             button={
               <>
-                {say(ORDERS[order])}
+                <span class="cut">{say(ORDERS[order])}</span>
                 <Icon path={down} size={14} />
               </>
             }
@@ -80,6 +82,7 @@ export function ConversationList() {
       </header>
       <FilterBar />
       <ConnectionBanner />
+      <ListNotice />
       <PasswordLinkNotice />
       {hasSiteKeys && <DeviceNotice />}
       <InstallHint />

@@ -110,7 +110,7 @@ export function Rows({ title }: { title: string }) {
   const hasNone = lists.entries.length === 0 && !undo
   return (
     <>
-      {hasNone && lists.isLoaded && <EmptyState />}
+      {hasNone && lists.isLoaded && !lists.isPartial && !lists.hasFailed && <EmptyState />}
       {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
         <p class="strip" role="status">

@@ -6,7 +6,9 @@ import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { keysOf } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
+import { type Count, siteCount } from '../desk/counts.ts'
 import type { ViewId } from '../desk/views.ts'
+import { CountBadge } from '../outage/count-badge.tsx'
 import { isSupervisor } from '../permissions.ts'
 import { isPage, type Page } from '../route.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
@@ -19,13 +21,13 @@ export function Sidebar() {
   const screen = useScreen()
   const { site, mine, mentions, me, isSeated, hasSla } = useDesk()
   const { saved, figures } = useStore(screen.lists)
-  const { site: counts } = figures
   const isViewer = me.role === 'viewer' && isSeated
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
-  const countOf = (team: string) => {
-    const found = counts?.teams.find(each => each.team === team)
-    return found ? found.open + found.waiting : null
-  }
+  const countOf = (team: string) =>
+    siteCount(figures, ({ teams }) => {
+      const found = teams.find(each => each.team === team)
+      return found && found.open + found.waiting
+    })
   return (
     <nav class="side" aria-label={say('con.views')}>
       <StatusMenu />
@@ -35,30 +37,30 @@ export function Sidebar() {
         <kbd>{keysOf('ctrl k').join(' ')}</kbd>
       </button>
       {!isViewer && (
-        <NavItem view="mine" icon={inbox} count={mine.length}>
+        <NavItem view="mine" icon={inbox} count={{ value: mine.length, accuracy: 'exact' }}>
           {say('con.mine')}
         </NavItem>
       )}
-      <NavItem view="waiting" icon={clock} count={counts?.waiting ?? site?.queued ?? null} isHot>
+      <NavItem view="waiting" icon={clock} count={siteCount(figures, ({ waiting }) => waiting, site?.queued)} isHot>
         {say('con.waiting')}
       </NavItem>
       {hasSla && (
-        <NavItem view="risk" icon={warn} count={counts?.sla?.at_risk ?? null} isHot>
+        <NavItem view="risk" icon={warn} count={siteCount(figures, ({ sla }) => sla?.at_risk)} isHot>
           {say('con.risk')}
         </NavItem>
       )}
-      <NavItem view="bot" icon={robot} count={counts?.bot ?? null}>
+      <NavItem view="bot" icon={robot} count={siteCount(figures, ({ bot }) => bot)}>
         {say('con.bot')}
       </NavItem>
       {!isViewer && (
-        <NavItem view="mentions" icon={note} count={mentions.length} isNew>
+        <NavItem view="mentions" icon={note} count={{ value: mentions.length, accuracy: 'exact' }} isNew>
           {say('con.mentions')}
         </NavItem>
       )}
-      <NavItem view="snoozed" icon={moon} count={counts?.snoozed ?? site?.aside ?? null}>
+      <NavItem view="snoozed" icon={moon} count={siteCount(figures, ({ snoozed }) => snoozed, site?.aside)}>
         {say('con.snoozed')}
       </NavItem>
-      <NavItem view="all" icon={layers} count={counts && counts.open + counts.waiting}>
+      <NavItem view="all" icon={layers} count={siteCount(figures, ({ open, waiting }) => open + waiting)}>
         {say('con.all')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
@@ -97,7 +99,7 @@ interface NavItemProps {
   view: ViewId | Page
   icon: string
   /** Null: not known. */
-  count: number | null
+  count: Count | null
   /** Somebody waits. */
   isHot?: boolean
   isNew?: boolean
@@ -106,18 +108,17 @@ interface NavItemProps {
 
 function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
   const screen = useScreen()
-  const say = useWords()
   const current = useStore(screen.lists).view
   const isOn = (useStore(screen).page?.name ?? current) === view
   const open = () => (isPage(view) ? screen.openPage(view) : screen.openView(view))
-  const kind = isNew ? 'count' : isHot ? 'num hot' : 'num'
+  const kind = isNew ? 'count' : isHot && count?.value ? 'num hot' : 'num'
   return (
     <button type="button" class={`nav ${isOn ? 'on' : ''}`} aria-current={isOn} onClick={open}>
       <Icon path={icon} size={16} />
       <span class="cut" dir="auto">
         {children}
       </span>
-      {count !== null && count > 0 && <span class={kind}>{new Intl.NumberFormat(say.locale).format(count)}</span>}
+      {count && <CountBadge count={count} class={kind} />}
     </button>
   )
 }

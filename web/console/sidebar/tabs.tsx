@@ -3,7 +3,9 @@ import { globe, inbox } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { useStore } from '../../ui/store.ts'
+import { type Count, siteCount } from '../desk/counts.ts'
 import type { ViewId } from '../desk/views.ts'
+import { CountBadge } from '../outage/count-badge.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 const PLACES = [
@@ -20,7 +22,10 @@ export function Tabs() {
   const view = useStore(screen).page ? null : listView
   const { mine, site } = useDesk()
   const news = mine.filter(({ line }) => line && line.unread > 0).length
-  const counts: Partial<Record<ViewId, number>> = { mine: news, waiting: figures.site?.waiting ?? site?.queued ?? 0 }
+  const counts: Partial<Record<ViewId, Count | null>> = {
+    mine: { value: news, accuracy: 'exact' },
+    waiting: siteCount(figures, ({ waiting }) => waiting, site?.queued),
+  }
   return (
     <nav class="tabs" aria-label={say('con.list')}>
       {PLACES.map(([place, name, icon]) => (
@@ -33,7 +38,7 @@ export function Tabs() {
         >
           <Icon path={icon} />
           <span class="cut">{say(name)}</span>
-          {Boolean(counts[place]) && <span class="count">{counts[place]}</span>}
+          {counts[place] && <CountBadge count={counts[place]} class="count" />}
         </button>
       ))}
       <button type="button" onClick={() => screen.showCover('side')}>

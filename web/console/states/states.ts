@@ -395,6 +395,13 @@ export const states: Record<string, State> = {
     screen.runBulk({ kind: 'snooze', until: Date.now() + minutes(60) })
     return until('.bulk-failures')
   }),
+  outage: {
+    site(site) {
+      morning(site)
+      site.missing = ['wait0', 'wait1']
+    },
+    act: screen => screen.openView('all'),
+  },
   found: list('filter:q=tracking'),
   queued: { site: morning, act: screen => screen.select('wait0') },
   closed: { site: morning, act: screen => screen.select('juni') },

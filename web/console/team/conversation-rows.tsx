@@ -24,9 +24,9 @@ export const useServerNow = () => useNow(TICK_MS) + useScreen().desk.api.skewMs
 export function ConversationRows({ list, empty }: { list: LiveList; empty: string }) {
   const say = useTeamWords()
   const now = useServerNow()
-  const { lines, total, query } = list
+  const { lines, total, query, isStale } = list
   if (!lines) return null
-  if (lines.length === 0) return <p class="live-empty quiet">{empty}</p>
+  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? say('empty.failed') : empty}</p>
   return (
     <>
       <ul>

@@ -278,6 +278,9 @@ export class FakeSite {
     if (path === 'me/seat' && method === 'PUT') this.sit({ state: body.state as Seat['state'] })
     if (first === 'me' && session === 'mentions') this.sit({ mentions: [] })
     if (first === 'views' && session) return this.#changeView(method, decodeURIComponent(session), body)
+    const partial = this.missing.length > 0
+    if (path === 'search' && partial) return { status: 503 }
+    const available = [...this.sessions.values()].filter(({ view }) => !this.missing.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
     const answers: Record<string, () => unknown> = {
@@ -315,15 +318,12 @@ export class FakeSite {
         total: waiting.length,
       }),
       ...(this.hasInbox && {
-        inbox: () => {
-          const there = [...this.sessions.values()].filter(({ view }) => !this.missing.includes(view.session))
-          return { ...inboxPage(there, query), partial: this.missing.length > 0 }
-        },
-        'inbox/counts': () => inboxCounts(this.sessions.values()),
+        inbox: () => ({ ...inboxPage(available, query), partial }),
+        'inbox/counts': () => ({ ...inboxCounts(available), partial }),
         'inbox/lines': () => {
           const asked = query.get('sessions')?.split(',') ?? []
-          const held = asked.flatMap(id => this.sessions.get(id) ?? [])
-          return { lines: held.map(lineView), partial: false }
+          const held = asked.filter(id => !this.missing.includes(id)).flatMap(id => this.sessions.get(id) ?? [])
+          return { lines: held.map(lineView), partial }
         },
       }),
       search: () => ({ hits: this.#search(query), next: null }),

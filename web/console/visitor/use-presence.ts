@@ -14,15 +14,18 @@ export function usePresence(session: string): OnlineView | null | undefined {
     let isHere = true
     const look = async () => {
       let next: string | null = ''
+      let isPartial = false
       for (let page = 0; next !== null && page < PAGES_MAX && isHere; page++) {
-        const told: { visitors: OnlineView[]; next: string | null } = await api.get(
+        const told: { visitors: OnlineView[]; next: string | null; partial: boolean } = await api.get(
           `visitors/online?limit=200${next && `&after=${next}`}`,
         )
         const found = told.visitors.find(each => each.session === session)
         if (found && isHere) return setOnline(found)
+        isPartial ||= told.partial
         next = told.next
       }
-      if (isHere) setOnline(null)
+      // The visitor may be connected to a node that did not respond.
+      if (isHere) setOnline(isPartial ? undefined : null)
     }
     const lookIfSeen = () => {
       if (!document.hidden) look().catch(() => {})

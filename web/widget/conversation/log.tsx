@@ -23,6 +23,7 @@ import { QueuePosition } from './queue-position.tsx'
 import { Rating } from './rating.tsx'
 import { type BubbleItem, openChoices, rowsOf } from './thread.ts'
 import { BotTyping, Typing } from './typing.tsx'
+import { useDeviceOffline } from './use-device-offline.ts'
 import { useMarkRead } from './use-mark-read.ts'
 
 interface LogProps {
@@ -42,6 +43,7 @@ export function Log(props: LogProps) {
   const { state, chat, thread, conversation, isNewest } = props
   const say = useTranslator()
   const { day } = timeFormats(say.locale)
+  const isDeviceOffline = useDeviceOffline()
   const firstUnread = useMarkRead(state, chat, thread, props.isOpen)
   const rows = useMemo(() => rowsOf(thread, firstUnread), [thread[0], last(thread), state.items, firstUnread])
   const bySeq = useMemo(() => new Map(state.items.map(item => [item.seq, item])), [state.items])
@@ -108,6 +110,7 @@ export function Log(props: LogProps) {
             picked={row.picked}
             isAsking={choices !== null && choices.seq === row.item.seq}
             isOffline={state.connection === 'offline'}
+            isDeviceOffline={isDeviceOffline}
             isUnavailable={state.isUnavailable}
             chat={chat}
             onTarget={props.onTarget}

@@ -18,6 +18,7 @@ import { BotLabel } from './bot-label.tsx'
 import { Choices } from './choices.tsx'
 import type { Target } from './composer.tsx'
 import { MessageMenu } from './message-menu.tsx'
+import { pendingMessageText } from './pending-text.ts'
 import type { BubbleItem } from './thread.ts'
 
 interface MessageProps {
@@ -37,6 +38,7 @@ interface MessageProps {
   /** It is plain text in an encrypted chat. */
   isPlain: boolean
   isOffline: boolean
+  isDeviceOffline: boolean
   isUnavailable: boolean
   chat: ChatActions
   onTarget: (kind: Target['kind'], item: MessageItem) => void
@@ -141,7 +143,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
 }
 
 /** Below a message stands its time, and for the visitor's newest one what has become of it. */
-function MessageFooter({ item, hasState, hasTime, isOffline, isUnavailable, chat }: MessageProps) {
+function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, isUnavailable, chat }: MessageProps) {
   const say = useTranslator()
   const at = timeFormats(say.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
@@ -149,7 +151,7 @@ function MessageFooter({ item, hasState, hasTime, isOffline, isUnavailable, chat
   }
   if (item.kind === 'message' && hasState && item.delivery) {
     const isSending = item.delivery === 'sending'
-    const pending = isUnavailable ? 'net.unsent' : isOffline ? 'net.queued' : 'talk.sending'
+    const pending = pendingMessageText(isOffline || isUnavailable, isDeviceOffline)
     const word = isSending ? pending : item.delivery === 'read' ? 'talk.read' : 'talk.delivered'
     return (
       <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>

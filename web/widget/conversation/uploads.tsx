@@ -6,6 +6,8 @@ import { close } from '../../ui/icons.ts'
 import { fileSize } from '../../ui/sizes.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
+import { pendingUploadText } from './pending-text.ts'
+import { useDeviceOffline } from './use-device-offline.ts'
 
 const IMAGE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
 
@@ -19,6 +21,7 @@ interface UploadsProps {
 /** The files that go with the next message. */
 export function Uploads({ uploads, chat, previews }: UploadsProps) {
   const say = useTranslator()
+  const isDeviceOffline = useDeviceOffline()
   const percent = new Intl.NumberFormat(say.locale, { style: 'percent' })
   if (uploads.length === 0) return null
   return (
@@ -37,7 +40,7 @@ export function Uploads({ uploads, chat, previews }: UploadsProps) {
               <span class="cut">{name}</span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
               {upload.state === 'waiting' && (
-                <span class="quiet">{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</span>
+                <span class="quiet">{say(pendingUploadText(upload, isDeviceOffline))}</span>
               )}
             </span>
             <span class="quiet num">

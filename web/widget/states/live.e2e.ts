@@ -59,7 +59,11 @@ it('a visitor waits, talks over a broken network, rates and begins anew', async 
   })
   await writes('Are you there?')
   await sees('Reconnecting… You can keep typing.')
+  await sees('Not sent yet')
+  await page.context().setOffline(true)
   await sees("Will send when you're back online")
+  await page.context().setOffline(false)
+  await sees('Not sent yet')
   await page.evaluate(() => {
     window.cluster.isReachable = true
   })

@@ -1,0 +1,40 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { SiteApi } from '../../api/site-api.ts'
+import { quickSearch } from './quick-search.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => {
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+/** Returns each report as its status and its numbers of hits and customers. */
+async function search({ status = 200, delay_ms = 0, partial = false }) {
+  vi.stubGlobal('fetch', async (url: string) => {
+    if (url.includes('/customers')) return Response.json({ customers: [{}], next: null, partial })
+    await new Promise(resolve => setTimeout(resolve, delay_ms))
+    return Response.json({ hits: [{}] }, { status })
+  })
+  const reports: string[] = []
+  void quickSearch(new SiteApi(['http://node/'], 'at_1', () => {}), 'tent', ({ status, hits, customers }) =>
+    reports.push(`${status} ${hits.length} ${customers.length}`),
+  )
+  await vi.advanceTimersByTimeAsync(9000)
+  return reports
+}
+
+test('a complete search is reported once', async () => {
+  expect(await search({})).toEqual(['done 1 1'])
+})
+
+test('customers are shown while the message search hangs, and after it fails', async () => {
+  expect(await search({ status: 503, delay_ms: 8000 })).toEqual(['slow 0 1', 'failed 0 1'])
+})
+
+test('a partial list of customers marks the search as partial', async () => {
+  expect(await search({ partial: true })).toEqual(['partial 1 1'])
+})
+
+test('an invalid query is not reported as an outage', async () => {
+  expect(await search({ status: 400 })).toEqual(['done 0 1'])
+})

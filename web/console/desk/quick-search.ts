@@ -1,0 +1,56 @@
+// The command palette's search for messages and customers.
+import type { SiteResponse } from '../../api/schemas.ts'
+import { isTemporary, type SiteApi } from '../../api/site-api.ts'
+import type { HitView } from '../../api/types.ts'
+import { searchPages } from './search-pages.ts'
+
+const RESULTS_MAX = 6
+/** A message search waits ten seconds for a shard that has no leader, which is too long to show nothing. */
+const SLOW_MS = 1500
+
+type Customer = SiteResponse<'Customer'>
+
+/** `failed`: messages could not be searched. `partial`: some customers may be missing. */
+export type QuickSearchStatus = 'slow' | 'done' | 'partial' | 'failed'
+
+export interface QuickSearchResults {
+  status: QuickSearchStatus
+  hits: readonly HitView[]
+  /** Customers whose name, email address, phone number or attributes match. */
+  customers: readonly Customer[]
+}
+
+export const NO_RESULTS: QuickSearchResults = { status: 'done', hits: [], customers: [] }
+
+/**
+ * Reports both kinds of results together, so that the options move only once. If the search is slow, it also reports
+ * the results that it has so far. It never rejects.
+ */
+export async function quickSearch(
+  api: SiteApi,
+  text: string,
+  onResults: (results: QuickSearchResults) => void,
+): Promise<void> {
+  const query = encodeURIComponent(text)
+  const results: QuickSearchResults = { ...NO_RESULTS, status: 'slow' }
+  let isSlow = false
+  const reportProgress = () => isSlow && onResults({ ...results })
+  const timer = setTimeout(() => {
+    isSlow = true
+    reportProgress()
+  }, SLOW_MS)
+  const [hasFailed, isPartial] = await Promise.all([
+    api.get<SiteResponse<'SearchView'>>(`search?limit=${RESULTS_MAX}&q=${query}`).then(({ hits }) => {
+      results.hits = hits
+      reportProgress()
+      return false
+    }, isTemporary),
+    searchPages<Customer>(api, `customers?q=${query}`, 'customers', RESULTS_MAX).then(({ items, isPartial }) => {
+      results.customers = items
+      reportProgress()
+      return isPartial
+    }),
+  ])
+  clearTimeout(timer)
+  onResults({ ...results, status: hasFailed ? 'failed' : isPartial ? 'partial' : 'done' })
+}

@@ -1,0 +1,36 @@
+// Removes the Markdown marks from the excerpt of a search hit, and keeps its highlights.
+import type { HitView } from '../../api/types.ts'
+import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
+
+type Snippet = HitView['snippet']
+
+/** The server puts this where it cuts a message. */
+const ELLIPSIS = '…'
+
+export function plainSnippet({ by, snippet }: Pick<HitView, 'by' | 'snippet'>): Snippet {
+  // Visitors' messages are shown as they were typed.
+  if (by === 'visitor') return snippet
+  // Hits do not distinguish bots from other system authors.
+  const text = stripMarks(snippet.map(part => part.text).join(''), by !== 'system')
+  const parts: Snippet[number][] = []
+  let end = 0
+  for (const [index, part] of snippet.entries()) {
+    if (!part.found) continue
+    // The same letters can occur earlier inside another word, which is not a match.
+    const skipped = (snippet[index - 1]?.text ?? '').split(part.text).length - 1
+    let start = text.indexOf(part.text, end)
+    for (let n = 0; n < skipped && start >= 0; n++) start = text.indexOf(part.text, start + part.text.length)
+    if (start < 0) continue
+    parts.push({ text: text.slice(end, start), found: false }, part)
+    end = start + part.text.length
+  }
+  return [...parts, { text: text.slice(end), found: false }].filter(part => part.text)
+}
+
+function stripMarks(excerpt: string, isTyped: boolean): string {
+  const isEndCut = excerpt.endsWith(ELLIPSIS)
+  const plain = toPlainText(isEndCut ? closeOpenMarks(excerpt.slice(0, -1)) + ELLIPSIS : excerpt, isTyped)
+  if (!isEndCut && !excerpt.startsWith(ELLIPSIS)) return plain
+  // A cut can separate a mark from its partner, and the parser leaves such a mark in the text.
+  return plain.replace(/\*\*|`/g, '').replace(/\]\((?=https?:|mailto:|tel:)/, ' (')
+}

@@ -1,0 +1,11 @@
+// The status of a message or file that has not been sent yet.
+// Invariant: a text blames the visitor's connection only if the device is offline. Otherwise the server may be at fault.
+import type { Upload } from '../../protocol/state.ts'
+import type { Key } from '../../ui/words.ts'
+
+/** `isDelayed`: the chat is disconnected or the server is overloaded. */
+export const pendingMessageText = (isDelayed: boolean, isDeviceOffline: boolean): Key =>
+  !isDelayed ? 'talk.sending' : isDeviceOffline ? 'net.queued' : 'net.unsent'
+
+export const pendingUploadText = ({ isLimited }: Pick<Upload, 'isLimited'>, isDeviceOffline: boolean): Key =>
+  isLimited ? 'file.limited' : isDeviceOffline ? 'file.waiting' : 'net.unsent'
