@@ -1,5 +1,4 @@
-//! Lets the simulation answer the system's questions for time and random numbers: some crates look `getrandom` up at run time,
-//! and find only what the program exports.
+//! Exports the simulation's `getrandom`. Some crates look that symbol up at run time, and would otherwise miss it.
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");

@@ -1,4 +1,5 @@
-//! Fuzzes frames between clients and nodes. Invariant: every frame that parses is within all limits, and is the same after it is written and parsed again.
+//! Fuzzes frames between clients and nodes.
+//! Invariant: every frame that parses is within all limits, and is the same after it is written and parsed again.
 
 use proto::client::limits::*;
 use proto::client::{Act, ClientFrame, Content, Reply, SeatState, ServerFrame, Verb, parse};
@@ -10,15 +11,15 @@ pub fn client_frame(bytes: &[u8]) {
             check_limits(&frame);
             let json = frame.to_json();
             // Spaces and unknown fields are dropped. A default value may be added.
-            assert!(json.len() <= bytes.len() + 64, "written longer than it was read");
+            assert!(json.len() <= bytes.len() + 64, "the encoded frame is much longer than the input");
             if json.len() <= FRAME_BYTES_MAX {
-                assert_eq!(parse(json.as_bytes()).as_ref(), Ok(&frame), "read as it was written");
+                assert_eq!(parse(json.as_bytes()).as_ref(), Ok(&frame), "the value survives a round trip");
             }
         }
         Err(error) => {
             let json = error.into_reply().to_json();
-            let told: ServerFrame<'_> = serde_json::from_str(&json).expect("a refusal is a frame");
-            assert!(matches!(told.body, Reply::Error(_)));
+            let reply: ServerFrame<'_> = serde_json::from_str(&json).expect("a refusal is a frame");
+            assert!(matches!(reply.body, Reply::Error(_)));
         }
     }
 }
@@ -65,7 +66,7 @@ pub(super) fn check_limits(frame: &ClientFrame<'_>) {
                     | Act::Prompt { .. }
                     | Act::Invite { .. }
                     | Act::Ask { .. },
-                ) => unreachable!("no frame holds it"),
+                ) => unreachable!("a client cannot send this act"),
                 Content::Act(Act::Recall { .. } | Act::Snooze { .. } | Act::Reopen { .. } | Act::Decline { .. }) => 1,
             };
             assert!((1..=TEXT_BYTES_MAX).contains(&text_len));
@@ -74,14 +75,14 @@ pub(super) fn check_limits(frame: &ClientFrame<'_>) {
         Verb::History(history) => assert!(history.limit.is_none_or(|limit| (1..=HISTORY_LIMIT_MAX).contains(&limit))),
         Verb::Ping(ping) => assert!(ping.heads.len() <= HEADS_MAX),
         Verb::Queue(queue) => assert!(queue.limit.is_none_or(|limit| (1..=QUEUE_LIMIT_MAX).contains(&limit))),
-        Verb::Seat(said) => assert_ne!(said.state, SeatState::Offline),
+        Verb::Seat(request) => assert_ne!(request.state, SeatState::Offline),
         Verb::Visit(visit) => {
             assert!((1..=TRAIL_MAX).contains(&visit.trail.len()));
             for page in &visit.trail {
                 assert!(page.url.len() <= PAGE_URL_BYTES_MAX && page.title.len() <= PAGE_TITLE_BYTES_MAX);
             }
         }
-        Verb::Trigger(said) => assert!(said.trigger.len() <= TRIGGER_BYTES_MAX),
+        Verb::Trigger(request) => assert!(request.trigger.len() <= TRIGGER_BYTES_MAX),
         Verb::About(about) => {
             assert!(about.facts.len() <= FACTS_MAX);
             for (name, value) in &about.facts {
@@ -111,8 +112,8 @@ pub fn server_frame(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(frame) = serde_json::from_str::<ServerFrame<'_>>(text) {
         let json = frame.to_json();
-        let again: ServerFrame<'_> = serde_json::from_str(&json).expect("a frame is read as it was written");
-        assert_eq!(again, frame, "a frame is read as it was written");
+        let again: ServerFrame<'_> = serde_json::from_str(&json).expect("a frame survives a round trip");
+        assert_eq!(again, frame, "a frame survives a round trip");
     }
     let _ = serde_json::from_str::<proto::client::http::VisitorCreated>(text);
     let _ = serde_json::from_str::<proto::client::http::LoggedIn>(text);

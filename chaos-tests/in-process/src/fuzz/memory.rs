@@ -1,4 +1,5 @@
-//! Counts the bytes that a thread has allocated. Invariant: all counts are 0 unless [`Counting`] is the program's allocator.
+//! Counts the bytes that a thread has allocated.
+//! Invariant: all counts are 0 unless [`Counting`] is the program's allocator.
 
 #![allow(unsafe_code)]
 
@@ -14,7 +15,7 @@ thread_local! {
 pub struct Counting;
 
 fn count(bytes: isize) {
-    // While a thread ends, its counters are gone, and nothing is counted.
+    // The counters are destroyed when a thread exits, and later calls are not counted.
     let _ = LIVE.try_with(|live| {
         live.set(live.get() + bytes);
         let _ = PEAK.try_with(|peak| peak.set(peak.get().max(live.get())));
@@ -35,20 +36,20 @@ unsafe impl GlobalAlloc for Counting {
         unsafe { System.alloc_zeroed(layout) }
     }
 
-    unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         count(-(layout.size() as isize));
         // SAFETY: the caller guarantees what `System` needs.
-        unsafe { System.dealloc(place, layout) }
+        unsafe { System.dealloc(pointer, layout) }
     }
 
-    unsafe fn realloc(&self, place: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+    unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         count(size as isize - layout.size() as isize);
         // SAFETY: the caller guarantees what `System` needs.
-        unsafe { System.realloc(place, layout, size) }
+        unsafe { System.realloc(pointer, layout, size) }
     }
 }
 
-/// The most bytes that this thread had allocated during `work`, without those from before.
+/// Returns this thread's peak allocation during `work`, in bytes. Earlier allocations do not count.
 pub fn peak_of(work: impl FnOnce()) -> usize {
     let before = LIVE.get();
     PEAK.set(before);

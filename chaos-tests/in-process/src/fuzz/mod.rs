@@ -1,6 +1,6 @@
-//! The bodies of the fuzz targets. Each passes any bytes to parsers of the product and asserts what must hold.
-//! `cargo fuzz` and the test of the corpus make the inputs.
-//! Invariant: a body does the same for the same bytes.
+//! The bodies of the fuzz targets. Each passes arbitrary bytes to the product's parsers and asserts what must hold.
+//! `cargo fuzz` and the corpus test generate the inputs.
+//! Invariant: a body is deterministic.
 
 mod memory;
 mod mutate;
@@ -20,7 +20,8 @@ pub use seeds::{golden_tags, write_seeds};
 
 /// Memory that any body may use in addition to that for its input: small buffers, errors, and the maps of a test state.
 const SPARE_BYTES: usize = 512 << 10;
-/// Memory allowed for each byte of input. This is the most that `codec::decode` reserves, just above the steps of its limit.
+/// Memory allowed for each byte of input.
+/// This is the most that `codec::decode` reserves, just above the steps of its limit.
 const BYTES_PER_INPUT_BYTE: usize = 16 << 10;
 
 /// One fuzz target.
@@ -28,7 +29,7 @@ pub struct Target {
     /// The name of the binary in `chaos-tests/fuzz`.
     pub name: &'static str,
     pub body: fn(&[u8]),
-    /// Inputs to begin with, made from the golden bytes.
+    /// The initial inputs, built from the golden bytes.
     pub seeds: fn() -> Vec<Vec<u8>>,
     /// Memory that this body may use for any input, in addition to [`SPARE_BYTES`].
     pub extra_bytes: usize,
@@ -43,7 +44,7 @@ pub const TARGETS: &[Target] = &[
     target("client_frame", clients::client_frame, seeds::client_frames),
     target("server_frame", clients::server_frame, seeds::server_frames),
     target("protobuf_frame", protobuf::frame, seeds::protobuf_frames),
-    target("rust_client", clients::rust_client, seeds::heard),
+    target("rust_client", clients::rust_client, seeds::server_frame_sequences),
     target("websocket_heads", nodes::websocket_heads, seeds::websocket_frames),
     target("token", nodes::token, seeds::tokens),
     target("proto_values", stored::proto_values, seeds::proto_values),
@@ -79,7 +80,7 @@ pub const TARGETS: &[Target] = &[
 /// # Panics
 /// There is no such target.
 pub fn named(name: &str) -> &'static Target {
-    TARGETS.iter().find(|target| target.name == name).expect("a target of the list")
+    TARGETS.iter().find(|target| target.name == name).expect("the target is listed in TARGETS")
 }
 
 impl Target {
@@ -87,9 +88,9 @@ impl Target {
     /// # Panics
     /// An assertion of the body fails, or the body uses more memory than is allowed for this input.
     pub fn run(&self, bytes: &[u8]) {
-        let taken = memory::peak_of(|| (self.body)(bytes));
+        let used = memory::peak_of(|| (self.body)(bytes));
         let allowed = SPARE_BYTES + self.extra_bytes + BYTES_PER_INPUT_BYTE * bytes.len();
-        assert!(taken <= allowed, "{}: {} bytes of input took {taken} bytes of memory", self.name, bytes.len());
+        assert!(used <= allowed, "{}: {} bytes of input took {used} bytes of memory", self.name, bytes.len());
     }
 }
 
@@ -98,6 +99,6 @@ impl Target {
 /// The seeds cannot be written.
 pub fn prepare(name: &str) {
     if let Some(dir) = std::env::var_os("EVERDESK_FUZZ_SEEDS") {
-        write_seeds(named(name), dir.as_ref()).expect("the directory of seeds can be written");
+        write_seeds(named(name), dir.as_ref()).expect("the seed directory is writable");
     }
 }

@@ -2,7 +2,7 @@
 //! Invariant: the n-th mutation of a seed depends only on n and the seed.
 
 /// Wrong lengths to insert: 2^64 - 1, 2^63 and 2^32 - 1 in bincode's format, and plain numbers.
-const LIES: [&[u8]; 6] = [
+const BAD_LENGTHS: [&[u8]; 6] = [
     &[253, 255, 255, 255, 255, 255, 255, 255, 255],
     &[253, 0, 0, 0, 0, 0, 0, 0, 128],
     &[252, 255, 255, 255, 255],
@@ -27,10 +27,10 @@ impl<'a> Mutations<'a> {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
         self.random ^= self.random << 17;
-        usize::try_from(self.random % (end.max(1) as u64)).expect("below a usize")
+        usize::try_from(self.random % (end.max(1) as u64)).expect("the remainder fits a usize")
     }
 
-    fn change(&mut self, bytes: &mut Vec<u8>) {
+    fn mutate(&mut self, bytes: &mut Vec<u8>) {
         let at = self.below(bytes.len());
         match self.below(7) {
             0 => bytes.truncate(at),
@@ -39,9 +39,9 @@ impl<'a> Mutations<'a> {
             3 if !bytes.is_empty() => bytes[at] = self.below(256) as u8,
             4 if !bytes.is_empty() => bytes[at] ^= 1 << self.below(8),
             5 => {
-                let lie = LIES[self.below(LIES.len())];
-                let end = (at + self.below(2) * lie.len()).min(bytes.len());
-                bytes.splice(at..end, lie.iter().copied());
+                let length = BAD_LENGTHS[self.below(BAD_LENGTHS.len())];
+                let end = (at + self.below(2) * length.len()).min(bytes.len());
+                bytes.splice(at..end, length.iter().copied());
             }
             _ => {
                 let end = at + self.below(bytes.len() - at + 1).min(64);
@@ -58,7 +58,7 @@ impl Iterator for Mutations<'_> {
     fn next(&mut self) -> Option<Vec<u8>> {
         let mut bytes = self.seed.to_vec();
         for _ in 0..=self.below(4) {
-            self.change(&mut bytes);
+            self.mutate(&mut bytes);
         }
         Some(bytes)
     }

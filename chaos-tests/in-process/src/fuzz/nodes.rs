@@ -1,12 +1,14 @@
-//! Fuzzes what clients, administrators and backups send to a node. Invariant: the bodies call the same functions as a node, through `node::testing::fuzzing`.
+//! Fuzzes what clients, administrators and backups send to a node.
+//! Invariant: the bodies call the same functions as a node, through `node::testing::fuzzing`.
 
-/// The bytes of a WebSocket before they are decoded. The first byte says into which pieces they are cut, and frames follow.
+/// The bytes of a WebSocket before they are decoded.
+/// The first byte sets the size of the pieces in which the frames arrive.
 pub fn websocket_heads(bytes: &[u8]) {
     let Some((piece, bytes)) = bytes.split_first() else { return };
     node::testing::fuzzing::heads(bytes, 1 + usize::from(*piece));
 }
 
-/// Tokens and other texts that identify somebody.
+/// Tokens and other credentials.
 pub fn token(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
         node::testing::fuzzing::token(text);
@@ -35,7 +37,7 @@ pub fn admin_json(bytes: &[u8]) {
     node::testing::fuzzing::admin_json(bytes);
 }
 
-/// The flags of `everdesk start`, one per line, and the name of a place for backups.
+/// The flags of `everdesk start`, one per line, and backup locations.
 pub fn flags(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
         node::testing::fuzzing::flags(text);

@@ -1,4 +1,5 @@
-//! Fuzzes the Protobuf decoders of nodes and clients. Invariant: a node accepts no frame in Protobuf that it would refuse in JSON.
+//! Fuzzes the Protobuf decoders of nodes and clients.
+//! Invariant: a node accepts no frame in Protobuf that it would refuse in JSON.
 
 use proto::client::limits::FRAME_BYTES_MAX;
 use proto::client::protobuf::{parse, parse_reply};

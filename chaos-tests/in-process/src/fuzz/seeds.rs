@@ -1,11 +1,11 @@
-//! Collects the seeds of each target: those made from the golden bytes, and inputs that were kept.
+//! Collects the seeds of each target: those generated from the golden bytes, and saved inputs.
 //! Invariant: the same checkout gives the same seeds in the same order.
 
 mod emails;
-mod made;
+mod generated;
 
 pub use emails::emails;
-pub use made::*;
+pub use generated::*;
 
 use super::Target;
 use std::io;
@@ -40,7 +40,7 @@ fn golden_lines(text: &[u8]) -> Vec<(String, Vec<u8>)> {
     lines.map(|(name, digits)| (name.to_owned(), hex::decode(digits).expect("golden files hold hex digits"))).collect()
 }
 
-/// The golden bytes in all files whose name is `wanted`.
+/// The golden bytes in all files whose name matches `wanted`.
 fn golden(wanted: impl Fn(&str) -> bool) -> Vec<Vec<u8>> {
     let files = files("proto/golden/bytes").into_iter().filter(|(name, _)| wanted(name));
     files.flat_map(|(_, text)| golden_lines(&text)).map(|(_, bytes)| bytes).collect()
@@ -56,8 +56,8 @@ fn golden_rows() -> Vec<(String, Vec<u8>)> {
     files("chat/golden").iter().flat_map(|(_, text)| golden_lines(text)).collect()
 }
 
-/// Inputs that were kept because they once found a bug, or because they reach code that no other seed reaches.
-fn kept(target: &str) -> Vec<Vec<u8>> {
+/// Inputs that were saved because they once found a bug, or because they reach code that no other seed reaches.
+fn saved(target: &str) -> Vec<Vec<u8>> {
     files(&format!("chaos-tests/fuzz/seeds/{target}")).into_iter().map(|(_, bytes)| bytes).collect()
 }
 
@@ -65,7 +65,7 @@ impl Target {
     /// All seeds of this target.
     pub fn corpus(&self) -> Vec<Vec<u8>> {
         let mut all = (self.seeds)();
-        all.extend(kept(self.name));
+        all.extend(saved(self.name));
         all.push(Vec::new());
         all
     }

@@ -1,5 +1,6 @@
 //! Fuzzes whole states: the rows that a shard or the meta group loads when it starts, and commands from the log.
-//! Invariant: rows that contradict each other are an error, never a panic. The outcome of a command does not depend on checkpoints.
+//! Invariant: rows that contradict each other are an error, never a panic.
+//! The outcome of a command does not depend on checkpoints.
 
 use super::records::records;
 use chat::fuzzing::{RowMap, write};
@@ -9,12 +10,12 @@ use proto::codec::decode;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId};
 use proto::log::command::{Batch, Command, MetaBatch, Party};
 
-/// The only data shard, so that it has every session and agent.
+/// The only data shard, so it holds every session and agent.
 const SHARD: ShardId = ShardId(1);
 /// Events per page of history.
 const PAGE: usize = 3;
 
-/// Opens a shard on any rows, reads everything that a node reads, and reconciles the rows as a restore does.
+/// Opens a shard on arbitrary rows, reads everything that a node reads, and reconciles the rows as a restore does.
 pub fn chat_state(bytes: &[u8]) {
     let rows: RowMap = records(bytes).iter().map(|record| (record.key.to_vec(), record.value.to_vec())).collect();
     let _ = read_all(&rows);
@@ -68,7 +69,7 @@ fn reconcile(rows: &RowMap) -> Result<(), ApplyError> {
 pub fn chat_commands(bytes: &[u8]) {
     let Ok(batch) = decode::<Batch>(bytes) else { return };
     let commands: Vec<Command> = batch.commands.into_iter().take(64).collect();
-    let (mut warm, mut cold) = (Shards::new(), Shards::new());
+    let (mut warm, mut cold) = (StoredShard::new(), StoredShard::new());
     for command in commands {
         let one = warm.shard.apply(&warm.rows, batch.now_ms, command.clone());
         let other = cold.shard.apply(&cold.rows, batch.now_ms, command);
@@ -79,28 +80,28 @@ pub fn chat_commands(bytes: &[u8]) {
                 return;
             }
         }
-        cold.chill();
+        cold.checkpoint_and_evict();
     }
     assert_eq!(warm.shard.state_hash(), cold.shard.state_hash());
-    warm.chill();
-    let again = Shard::open(SHARD, 1, &warm.rows).expect("own rows can be read");
-    assert_eq!(again.state_hash(), warm.shard.state_hash());
-    reconcile(&warm.rows).expect("own rows can be reconciled");
+    warm.checkpoint_and_evict();
+    let reloaded = Shard::open(SHARD, 1, &warm.rows).expect("the rows that were just written can be read");
+    assert_eq!(reloaded.state_hash(), warm.shard.state_hash());
+    reconcile(&warm.rows).expect("the rows that were just written can be reconciled");
 }
 
-struct Shards {
+struct StoredShard {
     shard: Shard,
     rows: RowMap,
 }
 
-impl Shards {
-    fn new() -> Shards {
+impl StoredShard {
+    fn new() -> StoredShard {
         let rows = RowMap::new();
-        Shards { shard: Shard::open(SHARD, 1, &rows).expect("no rows are no error"), rows }
+        StoredShard { shard: Shard::open(SHARD, 1, &rows).expect("an empty shard opens"), rows }
     }
 
     /// Writes the whole state into rows and evicts it from memory.
-    fn chill(&mut self) {
+    fn checkpoint_and_evict(&mut self) {
         let changes = self.shard.begin_checkpoint();
         write(&mut self.rows, changes);
         self.shard.end_checkpoint(true);
@@ -108,7 +109,8 @@ impl Shards {
     }
 }
 
-/// Loads the meta group from any rows, computes its plans, and applies commands. A record without a key contains a batch of commands.
+/// Loads the meta group from arbitrary rows, computes its plans, and applies commands.
+/// A record without a key contains a batch of commands.
 pub fn meta_state(bytes: &[u8]) {
     let (rows, batches): (Vec<_>, Vec<_>) = records(bytes).into_iter().partition(|record| !record.key.is_empty());
     let mut state = MetaState::default();
@@ -126,11 +128,13 @@ pub fn meta_state(bytes: &[u8]) {
     }
     plan(&state);
     let rows = state.rows();
-    let mut again = MetaState::default();
+    let mut reloaded = MetaState::default();
     for (key, value) in &rows {
-        again.load(key, value.as_deref().expect("all rows are there")).expect("own rows can be loaded");
+        reloaded
+            .load(key, value.as_deref().expect("every row has a value"))
+            .expect("the rows that were just written can be loaded");
     }
-    assert_eq!(again.rows(), rows, "loaded as it was stored");
+    assert_eq!(reloaded.rows(), rows, "the state survives a reload");
 }
 
 fn plan(state: &MetaState) {

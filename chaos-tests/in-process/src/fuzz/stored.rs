@@ -39,7 +39,7 @@ pub fn watermark_slot(bytes: &[u8]) {
     let _ = storage::fuzzing::slot(&storage::fuzzing::with_slot_sum(bytes.to_vec()));
 }
 
-/// A file of the data directory with a checksum, the file with the version, and an encrypted file.
+/// A checksummed file of the data directory, the version file, and an encrypted file.
 pub fn checked_file(bytes: &[u8]) {
     encrypted_file(bytes);
     cluster::fuzzing::file(bytes);
@@ -50,21 +50,22 @@ pub fn checked_file(bytes: &[u8]) {
     }
 }
 
-/// Opens a replica on any rows. A record's kind selects the type of row, and its key contains the index and then the term.
+/// Opens a replica on arbitrary rows.
+/// A record's kind selects the type of row, and its key contains the index and then the term.
 /// Log rows of kind 7 get the correct running hash.
 pub fn raft_log(bytes: &[u8]) {
     let engine = MemEngine::new();
     let mut batch = Batch::new();
-    let mut before = 0;
+    let mut previous_hash = 0;
     for record in records(bytes) {
         let index = record.key.iter().take(8).fold(0, |index, byte| index << 8 | u64::from(*byte));
         let term = record.key.get(8).copied().map_or(1, u64::from);
         let (kind, row);
         if record.kind == 7 {
-            (row, before) = storage::fuzzing::chained(before, index, term, record.value);
+            (row, previous_hash) = storage::fuzzing::chained(previous_hash, index, term, record.value);
             kind = 5;
         } else {
-            (kind, row) = (record.kind, sealed(record.kind, record.value));
+            (kind, row) = (record.kind, with_checksum(record.kind, record.value));
         }
         let (family, key) = storage::fuzzing::place(REPLICA, kind, index);
         batch.put(family, &key, &row);
@@ -96,21 +97,21 @@ fn install(chunk: &[u8]) {
     let (table, _) = StateTable::open(engine, REPLICA).expect("memory can be read");
     let installer = table.install().expect("nothing else is installed");
     let put = installer.put_chunk(chunk);
-    assert!(read.is_ok() || put.is_err(), "what cannot be read is not installed");
+    assert!(read.is_ok() || put.is_err(), "an unreadable chunk is not installed");
     if put.is_err() {
         return;
     }
     installer.finish(b"header".to_vec()).expect("memory is never full");
     let mut snapshot = table.snapshot().expect("memory can be read");
-    let mut again = std::collections::BTreeMap::new();
+    let mut read_back = std::collections::BTreeMap::new();
     while let Some(chunk) = snapshot.next_chunk(64).expect("memory can be read") {
         storage::decode_chunk(&chunk, &mut |key, value| {
-            again.insert(key.to_vec(), value.to_vec());
+            read_back.insert(key.to_vec(), value.to_vec());
             Ok(())
         })
-        .expect("read as it was written");
+        .expect("the value survives a round trip");
     }
-    assert_eq!(again, rows, "read as it was installed");
+    assert_eq!(read_back, rows, "the snapshot has the installed rows");
 }
 
 /// Nothing that was written without the key may be accepted, even after a valid header.
@@ -126,6 +127,6 @@ fn encrypted_file(bytes: &[u8]) {
 }
 
 /// Votes have their own checksum.
-fn sealed(kind: u8, row: &[u8]) -> Vec<u8> {
+fn with_checksum(kind: u8, row: &[u8]) -> Vec<u8> {
     if kind == 1 { storage::fuzzing::with_vote_sum(row.to_vec()) } else { row.to_vec() }
 }

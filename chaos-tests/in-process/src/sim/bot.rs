@@ -1,4 +1,5 @@
-//! Gives the simulated site a bot, and runs a stray worker on each machine that answers the bot's questions too: late, twice, and from any replica.
+//! Gives the simulated site a bot, and runs a stray worker on each machine that answers the bot's questions too: late,
+//! twice, and from any replica.
 //! Invariant: a worker answers a pending question again and again, until its replica shows an answer or a handoff.
 
 use std::collections::BTreeSet;
@@ -18,12 +19,12 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use chaos_tests::cluster::SITE;
-use chaos_tests::talk::{Dice, bot};
+use chaos_tests::talk::{Rng, bot};
 
-const LOOK_EVERY: Duration = Duration::from_millis(20);
-const META_WITHIN: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const META_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// The mean delay of an answer that meets its deadline, and of its repetition.
+/// The mean delay of an answer that meets its deadline, and of its duplicate.
 const DELAY: Duration = Duration::from_millis(300);
 
 /// Runs for as long as the node does.
@@ -33,7 +34,7 @@ pub async fn run(node: Arc<ClusterNode>) {
     }
     let (mut answers, mut answering) = (JoinSet::new(), BTreeSet::new());
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         while let Some(Ok(question)) = answers.try_join_next() {
             answering.remove(&question);
         }
@@ -54,18 +55,19 @@ async fn set_up(node: &ClusterNode) -> Option<()> {
     if node.with_meta(|state| state.connectors.contains_key(&key))? {
         return Some(());
     }
-    // The rules refuse this reason, and with it the node's own answer. The question then waits for a stray worker or its deadline.
+    // The rules refuse this reason, and with it the node's own answer.
+    // The question then waits for a stray worker or its deadline.
     let entries = bot::entries(&json!({ "close": "\n" }));
     let items = entries.into_iter().map(|(name, entry)| (name.to_owned(), Some(entry.to_string()))).collect();
     let put = ShardCall::Propose(Command::PutResources { site, kind: ItemKind::Knowledge, items });
     if node.router.call(node.router.shard_of(Target::Desk(site)), put).await == ShardReply::Done {
         let settings = json!({ "settings": bot::settings() }).to_string();
-        node.meta_propose(MetaCommand::PutConnector { key, settings, secret: None }, META_WITHIN).await;
+        node.meta_propose(MetaCommand::PutConnector { key, settings, secret: None }, META_TIMEOUT).await;
     }
     None
 }
 
-/// The questions that wait in this replica, which may be behind or cut off.
+/// The pending questions in this replica, which may be behind or cut off.
 fn pending(shard: &Shard) -> Vec<(SessionId, BotView)> {
     shard.peek(|state, rows| {
         let asking = state.bot_conversations().into_iter().flatten().filter(|(.., has_question)| *has_question);
@@ -73,21 +75,21 @@ fn pending(shard: &Shard) -> Vec<(SessionId, BotView)> {
     })
 }
 
-/// Answers without looking at the conversation again. Returns the question.
+/// Answers without rereading the conversation. Returns the question.
 async fn answer(node: Arc<ClusterNode>, shard: Arc<Shard>, session: SessionId, view: BotView) -> (SessionId, u64) {
-    let (question_seq, mut dice) = (view.asked_seq, Dice::new(super::machine::random(), 0));
+    let (question_seq, mut rng) = (view.asked_seq, Rng::new(super::machine::random(), 0));
     let record = BotRecord { question_seq, step: Some(Step::Webhook), ..BotRecord::default() };
     let answer =
         Box::new(BotAnswer { text: format!("A late answer to {question_seq}"), record, ..BotAnswer::default() });
     let command = Command::BotAnswer { session, bot: view.bot, answer };
     // This depends only on the deadline, so that all workers miss the same ones.
-    if Dice::new(view.due_ms, 0).once_in(2) {
+    if Rng::new(view.due_ms, 0).once_in(2) {
         tokio::time::sleep(bot::ANSWER_WITHIN).await;
     }
-    tokio::time::sleep(dice.pause(DELAY)).await;
+    tokio::time::sleep(rng.pause(DELAY)).await;
     // The replica may be a follower, or a leader that does not know yet that it was deposed.
     drop(shard.propose_and_wait(&command));
-    tokio::time::sleep(dice.pause(DELAY)).await;
+    tokio::time::sleep(rng.pause(DELAY)).await;
     node.router.call(shard.id, ShardCall::Propose(command)).await;
     (session, question_seq)
 }

@@ -18,29 +18,29 @@ pub(super) struct Armed {
 
 impl Armed {
     /// Crashes the machine that passes the fail point for the `times`th time, if it is one of `machines`.
-    pub fn at(point: FailPoint, times: u64, machines: &[Arc<Machine>], all: u64) -> Armed {
+    pub fn at(point: FailPoint, times: u64, machines: &[Arc<Machine>], machine_count: u64) -> Armed {
         let hit = Arc::new(Mutex::new(None));
-        let (told, left) = (hit.clone(), AtomicU64::new(times.max(1)));
+        let (reached, remaining) = (hit.clone(), AtomicU64::new(times.max(1)));
         let machines = machines.to_vec();
-        let happen = move || {
+        let on_hit = move || {
             let here = Handle::try_current().ok().map(|handle| handle.id());
             let is_here = |machine: &&Arc<Machine>| machine.runtime().map(|runtime| runtime.id()) == here;
             let Some(machine) = machines.iter().find(is_here).filter(|_| here.is_some()) else { return };
-            if left.load(Ordering::Relaxed) == 0 || left.fetch_sub(1, Ordering::Relaxed) != 1 {
+            if remaining.load(Ordering::Relaxed) == 0 || remaining.fetch_sub(1, Ordering::Relaxed) != 1 {
                 return;
             }
             machine.engine().power_off_after(0);
-            let others = (1..=all).filter(|other| *other != machine.number).map(host);
+            let others = (1..=machine_count).filter(|other| *other != machine.number).map(host);
             for other in others.chain(["clients".to_owned()]) {
                 turmoil::partition(host(machine.number), other);
             }
-            *told.lock() = Some(machine.number);
+            *reached.lock() = Some(machine.number);
         };
-        put(point, Some(Box::new(happen)));
+        put(point, Some(Box::new(on_hit)));
         Armed { point, hit }
     }
 
-    /// Returns the machine that has crashed here, once.
+    /// Returns the machine that crashed at the fail point. Only the first call after the crash returns it.
     pub fn hit(&self) -> Option<u64> {
         self.hit.lock().take()
     }

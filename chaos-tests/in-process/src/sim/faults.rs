@@ -1,5 +1,5 @@
 //! Plans the faults of a simulation from its seed, and carries them out.
-//! Invariant: a machine loses confirmed data only while the cluster is whole, and every fault ends.
+//! Invariant: a machine loses confirmed data only while the cluster is fully replicated, and every fault ends.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use storage::MemEngine;
 use super::crash_at::Armed;
 use super::kinds::Kind;
 use super::machine::{self, set_skew};
-use super::members::WantedNodes;
+use super::members::DesiredStates;
 use super::node::{PARTS, host};
 use super::repairs::Repair;
 use super::run::{Settings, World};
 use chaos_tests::history::{Body, FaultId, NodeId};
-use chaos_tests::talk::Dice;
+use chaos_tests::talk::Rng;
 
 /// Time without new faults at the beginning and at the end.
 const QUIET: Duration = Duration::from_secs(3);
@@ -26,7 +26,7 @@ const QUIET: Duration = Duration::from_secs(3);
 #[derive(Debug, Clone)]
 struct Planned {
     at: Duration,
-    lasts: Duration,
+    duration: Duration,
     kind: Kind,
 }
 
@@ -34,41 +34,41 @@ struct Planned {
 pub(super) struct Plan {
     faults: Vec<Planned>,
     ends: Duration,
-    dice: Dice,
+    rng: Rng,
 }
 
 impl Plan {
-    pub fn draw(settings: &Settings, now: Duration) -> Plan {
-        let mut dice = Dice::new(settings.seed, 7);
+    pub fn generate(settings: &Settings, now: Duration) -> Plan {
+        let mut rng = Rng::new(settings.seed, 7);
         let mut faults = Vec::new();
         let mut at = now + QUIET;
         let ends = now + settings.faults_for;
         while at + QUIET < ends {
-            // Numbers above the list stand for more crashes, because there are many fail points.
-            let kind = Kind::ALL.get(dice.below(Kind::ALL.len() + 6)).copied().unwrap_or(Kind::CrashAt);
-            let lasts = Duration::from_millis(100 + dice.next() % 4_000);
-            faults.push(Planned { at, lasts, kind });
-            // Sometimes the next fault comes during this one, or before the cluster is whole again.
-            at += Duration::from_millis(dice.next() % 3_000) + if dice.once_in(3) { Duration::ZERO } else { lasts };
+            // Indexes past the end of the list select extra crashes, because there are many fail points.
+            let kind = Kind::ALL.get(rng.below(Kind::ALL.len() + 6)).copied().unwrap_or(Kind::CrashAt);
+            let duration = Duration::from_millis(100 + rng.next() % 4_000);
+            faults.push(Planned { at, duration, kind });
+            // Sometimes the next fault comes during this one, or before the cluster is fully replicated again.
+            at += Duration::from_millis(rng.next() % 3_000) + if rng.once_in(3) { Duration::ZERO } else { duration };
         }
-        // A loss of data needs a whole cluster, which is rare later in a run.
-        if let Some(first) = faults.first_mut().filter(|_| dice.once_in(3)) {
+        // A loss of data needs a fully replicated cluster, which is rare later in a run.
+        if let Some(first) = faults.first_mut().filter(|_| rng.once_in(3)) {
             first.kind = Kind::PartsLost;
         }
-        Plan { faults, ends, dice }
+        Plan { faults, ends, rng }
     }
 
-    pub fn zone_lost(settings: &Settings, at: Duration, lasts: Duration) -> Plan {
-        Plan { faults: vec![Planned { at, lasts, kind: Kind::ZoneLost }], ends: at, dice: Dice::new(settings.seed, 9) }
+    pub fn zone_lost(settings: &Settings, at: Duration, duration: Duration) -> Plan {
+        Plan { faults: vec![Planned { at, duration, kind: Kind::ZoneLost }], ends: at, rng: Rng::new(settings.seed, 9) }
     }
 
     /// In one of three runs, a machine crashes while the cluster is founded.
     pub fn founding(settings: &Settings) -> Plan {
-        let mut dice = Dice::new(settings.seed, 8);
+        let mut rng = Rng::new(settings.seed, 8);
         let at = Duration::from_millis(1);
-        let crash = Planned { at, lasts: Duration::from_millis(4_000), kind: Kind::CrashAt };
-        let faults = if dice.once_in(3) { vec![crash] } else { Vec::new() };
-        Plan { faults, ends: at, dice }
+        let crash = Planned { at, duration: Duration::from_millis(4_000), kind: Kind::CrashAt };
+        let faults = if rng.once_in(3) { vec![crash] } else { Vec::new() };
+        Plan { faults, ends: at, rng }
     }
 }
 
@@ -87,13 +87,13 @@ struct ActiveFault {
 /// Carries out the plan.
 pub(super) struct Faults {
     plan: Plan,
-    lasting: Vec<ActiveFault>,
+    active: Vec<ActiveFault>,
     last: u64,
     /// Machines that are down.
     down: Vec<u64>,
     /// Machines whose node is draining.
     drained: Vec<(u64, proto::ids::NodeId)>,
-    wishes: WantedNodes,
+    desired: DesiredStates,
     repair: Option<Repair>,
 }
 
@@ -101,8 +101,8 @@ impl Faults {
     /// `last` is the number of the last fault before these.
     pub fn new(mut plan: Plan, last: u64) -> Faults {
         plan.faults.reverse();
-        let (lasting, down, drained) = (Vec::new(), Vec::new(), Vec::new());
-        Faults { plan, lasting, last, down, drained, wishes: WantedNodes::default(), repair: None }
+        let (active, down, drained) = (Vec::new(), Vec::new(), Vec::new());
+        Faults { plan, active, last, down, drained, desired: DesiredStates::default(), repair: None }
     }
 
     pub fn last(&self) -> u64 {
@@ -111,29 +111,29 @@ impl Faults {
 
     /// Whether all faults are over and healed.
     pub fn are_over(&self, now: Duration) -> bool {
-        let is_all_done = self.plan.faults.is_empty() && self.lasting.is_empty() && self.plan.ends.is_zero();
-        is_all_done && self.repair.is_none() && self.wishes.are_true(now)
+        let is_all_done = self.plan.faults.is_empty() && self.active.is_empty() && self.plan.ends.is_zero();
+        is_all_done && self.repair.is_none() && self.desired.is_settled(now)
     }
 
     /// Carries out everything that is due.
     pub fn act(&mut self, world: &mut World) {
         let now = world.sim.elapsed();
-        self.crash_the_hit(world);
-        self.raise_the_failed(world);
-        self.wishes.say(world);
+        self.crash_at_fail_points(world);
+        self.restart_failed(world);
+        self.desired.reconcile(world);
         self.flap(world, now);
         self.follow_repair(world);
-        for number in (0..self.lasting.len()).rev() {
-            if self.lasting[number].until <= now {
-                let over = self.lasting.remove(number);
-                self.heal(world, over);
+        for number in (0..self.active.len()).rev() {
+            if self.active[number].until <= now {
+                let finished = self.active.remove(number);
+                self.heal(world, finished);
             }
         }
         while self.plan.faults.last().is_some_and(|next| next.at <= now) {
             let Some(next) = self.plan.faults.pop() else { break };
             self.begin(world, &next);
         }
-        if self.plan.faults.is_empty() && self.lasting.is_empty() && now >= self.plan.ends {
+        if self.plan.faults.is_empty() && self.active.is_empty() && now >= self.plan.ends {
             self.plan.ends = Duration::ZERO;
         }
     }
@@ -142,48 +142,48 @@ impl Faults {
         let now = world.sim.elapsed();
         if next.kind == Kind::CrashAt {
             // Fail points that are rarely reached get more time.
-            return self.arm(world, now + next.lasts * 3);
+            return self.arm(world, now + next.duration * 3);
         }
         let Some(nodes) = self.choose(world, next.kind) else { return };
-        let id = self.note(world, next.kind, &nodes, String::new());
+        let id = self.record_fault(world, next.kind, &nodes, String::new());
         for &node in &nodes {
-            self.strike(world, next.kind, node, &nodes);
+            self.inject(world, next.kind, node, &nodes);
         }
-        let until = now + next.lasts;
-        self.lasting.push(ActiveFault { id, until, kind: next.kind, nodes, armed: None, flaps_at: now, is_cut: true });
+        let until = now + next.duration;
+        self.active.push(ActiveFault { id, until, kind: next.kind, nodes, armed: None, flaps_at: now, is_cut: true });
     }
 
-    fn note(&mut self, world: &World, kind: Kind, nodes: &[u64], note: String) -> FaultId {
+    fn record_fault(&mut self, world: &World, kind: Kind, nodes: &[u64], note: String) -> FaultId {
         self.last += 1;
         let fault = FaultId(self.last);
         tracing::info!(kind = kind.name(), ?nodes, note, "fault");
         let nodes = nodes.iter().copied().map(NodeId).collect();
-        world.book.record(Body::Fault { fault, kind: kind.name().to_owned(), nodes, note });
+        world.recorder.record(Body::Fault { fault, kind: kind.name().to_owned(), nodes, note });
         fault
     }
 
-    /// Arms a crash at a random fail point, until then.
+    /// Arms a crash at a random fail point. It stays armed until `until`.
     fn arm(&mut self, world: &World, until: Duration) {
-        let point = FailPoint::ALL[self.plan.dice.below(FailPoint::ALL.len())];
-        let times = [1, 1, 2, 5, 40][self.plan.dice.below(5)];
+        let point = FailPoint::ALL[self.plan.rng.below(FailPoint::ALL.len())];
+        let times = [1, 1, 2, 5, 40][self.plan.rng.below(5)];
         let armed = Some(Armed::at(point, times, &world.machines, world.machines.len() as u64));
         let (id, nodes) = (FaultId(0), Vec::new());
-        self.lasting.push(ActiveFault { id, until, kind: Kind::CrashAt, nodes, armed, flaps_at: until, is_cut: false });
+        self.active.push(ActiveFault { id, until, kind: Kind::CrashAt, nodes, armed, flaps_at: until, is_cut: false });
     }
 
     /// Handles machines that reached an armed fail point. From now on they count as crashed for a while.
-    fn crash_the_hit(&mut self, world: &mut World) {
-        for at in 0..self.lasting.len() {
+    fn crash_at_fail_points(&mut self, world: &mut World) {
+        for at in 0..self.active.len() {
             let Some((point, node)) =
-                self.lasting[at].armed.as_ref().and_then(|armed| Some((armed.point, armed.hit()?)))
+                self.active[at].armed.as_ref().and_then(|armed| Some((armed.point, armed.hit()?)))
             else {
                 continue;
             };
-            self.lasting[at].armed = None;
-            let id = self.note(world, Kind::CrashAt, &[node], point.name().to_owned());
-            let lasts = Duration::from_millis(50 + machine::random() % 3_000);
-            let fault = &mut self.lasting[at];
-            (fault.id, fault.nodes, fault.until) = (id, vec![node], world.sim.elapsed() + lasts);
+            self.active[at].armed = None;
+            let id = self.record_fault(world, Kind::CrashAt, &[node], point.name().to_owned());
+            let duration = Duration::from_millis(50 + machine::random() % 3_000);
+            let fault = &mut self.active[at];
+            (fault.id, fault.nodes, fault.until) = (id, vec![node], world.sim.elapsed() + duration);
             let how = if machine::random().is_multiple_of(2) { Crash::Kill } else { Crash::Power };
             self.crash(world, node, how);
             each_link(world, &[node], |world, a, b| world.sim.repair(a, b));
@@ -196,25 +196,26 @@ impl Faults {
         let all: Vec<u64> = world.machines.iter().map(|machine| machine.number).collect();
         let up: Vec<u64> = all.iter().copied().filter(|node| !self.down.contains(node)).collect();
         let majority = all.len() / 2 + 1;
-        let dice = &mut self.plan.dice;
-        let shard = dice.below(3) as u32;
-        let one = *up.get(dice.below(up.len()))?;
+        let rng = &mut self.plan.rng;
+        let shard = rng.below(3) as u32;
+        let one = *up.get(rng.below(up.len()))?;
         let leader = world.leader(shard).filter(|node| up.contains(node)).unwrap_or(one);
-        let mut mixed = up.clone();
-        mixed.rotate_left(dice.below(up.len().max(1)));
+        let mut rotated = up.clone();
+        rotated.rotate_left(rng.below(up.len().max(1)));
         Some(match kind {
             Kind::KillOne | Kind::PowerOne | Kind::TornWrite | Kind::FsyncFails | Kind::DiskFull => {
-                vec![if dice.once_in(2) { one } else { leader }]
+                vec![if rng.once_in(2) { one } else { leader }]
             }
             Kind::KillLeader | Kind::IsolateLeader | Kind::Transfer => vec![leader],
-            Kind::KillMajority | Kind::PowerMajority => mixed.into_iter().take(majority).collect(),
+            Kind::KillMajority | Kind::PowerMajority => rotated.into_iter().take(majority).collect(),
             Kind::KillAll | Kind::PowerAll | Kind::Ring => up,
-            // Only a minority may lack confirmed data, so the machine that lost data last must have been replaced everywhere.
+            // Only a minority may lack confirmed data, so the machine that lost data last must have been replaced
+            // everywhere.
             Kind::WalLost | Kind::Wipe | Kind::SlowCopy | Kind::PartsLost
                 if self.down.is_empty()
                     && self.repair.is_none()
-                    && self.lasting.is_empty()
-                    && self.wishes.are_true(world.sim.elapsed())
+                    && self.active.is_empty()
+                    && self.desired.is_settled(world.sim.elapsed())
                     && world.is_settled(all.len() as u64) =>
             {
                 vec![one]
@@ -224,7 +225,7 @@ impl Faults {
                 let zone_of = |node: u64| world.machines[node as usize - 1].zone();
                 all.into_iter().filter(|node| zone_of(*node) == zone_of(one)).collect()
             }
-            Kind::Halves => mixed.into_iter().take(all.len() / 2).collect(),
+            Kind::Halves => rotated.into_iter().take(all.len() / 2).collect(),
             Kind::Isolate
             | Kind::OneWay
             | Kind::Flapping
@@ -238,7 +239,7 @@ impl Faults {
         })
     }
 
-    fn strike(&mut self, world: &mut World, kind: Kind, node: u64, nodes: &[u64]) {
+    fn inject(&mut self, world: &mut World, kind: Kind, node: u64, nodes: &[u64]) {
         let machine = world.machines[node as usize - 1].clone();
         match kind {
             Kind::KillOne | Kind::KillLeader | Kind::KillMajority | Kind::KillAll | Kind::ZoneLost => {
@@ -249,7 +250,7 @@ impl Faults {
             Kind::Drain => {
                 if let Some(cluster) = machine.node() {
                     self.drained.push((node, cluster.me));
-                    self.wishes.want(cluster.me, NodeState::Draining);
+                    self.desired.set_desired(cluster.me, NodeState::Draining);
                 }
             }
             Kind::CrashAt => {}
@@ -275,15 +276,16 @@ impl Faults {
                     let others = world.machines.iter().filter(|one| one.number != node).filter_map(|one| one.node());
                     let to = others.map(|other| other.me).max().unwrap_or(cluster.me);
                     let shard = proto::ids::ShardId(1 + (machine::random() % 2) as u32);
-                    let ask = cluster.clone();
+                    let requester = cluster.clone();
                     cluster.spawn(async move {
                         // A refused transfer has no effect.
-                        let _ = ask.transfer(shard, to).await;
+                        let _ = requester.transfer(shard, to).await;
                     });
                 }
             }
             Kind::Ring => {
-                // Each node loses its link to the next one. Of five nodes each still reaches a majority; of three only one link is cut.
+                // Each node loses its link to the next one. With five nodes, each still reaches a majority.
+                // With three, only one link is cut.
                 let count = world.machines.len() as u64;
                 let to = node % count + 1;
                 if count > 3 || node == 1 {
@@ -303,10 +305,10 @@ impl Faults {
             Kind::Wipe => self.replace(world, node, id),
             Kind::PartsLost => {
                 self.crash(world, node, Crash::Kill);
-                // One part, or any subset except none and all, which is a wipe.
-                let dice = &mut self.plan.dice;
-                let (one, any) = (1 << dice.below(PARTS.len()), 1 + dice.below((1 << PARTS.len()) - 2));
-                let lost = machine.lose_parts(if dice.once_in(2) { one } else { any });
+                // One part, or any subset except the empty one and the full one, which would be a wipe.
+                let rng = &mut self.plan.rng;
+                let (one, any) = (1 << rng.below(PARTS.len()), 1 + rng.below((1 << PARTS.len()) - 2));
+                let lost = machine.lose_parts(if rng.once_in(2) { one } else { any });
                 self.repair = Some(Repair::Start { machine: node, id, lost });
             }
             _ => {
@@ -319,7 +321,7 @@ impl Faults {
     /// Empties a machine, and removes its node from the cluster.
     fn replace(&mut self, world: &mut World, machine: u64, id: proto::ids::NodeId) {
         self.crash(world, machine, Crash::All);
-        self.wishes.want(id, NodeState::Leaving);
+        self.desired.set_desired(id, NodeState::Leaving);
     }
 
     fn follow_repair(&mut self, world: &mut World) {
@@ -328,60 +330,60 @@ impl Faults {
                 if !self.down.contains(&machine) && Repair::is_refused(world, machine) =>
             {
                 self.replace(world, machine, id);
-                self.raise(world, machine);
+                self.restart(world, machine);
             }
             repair => self.repair = repair.filter(|repair| !repair.advance(world)),
         }
     }
 
-    fn heal(&mut self, world: &mut World, over: ActiveFault) {
-        for &node in &over.nodes {
+    fn heal(&mut self, world: &mut World, finished: ActiveFault) {
+        for &node in &finished.nodes {
             let machine = world.machines[node as usize - 1].clone();
-            match over.kind {
+            match finished.kind {
                 Kind::Loss => world.sim.set_fail_rate(0.0),
                 Kind::Slow => world.sim.set_max_message_latency(Duration::from_millis(6)),
                 Kind::ClientsCut => world.sim.repair("clients", host(node)),
                 Kind::DiskFull => machine.engine().set_capacity(None),
                 Kind::Drain => {
                     for (_, drained) in self.drained.extract_if(.., |(number, _)| *number == node) {
-                        self.wishes.want(drained, NodeState::Active);
+                        self.desired.set_desired(drained, NodeState::Active);
                     }
                 }
                 _ => {}
             }
         }
-        match over.kind {
-            Kind::Stall => each_link(world, &over.nodes, |world, a, b| world.sim.release(a, b)),
+        match finished.kind {
+            Kind::Stall => each_link(world, &finished.nodes, |world, a, b| world.sim.release(a, b)),
             Kind::Isolate
             | Kind::IsolateLeader
             | Kind::Halves
             | Kind::Flapping
             | Kind::OneWay
             | Kind::Ring
-            | Kind::Loss => each_link(world, &over.nodes, |world, a, b| world.sim.repair(a, b)),
+            | Kind::Loss => each_link(world, &finished.nodes, |world, a, b| world.sim.repair(a, b)),
             _ => {}
         }
-        for &node in &over.nodes {
+        for &node in &finished.nodes {
             if self.down.contains(&node) {
-                self.raise(world, node);
+                self.restart(world, node);
             }
         }
-        if over.id != FaultId(0) {
-            world.book.record(Body::Healed { fault: over.id });
+        if finished.id != FaultId(0) {
+            world.recorder.record(Body::Healed { fault: finished.id });
         }
     }
 
     /// Restarts machines whose process ended because the disk failed, like a service manager.
-    fn raise_the_failed(&mut self, world: &mut World) {
+    fn restart_failed(&mut self, world: &mut World) {
         for machine in world.machines.clone() {
             if machine.has_failed.load(Ordering::Relaxed) && !self.down.contains(&machine.number) {
                 self.crash(world, machine.number, Crash::Power);
-                let holds = self
-                    .lasting
+                let is_still_faulted = self
+                    .active
                     .iter()
                     .any(|fault| fault.nodes.contains(&machine.number) && fault.kind != Kind::Transfer);
-                if !holds {
-                    self.raise(world, machine.number);
+                if !is_still_faulted {
+                    self.restart(world, machine.number);
                 }
             }
         }
@@ -413,14 +415,14 @@ impl Faults {
         self.down.push(node);
     }
 
-    fn raise(&mut self, world: &mut World, node: u64) {
+    fn restart(&mut self, world: &mut World, node: u64) {
         // The machine may be down because of another fault too.
         self.down.retain(|one| *one != node);
         world.sim.bounce(host(node));
     }
 
     fn flap(&mut self, world: &mut World, now: Duration) {
-        for fault in &mut self.lasting {
+        for fault in &mut self.active {
             if fault.kind == Kind::Flapping && fault.flaps_at <= now {
                 fault.flaps_at = now + Duration::from_millis(100 + machine::random() % 500);
                 fault.is_cut = !fault.is_cut;

@@ -1,5 +1,6 @@
 //! Asks the nodes for the cluster's health, and compares the answers with what the replicas really have.
-//! Invariant: when a cluster of three or more is reported healthy, every group keeps a quorum of current voters without any one machine.
+//! Invariant: when a cluster of three or more is reported healthy, every group keeps a quorum of current voters without
+//! any one machine.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -13,9 +14,9 @@ use super::node::Machine;
 
 /// A failure may take this long to show in the health. See docs/OPERATIONS.md.
 const DETECTION_DELAY: Duration = Duration::from_secs(5);
-const ASK_EVERY: Duration = Duration::from_millis(400);
+const POLL_INTERVAL: Duration = Duration::from_millis(400);
 
-/// What was last seen of a running replica.
+/// The last observed state of a running replica.
 struct Replica {
     machine: u64,
     at: Duration,
@@ -34,35 +35,35 @@ struct Group {
 pub(super) struct HealthChecker {
     replicas: BTreeMap<u64, Replica>,
     groups: BTreeMap<u32, Group>,
-    asked: u32,
+    polls: u32,
     /// The machines that have answered "healthy" since the last check.
-    answers: Arc<Mutex<Vec<u64>>>,
-    /// When the last such answer came.
+    healthy_reports: Arc<Mutex<Vec<u64>>>,
+    /// When the last such report arrived.
     pub healthy_at: Duration,
 }
 
 impl HealthChecker {
-    /// Records the replicas' progress, checks the answers that have come, and asks the next machine.
+    /// Records the replicas' progress, checks the reports that have arrived, and polls the next machine.
     pub fn check(&mut self, machines: &[Arc<Machine>], now: Duration) -> anyhow::Result<()> {
         self.record(machines, now);
-        for machine in std::mem::take(&mut *self.answers.lock()) {
+        for machine in std::mem::take(&mut *self.healthy_reports.lock()) {
             self.healthy_at = now;
             if let Some((shard, needed)) = self.required_machine(machines, now) {
                 bail!("at {now:?}, n{machine} reported HEALTHY, but g{shard} would stop without machine {needed}");
             }
         }
-        if now < ASK_EVERY * self.asked {
+        if now < POLL_INTERVAL * self.polls {
             return Ok(());
         }
-        self.asked += 1;
-        let machine = &machines[self.asked as usize % machines.len()];
+        self.polls += 1;
+        let machine = &machines[self.polls as usize % machines.len()];
         let Some((node, runtime)) = machine.node().zip(machine.runtime()) else { return Ok(()) };
         if node.with_meta(|state| state.members().count()) >= Some(3) {
             let _entered = runtime.enter();
-            let (asked, answers, number) = (node.clone(), self.answers.clone(), machine.number);
+            let (polled, healthy_reports, number) = (node.clone(), self.healthy_reports.clone(), machine.number);
             node.spawn(async move {
-                if is_healthy(&asked).await {
-                    answers.lock().push(number);
+                if is_healthy(&polled).await {
+                    healthy_reports.lock().push(number);
                 }
             });
         }

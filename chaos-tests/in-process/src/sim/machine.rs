@@ -1,20 +1,20 @@
-//! Gives the time and random numbers of the simulation to code that asks the operating system for them.
-//! Invariant: the same seed and the same calls give the same answers.
+//! Provides simulated time and seeded random numbers to code that requests them from the operating system.
+//! Invariant: the same seed and the same calls give the same results.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::runtime::{Handle, Id};
 
-/// The monotonic clock at the begin of a simulation.
-const BEGIN: Duration = Duration::from_secs(100_000);
-/// The wall clock at the begin of a simulation: a day in 2026.
-const BEGIN_WALL: Duration = Duration::from_secs(1_790_000_000);
+/// The monotonic clock at the start of a simulation.
+const START: Duration = Duration::from_secs(100_000);
+/// The wall clock at the start of a simulation: a day in 2026.
+const START_WALL: Duration = Duration::from_secs(1_790_000_000);
 
 thread_local! {
     static RANDOM: Cell<u64> = const { Cell::new(0) };
-    static IS_ON: Cell<bool> = const { Cell::new(false) };
-    static ASKING: Cell<bool> = const { Cell::new(false) };
+    static IS_SIMULATING: Cell<bool> = const { Cell::new(false) };
+    static IS_READING_CLOCK: Cell<bool> = const { Cell::new(false) };
     /// The simulated time so far, for code outside of the nodes' runtimes.
     static ELAPSED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
     static BASE: Cell<Option<Instant>> = const { Cell::new(None) };
@@ -25,12 +25,12 @@ thread_local! {
 pub fn begin(seed: u64) {
     RANDOM.set(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     ELAPSED.set(Duration::ZERO);
-    IS_ON.set(true);
+    IS_SIMULATING.set(true);
     BASE.set(Some(Instant::now()));
 }
 
 /// Sets the simulated time so far.
-pub fn elapsed_is(elapsed: Duration) {
+pub fn set_elapsed(elapsed: Duration) {
     ELAPSED.set(elapsed);
 }
 
@@ -52,7 +52,7 @@ pub fn random() -> u64 {
 
 /// Passes `length` random bytes to `put`, each with its index. Returns `None` outside a simulation.
 pub fn next_random(mut put: impl FnMut(u8, usize), length: usize) -> Option<()> {
-    if !IS_ON.try_with(Cell::get).unwrap_or(false) {
+    if !IS_SIMULATING.try_with(Cell::get).unwrap_or(false) {
         return None;
     }
     for at in 0..length {
@@ -63,12 +63,12 @@ pub fn next_random(mut put: impl FnMut(u8, usize), length: usize) -> Option<()> 
 
 /// The monotonic clock, or `None` outside a simulation.
 pub fn monotonic() -> Option<Duration> {
-    Some(BEGIN + since_begin()?)
+    Some(START + since_start()?)
 }
 
 /// The wall clock of the current machine, or `None` outside a simulation.
 pub fn wall() -> Option<Duration> {
-    let now = BEGIN_WALL + since_begin()?;
+    let now = START_WALL + since_start()?;
     let skew = Handle::try_current()
         .ok()
         .and_then(|handle| SKEWS.with(|skews| skews.try_borrow().ok()?.get(&handle.id().to_string()).copied()));
@@ -77,15 +77,16 @@ pub fn wall() -> Option<Duration> {
     Some(if skew < 0 { now.saturating_sub(by) } else { now + by })
 }
 
-fn since_begin() -> Option<Duration> {
-    if !IS_ON.try_with(Cell::get).unwrap_or(false) {
+fn since_start() -> Option<Duration> {
+    if !IS_SIMULATING.try_with(Cell::get).unwrap_or(false) {
         return None;
     }
-    // `ASKING` prevents a recursion, because Tokio itself asks the system for the begin of a paused clock.
-    let base = BASE.get().filter(|_| !ASKING.get() && Handle::try_current().is_ok());
+    // `IS_READING_CLOCK` prevents recursion, because Tokio itself reads the system clock for the start of a paused
+    // clock.
+    let base = BASE.get().filter(|_| !IS_READING_CLOCK.get() && Handle::try_current().is_ok());
     let Some(base) = base else { return Some(ELAPSED.get()) };
-    ASKING.set(true);
+    IS_READING_CLOCK.set(true);
     let now = tokio::time::Instant::now().into_std();
-    ASKING.set(false);
+    IS_READING_CLOCK.set(false);
     Some(now.saturating_duration_since(base))
 }

@@ -1,5 +1,6 @@
 //! Sets the states of nodes, such as draining or leaving, as the operator of a simulated cluster.
-//! Invariant: a request is repeated until a serving node shows the wanted state, and again if a late earlier request undoes it.
+//! Invariant: a request is repeated until a serving node shows the desired state, and again if a late earlier request
+//! undoes it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,52 +12,52 @@ use proto::log::command::{MetaCommand, NodeState};
 
 use super::run::World;
 
-const SAY_EVERY: Duration = Duration::from_millis(400);
-const WITHIN: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(400);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The state that the operator last wanted for each node.
+/// The latest desired state of each node.
 #[derive(Default)]
-pub(super) struct WantedNodes {
-    wanted: BTreeMap<NodeId, NodeState>,
-    /// Whether a node is not in its wanted state yet.
-    is_open: bool,
-    looked_at: Duration,
-    said_at: Duration,
+pub(super) struct DesiredStates {
+    desired: BTreeMap<NodeId, NodeState>,
+    /// Whether a node is not in its desired state yet.
+    is_pending: bool,
+    polled_at: Duration,
+    requested_at: Duration,
 }
 
-impl WantedNodes {
-    /// Sets the wanted state of a node.
-    pub fn want(&mut self, node: NodeId, state: NodeState) {
+impl DesiredStates {
+    /// Sets the desired state of a node.
+    pub fn set_desired(&mut self, node: NodeId, state: NodeState) {
         // A node that has to leave never comes back.
-        if self.wanted.get(&node) != Some(&NodeState::Leaving) {
-            self.wanted.insert(node, state);
-            self.is_open = true;
+        if self.desired.get(&node) != Some(&NodeState::Leaving) {
+            self.desired.insert(node, state);
+            self.is_pending = true;
         }
     }
 
-    /// Whether all nodes are in their wanted states and no request is still in progress.
-    pub fn are_true(&self, now: Duration) -> bool {
-        !self.is_open && (self.said_at.is_zero() || now > self.said_at + WITHIN)
+    /// Whether all nodes are in their desired states and no request is still in progress.
+    pub fn is_settled(&self, now: Duration) -> bool {
+        !self.is_pending && (self.requested_at.is_zero() || now > self.requested_at + REQUEST_TIMEOUT)
     }
 
-    /// Requests the states that are missing, from time to time.
-    pub fn say(&mut self, world: &World) {
+    /// Periodically requests the desired state of each node that is not in it yet.
+    pub fn reconcile(&mut self, world: &World) {
         let now = world.sim.elapsed();
-        if self.wanted.is_empty() || now < self.looked_at + SAY_EVERY {
+        if self.desired.is_empty() || now < self.polled_at + RETRY_INTERVAL {
             return;
         }
-        self.looked_at = now;
+        self.polled_at = now;
         let machines = world.machines.iter().filter_map(|machine| Some((machine.node()?, machine.runtime()?)));
         let Some((node, runtime)) = machines.max_by_key(|(node, _)| is_leader(node)) else { return };
         let _entered = runtime.enter();
-        self.is_open = false;
-        for (&of, &state) in self.wanted.iter().filter(|(of, state)| !is_so(&node, **of, **state)) {
-            self.is_open = true;
-            self.said_at = now;
-            let ask = node.clone();
+        self.is_pending = false;
+        for (&id, &state) in self.desired.iter().filter(|(id, state)| !has_state(&node, **id, **state)) {
+            self.is_pending = true;
+            self.requested_at = now;
+            let proposer = node.clone();
             node.spawn(async move {
                 // If it is refused or not answered, it is sent again later.
-                let _ = ask.meta_propose(MetaCommand::SetNodeState { node: of, state }, WITHIN).await;
+                let _ = proposer.meta_propose(MetaCommand::SetNodeState { node: id, state }, REQUEST_TIMEOUT).await;
             });
         }
     }
@@ -66,12 +67,12 @@ fn is_leader(node: &Arc<ClusterNode>) -> bool {
     node.running().iter().any(|running| running.group.shard.0 == 0 && running.group.leadership().serving)
 }
 
-fn is_so(node: &Arc<ClusterNode>, of: NodeId, wanted: NodeState) -> bool {
-    let state = node.with_meta(|state| state.nodes.get(&of).map(|row| row.state));
+fn has_state(node: &Arc<ClusterNode>, id: NodeId, desired: NodeState) -> bool {
+    let state = node.with_meta(|state| state.nodes.get(&id).map(|row| row.state));
     match state {
         // The node was removed.
         Some(None | Some(NodeState::Removed)) => true,
-        Some(Some(state)) => state == wanted && wanted != NodeState::Leaving,
+        Some(Some(state)) => state == desired && desired != NodeState::Leaving,
         // This node has not loaded the meta group yet.
         None => false,
     }

@@ -1,10 +1,12 @@
-//! Simulates a cluster of real nodes, without HTTP, on simulated machines, in one thread and from one seed. `checkers` judges the history, as for real runs.
+//! Simulates a cluster of real nodes, without HTTP, on simulated machines, in one thread and from one seed.
+//! `checkers` verifies the history, as for real runs.
 //! Invariant: a seed always gives the same run, to the last event.
 
 pub mod machine;
 
-mod books;
+mod access;
 mod bot;
+mod consistency;
 mod crash_at;
 mod faults;
 mod health;
@@ -13,6 +15,5 @@ mod members;
 mod node;
 mod repairs;
 mod run;
-mod ways;
 
 pub use run::{Outcome, Settings, run};

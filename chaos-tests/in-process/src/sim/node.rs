@@ -17,16 +17,16 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use turmoil::net::TcpListener;
 
+use super::access::call;
 use super::run::Settings;
-use super::ways::call;
 
 pub const PEERS_PORT: u16 = 7_001;
 pub const CLIENTS_PORT: u16 = 7_002;
 pub const CALLS_PORT: u16 = 7_003;
 /// Pause before the next request for a join token.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
+const TOKEN_RETRY_DELAY: Duration = Duration::from_millis(200);
 
-const START_AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// The zones of a cluster of seven nodes, in the order of joining. Other clusters have none.
 pub const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
@@ -44,18 +44,18 @@ pub struct Machine {
     dir: PathBuf,
     shards: u32,
     /// The number of machines in the cluster.
-    of: u64,
+    machine_count: u64,
     has_bot: bool,
     /// The address and token with which it joins. A crash does not change them.
     join: Mutex<Option<Join>>,
     /// Whether it lost everything and joins as a new node.
     is_wiped: AtomicBool,
-    /// Whether a fault removed confirmed rows. Then its replicas are right to report lost rows.
+    /// Whether a fault removed confirmed rows. If so, its replicas are expected to report lost rows.
     pub has_lost_rows: AtomicBool,
     engine: Mutex<Arc<MemEngine>>,
     /// Whether the disk failed. A real process would have ended.
     pub has_failed: AtomicBool,
-    /// Why the node does not run.
+    /// Why the node is not running.
     pub ended: Mutex<Option<String>>,
     runtime: Mutex<Option<Handle>>,
     node: Mutex<Weak<SimNode>>,
@@ -67,7 +67,7 @@ impl Machine {
             number,
             dir: settings.dir.join(number.to_string()),
             shards: settings.shards,
-            of: settings.nodes,
+            machine_count: settings.nodes,
             has_bot: settings.has_bot,
             join: Mutex::new(None),
             is_wiped: AtomicBool::new(false),
@@ -90,7 +90,7 @@ impl Machine {
         self.has_failed.store(false, Ordering::Relaxed);
     }
 
-    /// Replaces the disk by an empty one, and removes the small files.
+    /// Replaces the disk with an empty one, and removes the small files.
     pub fn wipe(&self) {
         self.put_engine(MemEngine::new());
         // An error means that the directory does not exist yet.
@@ -114,10 +114,10 @@ impl Machine {
     }
 
     pub fn zone(&self) -> &'static str {
-        if self.of == ZONES.len() as u64 { ZONES[self.number as usize - 1] } else { "" }
+        if self.machine_count == ZONES.len() as u64 { ZONES[self.number as usize - 1] } else { "" }
     }
 
-    /// The node, if it runs.
+    /// The node, if it is running.
     pub fn node(&self) -> Option<Arc<ClusterNode>> {
         self.node.lock().upgrade().map(|node| node.cluster.clone())
     }
@@ -133,16 +133,17 @@ impl Machine {
         loop {
             let served = self.serve().await;
             let has_run = served.is_ok();
-            let why = served.unwrap_or_else(|error| format!("{error:#}"));
-            tracing::warn!(node = self.number, why, "node ended");
-            *self.ended.lock() = Some(why);
+            let reason = served.unwrap_or_else(|error| format!("{error:#}"));
+            tracing::warn!(node = self.number, why = reason, "node ended");
+            *self.ended.lock() = Some(reason);
             if has_run || self.has_failed.load(Ordering::Relaxed) {
-                // A real process would have ended. Here the tasks live as long as the machine, so only a crash ends them.
+                // A real process would have ended.
+                // Here the tasks live as long as the machine, so only a crash ends them.
                 self.has_failed.store(true, Ordering::Relaxed);
                 std::future::pending::<()>().await;
             }
             // The node did not start. It is tried again, as systemd would do.
-            tokio::time::sleep(START_AGAIN_AFTER).await;
+            tokio::time::sleep(RESTART_DELAY).await;
         }
     }
 
@@ -196,7 +197,7 @@ impl Machine {
         let mut end = node.cluster.watch_end();
         let serving = futures_util::future::join(node.clone().serve_clients(clients), node.clone().serve_calls(calls));
         tokio::select! {
-            _ = serving => Ok("its listeners are gone".to_owned()),
+            _ = serving => Ok("its listeners closed".to_owned()),
             why = end.wait_for(Option::is_some) => Ok(why.ok().and_then(|why| why.clone()).unwrap_or_default()),
         }
     }
@@ -215,7 +216,7 @@ impl Machine {
         let mut via = 1;
         loop {
             if from_any {
-                via = via % self.of + 1;
+                via = via % self.machine_count + 1;
             }
             if via != self.number
                 && let Ok(answer) = call(via, &Call::JoinToken).await
@@ -223,7 +224,7 @@ impl Machine {
             {
                 return Join { address: format!("{}:{PEERS_PORT}", host(via)), token: token.to_owned() };
             }
-            tokio::time::sleep(ASK_AGAIN_AFTER).await;
+            tokio::time::sleep(TOKEN_RETRY_DELAY).await;
         }
     }
 }

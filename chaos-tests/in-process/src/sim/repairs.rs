@@ -1,10 +1,11 @@
-//! Follows a machine that has lost data until the cluster is whole again. Clients keep writing meanwhile, so a replica that never catches up fails the run.
+//! Follows a machine that has lost data until the cluster is fully replicated again.
+//! Clients keep writing meanwhile, so a replica that never catches up fails the run.
 
 use proto::ids::NodeId;
 
 use super::run::World;
 
-/// A slow copy of a shard takes about this many seconds. The logs are flushed every two.
+/// A slow copy of a shard takes about this many seconds. The logs are flushed every two seconds.
 const SLOW_COPY_S: u64 = 7;
 /// Without one of these, a node cannot know what it has lost.
 const VITAL_PARTS: [&str; 2] = ["watermarks", "identity"];

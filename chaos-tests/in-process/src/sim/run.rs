@@ -1,4 +1,5 @@
-//! Carries out one simulated run: founds the cluster, starts the clients, causes faults, heals them, and reads all sessions.
+//! Carries out one simulated run: founds the cluster, starts the clients, causes faults, heals them, and reads all
+//! sessions.
 //! Invariant: only the seed and the settings decide what happens.
 
 use std::collections::BTreeSet;
@@ -13,34 +14,34 @@ use proto::ids::{AgentId, SessionId};
 use storage::RETIRED_TEXT;
 use turmoil::{Builder, Sim};
 
+use super::access::SimAccess;
 use super::faults::{Faults, Plan};
 use super::health::HealthChecker;
 use super::machine;
 use super::node::{Machine, ZONES, host};
-use super::ways::SimWays;
 use chaos_tests::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
-use chaos_tests::talk::{Shape, Talk};
+use chaos_tests::talk::{RecordedWorkload, Shape};
 
-/// A step of the simulation. It is the shortest time between two machines.
+/// A step of the simulation. It is the minimum latency between two machines.
 const TICK: Duration = Duration::from_millis(1);
 /// The nodes must form a cluster within this time.
-const SETTLED_WITHIN: Duration = Duration::from_secs(30);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The last faults, and what the operator does about them, must end within this time after the period of faults.
-const HEALED_WITHIN: Duration = Duration::from_secs(60);
+const HEALING_TIMEOUT: Duration = Duration::from_secs(60);
 /// Everything must serve again within this time after the last fault.
-const SERVES_WITHIN: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Stopping the clients and reading all sessions must each end within this time.
-const ENDS_WITHIN: Duration = Duration::from_secs(150);
+const PHASE_TIMEOUT: Duration = Duration::from_secs(150);
 /// Every group must have a leader again this soon after a zone is lost.
-const ZONE_FAILOVER_WITHIN: Duration = Duration::from_secs(4);
+const ZONE_FAILOVER_TIMEOUT: Duration = Duration::from_secs(4);
 /// How often leaders are recorded.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What to simulate.
 #[derive(Debug, Clone)]
 pub struct Settings {
     pub seed: u64,
-    /// For how long faults begin.
+    /// The length of the period in which faults start.
     pub faults_for: Duration,
     pub nodes: u64,
     pub shards: u32,
@@ -61,16 +62,16 @@ pub struct Outcome {
 }
 
 /// The phases of the clients' machine.
-const TALK: u8 = 1;
+const WORK: u8 = 1;
 const STOP: u8 = 2;
 const READ: u8 = 3;
 const DONE: u8 = 4;
 
 /// State that the clients' machine and the simulation share.
 #[derive(Default)]
-struct Stage {
+struct ClientState {
     phase: AtomicU8,
-    at: AtomicU8,
+    reached: AtomicU8,
     error: Mutex<Option<String>>,
     acks: std::sync::atomic::AtomicU64,
     /// The sessions and agents that took part.
@@ -83,29 +84,29 @@ struct Stage {
 pub fn run(settings: &Settings) -> (anyhow::Result<()>, Outcome) {
     machine::begin(settings.seed);
     let began = std::time::Instant::now();
-    let book = Recorder::in_memory(move || began.elapsed().as_micros() as u64);
-    let mut world = World::new(settings, book.clone());
-    let result = world.play(settings);
+    let recorder = Recorder::in_memory(move || began.elapsed().as_micros() as u64);
+    let mut world = World::new(settings, recorder.clone());
+    let result = world.simulate(settings);
     let took = world.sim.elapsed();
-    let acks = world.stage.acks.load(Ordering::Relaxed);
-    (result, Outcome { records: book.lines(), took, acks })
+    let acks = world.client_state.acks.load(Ordering::Relaxed);
+    (result, Outcome { records: recorder.lines(), took, acks })
 }
 
 /// The machines and their network.
 pub(super) struct World {
     pub sim: Sim<'static>,
     pub machines: Vec<Arc<Machine>>,
-    pub book: Recorder,
-    stage: Arc<Stage>,
+    pub recorder: Recorder,
+    client_state: Arc<ClientState>,
     leaders: Vec<(Option<u64>, u64)>,
     /// Node, shard and epoch of every leadership so far.
     served: BTreeSet<(u64, usize, u64)>,
-    looked_at: Duration,
+    polled_at: Duration,
     health: HealthChecker,
 }
 
 impl World {
-    fn new(settings: &Settings, book: Recorder) -> World {
+    fn new(settings: &Settings, recorder: Recorder) -> World {
         let mut sim = Builder::new()
             .tick_duration(TICK)
             .simulation_duration(Duration::from_secs(3_600))
@@ -116,7 +117,7 @@ impl World {
             .enable_random_order()
             .build();
         let machines: Vec<_> = (1..=settings.nodes).map(|number| Machine::new(number, settings)).collect();
-        book.record(Body::Run {
+        recorder.record(Body::Run {
             seed: settings.seed,
             nodes: (1..=settings.nodes).map(NodeId).collect(),
             shards: settings.shards,
@@ -127,86 +128,91 @@ impl World {
             let machine = machine.clone();
             sim.host(host(machine.number), move || machine.clone().run());
         }
-        let stage = Arc::new(Stage::default());
+        let client_state = Arc::new(ClientState::default());
         sim.client(
             "clients",
-            talk(settings.clone(), SimWays { machines: machines.clone() }, book.clone(), stage.clone()),
+            run_clients(
+                settings.clone(),
+                SimAccess { machines: machines.clone() },
+                recorder.clone(),
+                client_state.clone(),
+            ),
         );
         let leaders = vec![(None, 0); settings.shards as usize + 1];
         World {
             sim,
             machines,
-            book,
-            stage,
+            recorder,
+            client_state,
             leaders,
             served: BTreeSet::new(),
-            looked_at: Duration::ZERO,
+            polled_at: Duration::ZERO,
             health: HealthChecker::default(),
         }
     }
 
-    fn play(&mut self, settings: &Settings) -> anyhow::Result<()> {
+    fn simulate(&mut self, settings: &Settings) -> anyhow::Result<()> {
         let mut founding = Faults::new(Plan::founding(settings), 0);
-        self.until("the nodes are one cluster", SETTLED_WITHIN, |world| {
+        self.until("the nodes form a cluster", FORMATION_TIMEOUT, |world| {
             founding.act(world);
             founding.are_over(world.sim.elapsed()) && world.is_settled(settings.nodes)
         })?;
-        self.stage.phase.store(TALK, Ordering::Relaxed);
+        self.client_state.phase.store(WORK, Ordering::Relaxed);
         let mut last_fault = founding.last();
         if self.machines.len() == ZONES.len() {
             last_fault = self.lose_zone(settings, last_fault)?;
         }
-        let mut faults = Faults::new(Plan::draw(settings, self.sim.elapsed()), last_fault);
-        let deadline = self.sim.elapsed() + settings.faults_for + HEALED_WITHIN;
+        let mut faults = Faults::new(Plan::generate(settings, self.sim.elapsed()), last_fault);
+        let deadline = self.sim.elapsed() + settings.faults_for + HEALING_TIMEOUT;
         while !faults.are_over(self.sim.elapsed()) {
             faults.act(self);
             self.step()?;
             if self.sim.elapsed() > deadline {
                 bail!(
-                    "not within {HEALED_WITHIN:?}: the faults end, and nodes are as they are wanted; {}",
+                    "not within {HEALING_TIMEOUT:?}: the faults end, and the nodes reach their desired states; {}",
                     self.state()
                 );
             }
         }
         let healed = self.sim.elapsed();
-        self.until("all serve again", SERVES_WITHIN, |world| world.is_settled(settings.nodes))?;
-        self.book.record(Body::Ready { since: (self.sim.elapsed() - healed).as_micros() as u64 });
+        self.until("every group serves again", RECOVERY_TIMEOUT, |world| world.is_settled(settings.nodes))?;
+        self.recorder.record(Body::Ready { since: (self.sim.elapsed() - healed).as_micros() as u64 });
         self.wait_healthy(settings)?;
-        self.end(STOP, "every operation is answered")?;
-        // The last difference is the current one. How long it lasted tells more than what was in progress at the deadline.
-        let mut differs = Vec::<(String, usize)>::new();
-        let (sessions, agents) = self.stage.people.lock().clone();
-        self.until("the books balance", SERVES_WITHIN, |world| {
-            let now = world.imbalance(&sessions, &agents);
-            match differs.last_mut() {
+        self.run_phase(STOP, "every operation is answered")?;
+        // On a timeout, report the difference that lasted longest. It is more useful than the one seen at the deadline.
+        let mut differences = Vec::<(String, usize)>::new();
+        let (sessions, agents) = self.client_state.people.lock().clone();
+        self.until("sessions, agents and the desk agree", RECOVERY_TIMEOUT, |world| {
+            let now = world.inconsistency(&sessions, &agents);
+            match differences.last_mut() {
                 Some((before, times)) if *before == now => *times += 1,
-                _ => differs.push((now.clone(), 1)),
+                _ => differences.push((now.clone(), 1)),
             }
             now.is_empty()
         })
         .with_context(|| {
-            differs.iter().max_by_key(|(_, times)| *times).map(|(text, _)| text.clone()).unwrap_or_default()
+            differences.iter().max_by_key(|(_, times)| *times).map(|(text, _)| text.clone()).unwrap_or_default()
         })?;
-        self.end(READ, "every session is read")?;
-        self.until("replicas are at one index", SERVES_WITHIN, World::note_hashes)
+        self.run_phase(READ, "every session is read")?;
+        self.until("replicas reach the same index", RECOVERY_TIMEOUT, World::record_hashes)
     }
 
     fn wait_healthy(&mut self, settings: &Settings) -> anyhow::Result<()> {
         let since = self.sim.elapsed();
         let is_healthy = |world: &mut World| world.is_settled(settings.nodes) && world.health.healthy_at > since;
-        self.until("the cluster reports HEALTHY", SERVES_WITHIN, is_healthy)
+        self.until("the cluster reports HEALTHY", RECOVERY_TIMEOUT, is_healthy)
     }
 
     /// Kills every node of one zone, and checks that all groups continue. Returns the number of that fault.
     fn lose_zone(&mut self, settings: &Settings, last_fault: u64) -> anyhow::Result<u64> {
         self.wait_healthy(settings)?;
         let mut faults =
-            Faults::new(Plan::zone_lost(settings, self.sim.elapsed(), 2 * ZONE_FAILOVER_WITHIN), last_fault);
+            Faults::new(Plan::zone_lost(settings, self.sim.elapsed(), 2 * ZONE_FAILOVER_TIMEOUT), last_fault);
         faults.act(self);
-        self.until("the other zones serve every group", ZONE_FAILOVER_WITHIN, |world| {
+        self.until("the other zones serve every group", ZONE_FAILOVER_TIMEOUT, |world| {
             world.machines.iter().filter_map(|machine| machine.node()).all(|node| node.is_ready())
         })?;
-        self.until("the zone is back", HEALED_WITHIN, |world| {
+        self.until("the zone is back", HEALING_TIMEOUT, |world| {
             faults.act(world);
             faults.are_over(world.sim.elapsed())
         })?;
@@ -214,9 +220,9 @@ impl World {
     }
 
     /// Lets the clients carry out their next phase and waits for its end.
-    fn end(&mut self, phase: u8, what: &str) -> anyhow::Result<()> {
-        self.stage.phase.store(phase, Ordering::Relaxed);
-        self.until(what, ENDS_WITHIN, |world| world.stage.at.load(Ordering::Relaxed) > phase)
+    fn run_phase(&mut self, phase: u8, what: &str) -> anyhow::Result<()> {
+        self.client_state.phase.store(phase, Ordering::Relaxed);
+        self.until(what, PHASE_TIMEOUT, |world| world.client_state.reached.load(Ordering::Relaxed) > phase)
     }
 
     /// Advances the simulation until `done` returns true.
@@ -235,14 +241,14 @@ impl World {
 
     /// Advances the simulation by one tick, and handles what follows from it.
     pub fn step(&mut self) -> anyhow::Result<()> {
-        machine::elapsed_is(self.sim.elapsed());
+        machine::set_elapsed(self.sim.elapsed());
         self.sim.step().map_err(|error| anyhow::anyhow!("{error}"))?;
-        if let Some(error) = self.stage.error.lock().take() {
+        if let Some(error) = self.client_state.error.lock().take() {
             bail!("the clients: {error}; {}", self.state());
         }
-        if self.sim.elapsed() >= self.looked_at + LOOK_EVERY {
-            self.looked_at = self.sim.elapsed();
-            self.note_leaders();
+        if self.sim.elapsed() >= self.polled_at + POLL_INTERVAL {
+            self.polled_at = self.sim.elapsed();
+            self.record_leaders();
             self.check_rows()?;
             self.health.check(&self.machines, self.sim.elapsed())?;
         }
@@ -254,7 +260,7 @@ impl World {
         for machine in self.machines.iter().filter(|machine| !machine.has_lost_rows.load(Ordering::Relaxed)) {
             let lost = machine.node().map(|node| node.lost_replicas()).unwrap_or_default();
             if let Some((replica, reason)) = lost.iter().find(|(_, reason)| reason != RETIRED_TEXT) {
-                bail!("n{} lost rows of {replica} by itself: {reason}; {}", machine.number, self.state());
+                bail!("n{} lost rows of {replica} without a fault: {reason}; {}", machine.number, self.state());
             }
         }
         Ok(())
@@ -270,7 +276,7 @@ impl World {
         self.leaders.len() as u32 - 1
     }
 
-    fn note_leaders(&mut self) {
+    fn record_leaders(&mut self) {
         let mut now = vec![(None, 0); self.leaders.len()];
         for machine in &self.machines {
             let Some(node) = machine.node() else { continue };
@@ -282,7 +288,7 @@ impl World {
                 let (shard, epoch) = (running.group.shard.0 as usize, leadership.epoch.0);
                 if self.served.insert((machine.number, shard, epoch)) {
                     let (node, shard) = (NodeId(machine.number), ShardId(shard as u64));
-                    self.book.record(Body::Serving { node, shard, epoch: Epoch(epoch) });
+                    self.recorder.record(Body::Serving { node, shard, epoch: Epoch(epoch) });
                 }
                 if now[shard].1 < epoch {
                     now[shard] = (Some(machine.number), epoch);
@@ -297,7 +303,7 @@ impl World {
             }
             *before = now;
             let (shard, node) = (ShardId(shard as u64), now.0.map(NodeId));
-            self.book.record(Body::Leader { shard, node, epoch: Epoch(now.1) });
+            self.recorder.record(Body::Leader { shard, node, epoch: Epoch(now.1) });
         }
     }
 
@@ -311,7 +317,7 @@ impl World {
                 let running = node.running().into_iter().find(|running| running.group.shard.0 == shard);
                 running.is_some_and(|running| {
                     let replicas = running.group.members().0;
-                    // A replica that lost its log stays a voter until the leader has learnt of it.
+                    // A replica that lost its log stays a voter until the leader learns of the loss.
                     replicas.len() >= voters && replicas.iter().all(|replica| self.runs(*replica))
                 })
             })
@@ -325,8 +331,8 @@ impl World {
         self.machines.iter().filter_map(|machine| machine.node()).any(has)
     }
 
-    /// Records state hashes. Returns true once all replicas of every data shard were seen at one index.
-    fn note_hashes(&mut self) -> bool {
+    /// Records state hashes. Returns true once all replicas of every data shard are at the same index.
+    fn record_hashes(&mut self) -> bool {
         let mut all = true;
         for shard in 1..self.leaders.len() as u32 {
             let mut seen = Vec::new();
@@ -340,7 +346,7 @@ impl World {
             }
             all &= seen.len() >= self.machines.len().min(3) && seen.windows(2).all(|two| two[0].1 == two[1].1);
             for (node, applied, hash) in seen {
-                self.book.record(Body::Hash {
+                self.recorder.record(Body::Hash {
                     node: NodeId(node),
                     shard: ShardId(u64::from(shard)),
                     applied: Applied(applied),
@@ -365,7 +371,12 @@ impl World {
 }
 
 /// Runs the clients, phase by phase.
-async fn talk(settings: Settings, ways: SimWays, book: Recorder, stage: Arc<Stage>) -> turmoil::Result {
+async fn run_clients(
+    settings: Settings,
+    access: SimAccess,
+    recorder: Recorder,
+    client_state: Arc<ClientState>,
+) -> turmoil::Result {
     let shape = Shape {
         seed: settings.seed,
         visitors: settings.visitors,
@@ -374,31 +385,31 @@ async fn talk(settings: Settings, ways: SimWays, book: Recorder, stage: Arc<Stag
         move_every: Duration::from_millis(700),
         accept_within: settings.seed.is_multiple_of(2).then_some(Duration::from_secs(2)),
         has_bot: settings.has_bot,
-        last_answers_within: ENDS_WITHIN,
+        last_answers_within: PHASE_TIMEOUT,
     };
     let until = async |phase: u8| {
-        while stage.phase.load(Ordering::Relaxed) < phase {
+        while client_state.phase.load(Ordering::Relaxed) < phase {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    until(TALK).await;
-    let mut talk = Talk::start(ways, shape, book);
+    until(WORK).await;
+    let mut workload = RecordedWorkload::start(access, shape, recorder);
     let done = async {
-        while stage.phase.load(Ordering::Relaxed) < STOP {
+        while client_state.phase.load(Ordering::Relaxed) < STOP {
             tokio::time::sleep(Duration::from_millis(20)).await;
-            stage.acks.store(talk.acks(), Ordering::Relaxed);
+            client_state.acks.store(workload.acks(), Ordering::Relaxed);
         }
-        talk.stop().await.context("stop")?;
-        stage.acks.store(talk.acks(), Ordering::Relaxed);
-        *stage.people.lock() = talk.people();
-        stage.at.store(READ, Ordering::Relaxed);
+        workload.stop().await.context("stop")?;
+        client_state.acks.store(workload.acks(), Ordering::Relaxed);
+        *client_state.people.lock() = workload.people();
+        client_state.reached.store(READ, Ordering::Relaxed);
         until(READ).await;
-        talk.read_finals().await.context("finals")?;
-        stage.at.store(DONE, Ordering::Relaxed);
+        workload.read_finals().await.context("finals")?;
+        client_state.reached.store(DONE, Ordering::Relaxed);
         anyhow::Ok(())
     };
     if let Err(error) = done.await {
-        *stage.error.lock() = Some(format!("{error:#}"));
+        *client_state.error.lock() = Some(format!("{error:#}"));
     }
     std::future::pending().await
 }

@@ -1,5 +1,5 @@
 //! Runs each fuzz target on its corpus and on 4,000 mutations, which are the same in every run.
-//! `make fuzz` runs the targets for as long as one likes, with coverage and a sanitizer.
+//! `make fuzz` runs the targets for longer, with coverage and a sanitizer.
 
 #![allow(clippy::unwrap_used)]
 
@@ -9,8 +9,7 @@ use std::path::Path;
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Number of mutated inputs per target.
-const CHANGES: usize = 4_000;
+const MUTATIONS_PER_TARGET: usize = 4_000;
 
 #[test]
 fn fuzz_bodies_survive_the_corpus_and_its_mutations() {
@@ -19,9 +18,9 @@ fn fuzz_bodies_survive_the_corpus_and_its_mutations() {
         for seed in &corpus {
             target.run(seed);
         }
-        let each = CHANGES.div_ceil(corpus.len());
+        let per_seed = MUTATIONS_PER_TARGET.div_ceil(corpus.len());
         for (number, seed) in corpus.iter().enumerate() {
-            for bytes in Mutations::of(seed, number as u64).take(each) {
+            for bytes in Mutations::of(seed, number as u64).take(per_seed) {
                 target.run(&bytes);
             }
         }

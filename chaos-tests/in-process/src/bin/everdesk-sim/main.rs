@@ -1,4 +1,5 @@
-//! The program `everdesk-sim`: simulates one seed, or many of them, each in a process of its own. See docs/RELIABILITY.md.
+//! The program `everdesk-sim`: simulates one seed, or many of them, each in a process of its own.
+//! See docs/internals/testing.md.
 
 mod many;
 mod one;

@@ -1,4 +1,5 @@
-//! Runs many seeds, each in a process of its own and some of them twice, and prints the totals. Invariant: a seed without a verdict counts as failed.
+//! Runs many seeds, each in a process of its own and some of them twice, and prints the totals.
+//! Invariant: a seed without a verdict counts as failed.
 
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
@@ -14,43 +15,43 @@ use crate::Args;
 use crate::one::Line;
 
 /// A seed that takes longer counts as hanging. Most seeds take about five seconds.
-const SEED_WITHIN: Duration = Duration::from_secs(120);
-/// From this many seeds and seconds on, the run fails if its bots left a case untested.
-const BOT_CASES_FROM: (u64, u64) = (30, 30);
+const SEED_TIMEOUT: Duration = Duration::from_secs(120);
+/// A run with at least this many seeds and seconds fails if its bots left a case untested.
+const BOT_COVERAGE_MIN: (u64, u64) = (30, 30);
 
-struct Done {
+struct SeedResult {
     seed: u64,
     line: anyhow::Result<Line>,
     /// The result of the second run, whose trace must be the same.
-    again: Option<anyhow::Result<Line>>,
+    rerun: Option<anyhow::Result<Line>>,
 }
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let began = Instant::now();
     let jobs = if args.jobs > 0 { args.jobs } else { std::thread::available_parallelism().map_or(1, usize::from) };
     let next = AtomicU64::new(args.from);
-    let (tell, told) = sync_channel(jobs);
+    let (sender, results) = sync_channel(jobs);
     let mut failed = Vec::new();
-    let mut sum = Sum::default();
+    let mut totals = Totals::default();
     std::thread::scope(|scope| {
         for _ in 0..jobs {
-            let tell = tell.clone();
-            scope.spawn(|| work(args, &next, tell));
+            let sender = sender.clone();
+            scope.spawn(|| work(args, &next, sender));
         }
-        drop(tell);
-        for done in told {
-            if let Some(why) = sum.add(&done) {
+        drop(sender);
+        for done in results {
+            if let Some(why) = totals.add(&done) {
                 println!("seed {} FAILED: {why}", done.seed);
-                println!("  again: everdesk-sim --seed {} --seconds {}", done.seed, args.seconds);
+                println!("  to reproduce: everdesk-sim --seed {} --seconds {}", done.seed, args.seconds);
                 failed.push(done.seed);
             }
         }
     });
-    println!("{}", sum.text(began.elapsed()));
+    println!("{}", totals.text(began.elapsed()));
     if !failed.is_empty() {
         failed.sort_unstable();
         bail!(
-            "{} of {} seeds failed: {failed:?}; pages and histories of failed runs are in {}",
+            "{} of {} seeds failed: {failed:?}; reports and histories of failed runs are in {}",
             failed.len(),
             args.seeds,
             args.out.display()
@@ -58,24 +59,24 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     }
     // A stray worker answers with the step `webhook`.
     let mut cases = bots::REQUIRED.into_iter().chain(["answer:webhook", "handoff:timeout"]);
-    let is_long = args.seeds >= BOT_CASES_FROM.0 && args.seconds >= BOT_CASES_FROM.1;
-    if let Some(missing) = cases.find(|case| is_long && !sum.bot.contains_key(*case)) {
-        bail!("no seed had a bot's {missing}");
+    let is_long = args.seeds >= BOT_COVERAGE_MIN.0 && args.seconds >= BOT_COVERAGE_MIN.1;
+    if let Some(missing) = cases.find(|case| is_long && !totals.bot.contains_key(*case)) {
+        bail!("no seed covered the bot case {missing}");
     }
     Ok(())
 }
 
-fn work(args: &Args, next: &AtomicU64, tell: SyncSender<Done>) {
+fn work(args: &Args, next: &AtomicU64, sender: SyncSender<SeedResult>) {
     loop {
         let seed = next.fetch_add(1, Ordering::Relaxed);
         if seed >= args.from + args.seeds {
             return;
         }
         let line = simulate(args, seed);
-        let is_twice = seed.wrapping_mul(2_654_435_761) % 100 < args.twice;
-        let again = is_twice.then(|| simulate(args, seed));
+        let runs_twice = seed.wrapping_mul(2_654_435_761) % 100 < args.twice;
+        let rerun = runs_twice.then(|| simulate(args, seed));
         // The receiver exists until all senders are dropped.
-        let _ = tell.send(Done { seed, line, again });
+        let _ = sender.send(SeedResult { seed, line, rerun });
     }
 }
 
@@ -91,7 +92,7 @@ fn simulate(args: &Args, seed: u64) -> anyhow::Result<Line> {
     }
     let out = tempfile::NamedTempFile::new()?;
     let mut child = command.stdin(Stdio::null()).stdout(out.reopen()?).stderr(Stdio::null()).spawn()?;
-    let deadline = Instant::now() + SEED_WITHIN;
+    let deadline = Instant::now() + SEED_TIMEOUT;
     loop {
         if child.try_wait()?.is_some() {
             break;
@@ -99,7 +100,7 @@ fn simulate(args: &Args, seed: u64) -> anyhow::Result<Line> {
         if Instant::now() > deadline {
             child.kill()?;
             child.wait()?;
-            bail!("it hangs: no end within {SEED_WITHIN:?}");
+            bail!("the run hangs: it did not finish within {SEED_TIMEOUT:?}");
         }
         std::thread::park_timeout(Duration::from_millis(5));
     }
@@ -110,7 +111,7 @@ fn simulate(args: &Args, seed: u64) -> anyhow::Result<Line> {
 
 /// The totals over all seeds.
 #[derive(Default)]
-struct Sum {
+struct Totals {
     seeds: u64,
     twice: u64,
     simulated: Duration,
@@ -120,9 +121,9 @@ struct Sum {
     bot: BTreeMap<String, u64>,
 }
 
-impl Sum {
+impl Totals {
     /// Counts one seed. Returns why it failed, if it did.
-    fn add(&mut self, done: &Done) -> Option<String> {
+    fn add(&mut self, done: &SeedResult) -> Option<String> {
         self.seeds += 1;
         let line = match &done.line {
             Ok(line) => line,
@@ -130,18 +131,18 @@ impl Sum {
         };
         self.simulated += Duration::from_millis(line.simulated_ms);
         self.acks += line.acks;
-        for (sum, counts) in
+        for (totals, counts) in
             [(&mut self.faults, &line.faults), (&mut self.points, &line.points), (&mut self.bot, &line.bot)]
         {
             for (name, count) in counts {
-                *sum.entry(name.clone()).or_insert(0) += count;
+                *totals.entry(name.clone()).or_insert(0) += count;
             }
         }
-        if let Some(again) = &done.again {
+        if let Some(rerun) = &done.rerun {
             self.twice += 1;
-            match again {
-                Ok(again) if again.trace == line.trace => {}
-                Ok(again) => return Some(format!("the same seed gave two traces: {} and {}", line.trace, again.trace)),
+            match rerun {
+                Ok(rerun) if rerun.trace == line.trace => {}
+                Ok(rerun) => return Some(format!("the same seed gave two traces: {} and {}", line.trace, rerun.trace)),
                 Err(error) => return Some(format!("the second run: {error:#}")),
             }
         }
@@ -152,7 +153,7 @@ impl Sum {
         let list = |counts: &BTreeMap<String, u64>| {
             counts.iter().map(|(name, count)| format!("{name} {count}")).collect::<Vec<_>>().join(", ")
         };
-        let never = FailPoint::ALL.iter().map(|point| point.name()).filter(|name| !self.points.contains_key(*name));
+        let never_hit = FailPoint::ALL.iter().map(|point| point.name()).filter(|name| !self.points.contains_key(*name));
         let ratio = self.simulated.as_secs_f64() / took.as_secs_f64().max(0.001);
         format!(
             "{} seeds, {} of them twice with the same trace; {:.0} s simulated in {:.0} s ({ratio:.0} s a second); {} sends acked; bot: {}; faults: {} ({}); crashed at {} of {} points ({}), never at: {}",
@@ -167,7 +168,7 @@ impl Sum {
             self.points.len(),
             FailPoint::ALL.len(),
             list(&self.points),
-            never.collect::<Vec<_>>().join(", "),
+            never_hit.collect::<Vec<_>>().join(", "),
         )
     }
 }

@@ -28,7 +28,7 @@ pub struct Line {
     pub points: BTreeMap<String, u64>,
     /// The bot's answers and handoffs. Empty for a seed without a bot.
     pub bot: BTreeMap<String, u64>,
-    /// What is wrong. Empty when the seed passed.
+    /// The reason for the failure. Empty when the seed passed.
     pub verdict: String,
 }
 
@@ -92,28 +92,30 @@ pub fn run(args: &Args, seed: u64) -> anyhow::Result<()> {
         let reasons: Vec<String> = result.err().map(|error| format!("{error:#}")).into_iter().collect();
         let mutant = args.mutant.as_ref().map_or_else(String::new, |mutant| format!(" --mutant {mutant}"));
         let command = format!("everdesk-sim --seed {seed} --seconds {}{mutant}", args.seconds);
-        let page = page(&lines, &judged, &reasons, &command)?;
+        let page = render_report(&lines, &judged, &reasons, &command)?;
         std::fs::write(args.out.join(format!("seed-{seed}.html")), page)?;
         std::fs::write(args.out.join(format!("seed-{seed}.jsonl")), lines)?;
     }
     drop(dir);
-    // Exits instead of returning. Otherwise the destructors of tasks that are left on the machines would run outside of simulated time.
+    // Exits instead of returning.
+    // Otherwise the destructors of tasks that are left on the machines would run outside of simulated time.
     std::process::exit(i32::from(!line.ok))
 }
 
-/// Prints what the nodes log. The filter must not use a hash map: that would change the order of the nodes' own hash maps, and so the run.
+/// Prints what the nodes log.
+/// The filter must not use a hash map: that would change the order of the nodes' own hash maps, and so the run.
 fn log(level: tracing::Level) {
     use tracing_subscriber::prelude::*;
-    let is_wanted = move |of: &tracing::Metadata<'_>| match of.target() {
-        target if target.starts_with("openraft") => *of.level() <= tracing::Level::WARN,
-        _ => *of.level() <= level,
+    let is_wanted = move |metadata: &tracing::Metadata<'_>| match metadata.target() {
+        target if target.starts_with("openraft") => *metadata.level() <= tracing::Level::WARN,
+        _ => *metadata.level() <= level,
     };
     let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
     tracing_subscriber::registry().with(lines.with_filter(tracing_subscriber::filter::filter_fn(is_wanted))).init();
 }
 
 /// Renders the report of the run from its history `lines`.
-fn page(lines: &str, judged: &Verdict, reasons: &[String], command: &str) -> anyhow::Result<String> {
+fn render_report(lines: &str, judged: &Verdict, reasons: &[String], command: &str) -> anyhow::Result<String> {
     let run = report::Run::read(lines.as_bytes(), Some(report::judged::shard_of))?;
     let outcome = match judged.outcome() {
         Outcome::Passed if reasons.is_empty() => report::Outcome::Pass,
@@ -123,7 +125,7 @@ fn page(lines: &str, judged: &Verdict, reasons: &[String], command: &str) -> any
     Ok(report::render(&report::ReportInput { run: &run, outcome, reasons, verdicts: &verdicts, command }))
 }
 
-/// Counts faults by the name that `name` makes of their kind and note.
+/// Counts faults by the name that `name` derives from their kind and note.
 fn count(records: &[Record], name: for<'a> fn(&'a str, &'a str) -> Option<&'a str>) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for record in records {

@@ -1,5 +1,5 @@
-//! Replaces the operating system's clock and random numbers by the simulation's time and numbers from its seed.
-//! Invariant: outside a simulation the real system answers.
+//! Replaces the operating system's clock and random numbers with simulated time and seeded numbers.
+//! Invariant: outside a simulation, calls go to the kernel.
 
 #![allow(unsafe_code)] // This is the only code between the program and the C library.
 
@@ -18,7 +18,7 @@ extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     };
     match simulated {
         Some(now) => {
-            // Safety: the caller passes a valid pointer for the answer, as the C library demands.
+            // Safety: the caller passes a valid pointer for the result, as the C library requires.
             unsafe {
                 (*time).tv_sec = now.as_secs() as i64;
                 (*time).tv_nsec = c_long::from(now.subsec_nanos());
@@ -30,13 +30,13 @@ extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     }
 }
 
-/// Overrides the C library's function, which gives the keys of hash maps, ids, tokens, and the seeds of other generators.
+/// Overrides the C library's function, which supplies hash map keys, ids, tokens, and the seeds of other generators.
 #[unsafe(no_mangle)]
 extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c_uint) -> ssize_t {
     if !buffer.is_null()
         && let Some(()) = next_random(
             |byte, at| {
-                // Safety: `at` is below the length that the caller says the buffer has.
+                // Safety: `at` is below the buffer length that the caller passed.
                 unsafe { *buffer.cast::<u8>().add(at) = byte }
             },
             length,

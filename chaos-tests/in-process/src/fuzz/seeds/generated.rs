@@ -1,4 +1,5 @@
-//! Makes the seeds of each target from golden bytes, one function per target. Invariant: each seed is valid input, or one error away from it.
+//! Generates the seeds of each target from golden bytes, one function per target.
+//! Invariant: each seed is valid input, or one error away from it.
 
 use super::super::records;
 use super::{files, golden, golden_lines, golden_rows, tagged};
@@ -41,7 +42,7 @@ pub fn protobuf_frames() -> Seeds {
 }
 
 /// Each golden frame alone, and all of them together after a welcome.
-pub fn heard() -> Seeds {
+pub fn server_frame_sequences() -> Seeds {
     let mut seeds: Seeds = client_files(&["server-"]);
     let line = |bytes: &Vec<u8>| String::from_utf8_lossy(bytes).lines().collect::<String>();
     seeds.push(seeds.iter().map(line).collect::<Vec<_>>().join("\n").into_bytes());
@@ -100,8 +101,8 @@ pub fn peer_hellos() -> Seeds {
     tagged(40..=41).iter().map(message).collect()
 }
 
-/// A frame with one message, which is cut into pieces of eight bytes.
-fn linked(kind: u8, body: &[u8]) -> Vec<u8> {
+/// A frame with one message, which arrives in pieces of eight bytes.
+fn link_frame(kind: u8, body: &[u8]) -> Vec<u8> {
     let message = [&[kind][..], &3_u32.to_le_bytes(), &77_u64.to_le_bytes(), body].concat();
     let message = [&(message.len() as u32).to_le_bytes()[..], &message].concat();
     [&[7][..], &(message.len() as u32).to_le_bytes(), &message].concat()
@@ -111,9 +112,10 @@ pub fn peer_links() -> Seeds {
     // The kinds are those of `MessageKind`, and the tags those of `proto::peer`.
     let kinds =
         [(2, 47), (3, 47), (4, 49), (5, 50), (6, 52), (7, 54), (8, 55), (9, 56), (10, 57), (12, 91), (0, 46), (11, 59)];
-    let of_kind = |(kind, tag): (u8, u8)| tagged(tag..=tag).into_iter().take(12).map(move |body| linked(kind, &body));
+    let of_kind =
+        |(kind, tag): (u8, u8)| tagged(tag..=tag).into_iter().take(12).map(move |body| link_frame(kind, &body));
     let mut seeds: Seeds = kinds.into_iter().flat_map(of_kind).collect();
-    seeds.extend(appends().iter().map(|body| linked(1, body)));
+    seeds.extend(appends().iter().map(|body| link_frame(1, body)));
     let two: Vec<u8> = seeds[0].iter().chain(&seeds[1][1..]).copied().collect();
     seeds.push(two);
     seeds
@@ -194,8 +196,8 @@ fn records_of<'a>(rows: impl Iterator<Item = (&'a [u8], &'a [u8])>) -> Vec<u8> {
     out
 }
 
-/// Commands that create a conversation with an agent and one that waits.
-fn talk() -> Vec<Command> {
+/// Commands that create one assigned conversation and one queued conversation.
+fn sample_commands() -> Vec<Command> {
     let site = SiteId(1);
     let send = |session: u128, from, n: u64| Command::Send {
         session: SessionId(session),
@@ -209,15 +211,15 @@ fn talk() -> Vec<Command> {
     };
     let open = |id: u128| Command::OpenSession { session: SessionId(id), site, visitor: VisitorId(id), token: [7; 32] };
     let agent = AgentId(1);
-    let mut talk = vec![
+    let mut commands = vec![
         Command::AgentLogin { agent, site, name: "Ada".into(), token: [9; 32] },
         Command::AgentPresence { agent, online: true },
         open(1),
         open(2),
     ];
-    talk.extend((1..=4).map(|n| send(1, Party::Visitor, n)));
-    talk.extend([send(2, Party::Visitor, 0), send(1, Party::System, 1)]);
-    talk.push(Command::Cursor { session: SessionId(1), party: Party::Visitor, received: 3, read: 2 });
+    commands.extend((1..=4).map(|n| send(1, Party::Visitor, n)));
+    commands.extend([send(2, Party::Visitor, 0), send(1, Party::System, 1)]);
+    commands.push(Command::Cursor { session: SessionId(1), party: Party::Visitor, received: 3, read: 2 });
     let act = |n: u64, act| Command::Act {
         session: SessionId(1),
         site: Some(site),
@@ -228,36 +230,36 @@ fn talk() -> Vec<Command> {
         act,
     };
     let note = Act::Note { text: "asked before".into(), mentions: vec![agent] };
-    talk.extend([act(1, note), act(2, Act::Label { label: "refund".into(), on: true })]);
+    commands.extend([act(1, note), act(2, Act::Label { label: "refund".into(), on: true })]);
     let from_visitor = |command| match command {
         Command::Act { session, n, cid, act, device, .. } => {
             Command::Act { session, site: None, from: Party::Visitor, device, n, cid, act }
         }
         other => other,
     };
-    talk.push(from_visitor(act(5, Act::Recall { seq: 4 })));
-    talk.push(Command::Close { session: SessionId(2), by: Party::Visitor });
-    talk
+    commands.push(from_visitor(act(5, Act::Recall { seq: 4 })));
+    commands.push(Command::Close { session: SessionId(2), by: Party::Visitor });
+    commands
 }
 
 pub fn batches() -> Seeds {
     let mut seeds = tagged(1..=1);
     let all: Vec<Command> =
         seeds.iter().filter_map(|bytes| decode::<Batch>(bytes).ok()).flat_map(|batch| batch.commands).collect();
-    seeds.push(encode(&Batch { now_ms: 1_000, commands: talk() }));
-    seeds.push(encode(&Batch { now_ms: 1_000, commands: [all, talk()].concat() }));
+    seeds.push(encode(&Batch { now_ms: 1_000, commands: sample_commands() }));
+    seeds.push(encode(&Batch { now_ms: 1_000, commands: [all, sample_commands()].concat() }));
     seeds
 }
 
-/// The golden rows, and the rows that checkpoints write after each command of `talk`.
+/// The golden rows, and the rows that checkpoints write after each command of `sample_commands`.
 pub fn chat_states() -> Seeds {
     let golden = golden_rows();
     let pairs = golden.windows(2).filter(|pair| pair[0].0.ends_with(" key") && !pair[1].0.ends_with(" key"));
     let mut seeds = vec![records_of(pairs.map(|pair| (&pair[0].1[..], &pair[1].1[..])))];
     let rows = chat::fuzzing::RowMap::new();
-    let mut shard = Shard::open(ShardId(1), 1, &rows).expect("no rows are no error");
+    let mut shard = Shard::open(ShardId(1), 1, &rows).expect("an empty shard opens");
     let mut written: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();
-    for command in talk() {
+    for command in sample_commands() {
         if shard.apply(&rows, 1_000, command).is_err() {
             break;
         }
@@ -293,10 +295,10 @@ pub fn meta_states() -> Seeds {
 }
 
 pub fn manifests() -> Seeds {
-    let nothing = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+    let empty_hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
     let group = |shard: &str, chunks: &str, rows: u64| {
         format!(
-            r#"{{"shard":"{shard}","node":"n1","term":1,"index":9,"state_hash":null,"rows":{rows},"bytes":7,"hash":"{nothing}","chunks":[{chunks}]}}"#
+            r#"{{"shard":"{shard}","node":"n1","term":1,"index":9,"state_hash":null,"rows":{rows},"bytes":7,"hash":"{empty_hash}","chunks":[{chunks}]}}"#
         )
     };
     let manifest = |groups: &str| {
@@ -305,10 +307,10 @@ pub fn manifests() -> Seeds {
             "0102030405060708090a0b0c0d0e0f10"
         )
     };
-    let chunk = format!(r#"{{"name":"{nothing}","rows":3,"bytes":7}}"#);
+    let chunk = format!(r#"{{"name":"{empty_hash}","rows":3,"bytes":7}}"#);
     let plain = manifest(&[group("g0", "", 0), group("g1", "", 0)].join(","));
     let named = manifest(&[group("g0", &chunk, 3), group("g1", &format!("{chunk},{chunk}"), 6)].join(","));
-    let sealed = format!(r#"{{"manifest":{plain},"sha256":"{nothing}"}}"#);
+    let sealed = format!(r#"{{"manifest":{plain},"sha256":"{empty_hash}"}}"#);
     texts(&[&plain, &named, &sealed])
 }
 
@@ -372,7 +374,7 @@ pub fn flags() -> Seeds {
     ])
 }
 
-/// The golden bytes of all tags, for the test that no tag is missing in the seeds.
+/// The golden bytes of all tags, for the test that the fuzz targets cover every tag.
 pub fn golden_tags() -> Vec<(String, Vec<u8>)> {
     let files = files("proto/golden/bytes").into_iter().filter(|(name, _)| name.as_bytes()[0].is_ascii_digit());
     let all =

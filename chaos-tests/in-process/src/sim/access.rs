@@ -1,4 +1,5 @@
-//! Reaches simulated nodes over TCP: one line of JSON for the request and one for the answer. Invariant: every call ends, with an answer or without.
+//! Reaches simulated nodes over TCP: one line of JSON for the request and one for the response.
+//! Invariant: every call returns or times out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,20 +17,20 @@ use turmoil::net::TcpStream;
 use super::node::{CALLS_PORT, CLIENTS_PORT, Machine, host};
 use chaos_tests::cluster::SITE;
 use chaos_tests::history::NodeId;
-use chaos_tests::talk::{Answer, Ways};
+use chaos_tests::talk::{Answer, ClusterAccess};
 
-const WITHIN: Duration = Duration::from_secs(8);
+const CALL_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Access to the nodes of these machines.
-pub struct SimWays {
+pub struct SimAccess {
     pub machines: Vec<Arc<Machine>>,
 }
 
-/// Sends a request to a node and returns the answer.
+/// Sends a request to a node and returns the response.
 /// # Errors
-/// There is no answer. The request may have been carried out.
+/// There is no response. The request may still have been executed.
 pub async fn call(node: u64, call: &Call) -> anyhow::Result<Value> {
-    let ask = async {
+    let request = async {
         let stream = TcpStream::connect(format!("{}:{CALLS_PORT}", host(node))).await?;
         let mut stream = BufReader::new(stream);
         stream.write_all(format!("{}\n", serde_json::to_string(call)?).as_bytes()).await?;
@@ -37,11 +38,11 @@ pub async fn call(node: u64, call: &Call) -> anyhow::Result<Value> {
         stream.read_line(&mut line).await?;
         anyhow::Ok(serde_json::from_str(&line)?)
     };
-    tokio::time::timeout(WITHIN, ask).await.context("no answer")?
+    tokio::time::timeout(CALL_TIMEOUT, request).await.context("no answer")?
 }
 
-async fn answer<T: DeserializeOwned>(node: NodeId, ask: Call) -> Answer<T> {
-    let answer = match call(node.0, &ask).await {
+async fn answer<T: DeserializeOwned>(node: NodeId, request: Call) -> Answer<T> {
+    let answer = match call(node.0, &request).await {
         Ok(answer) => answer,
         Err(error) => return Answer::Unknown(format!("{error:#}")),
     };
@@ -54,7 +55,7 @@ async fn answer<T: DeserializeOwned>(node: NodeId, ask: Call) -> Answer<T> {
     }
 }
 
-impl Ways for SimWays {
+impl ClusterAccess for SimAccess {
     fn nodes(&self) -> Vec<(NodeId, String)> {
         (1..=self.machines.len() as u64).map(|node| (NodeId(node), format!("{}:{CLIENTS_PORT}", host(node)))).collect()
     }

@@ -1,5 +1,6 @@
 //! Compares the states of sessions, agents and the desk once no operation is in progress. It reads the leaders' states.
-//! Invariant: every open conversation is with a bot, waits in the queue, or has an agent who lists it and whose seat counts it.
+//! Invariant: every open conversation is with a bot, waits in the queue, or has an agent who lists it and whose seat
+//! counts it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,19 +13,19 @@ use super::run::World;
 use chaos_tests::cluster::SITE;
 
 impl World {
-    /// What differs between them, or an empty text if nothing does.
-    pub fn imbalance(&self, sessions: &[SessionId], agents: &[AgentId]) -> String {
+    /// Describes the first inconsistency, or returns an empty string if there is none.
+    pub fn inconsistency(&self, sessions: &[SessionId], agents: &[AgentId]) -> String {
         self.compare(sessions, agents).err().unwrap_or_default()
     }
 
     fn compare(&self, sessions: &[SessionId], agents: &[AgentId]) -> Result<(), String> {
         for shard in 1..=self.shards() {
-            let leader = self.served(ShardId(shard))?;
+            let leader = self.leader_of(ShardId(shard))?;
             let waiting = leader.peek(|state, _| state.outbox_targets());
             if !waiting.is_empty() {
                 let seen = |to: ShardId| {
                     let of = |leader: Arc<Shard>| leader.peek(|state, _| state.inbox_seen(ShardId(shard)));
-                    self.served(to).map(of)
+                    self.leader_of(to).map(of)
                 };
                 let seen: Vec<_> = waiting.iter().map(|(to, ..)| seen(*to)).collect();
                 return Err(format!(
@@ -32,36 +33,36 @@ impl World {
                 ));
             }
         }
-        let mut held = BTreeMap::<AgentId, BTreeSet<SessionId>>::new();
+        let mut assigned = BTreeMap::<AgentId, BTreeSet<SessionId>>::new();
         let mut queued = 0;
         for &session in sessions {
-            let view = self.at(Target::Session(session))?.peek(|state, rows| state.session(rows, session));
-            let view = view.map_err(|error| error.to_string())?.ok_or_else(|| format!("{session} is not there"))?;
+            let view = self.leader_for(Target::Session(session))?.peek(|state, rows| state.session(rows, session));
+            let view = view.map_err(|error| error.to_string())?.ok_or_else(|| format!("{session} does not exist"))?;
             match view.open.map(|open| open.agent) {
                 None => {}
                 Some(None) if view.bot.is_some() => {}
                 Some(None) => queued += 1,
                 Some(Some(agent)) => {
-                    held.entry(agent).or_default().insert(session);
+                    assigned.entry(agent).or_default().insert(session);
                 }
             }
         }
         for &agent in agents {
-            let view = self.at(Target::Agent(agent))?.peek(|state, rows| state.agent(rows, agent));
+            let view = self.leader_for(Target::Agent(agent))?.peek(|state, rows| state.agent(rows, agent));
             let view = view.map_err(|error| error.to_string())?;
             let listed: BTreeSet<SessionId> =
                 view.into_iter().flat_map(|view| view.open).map(|(session, _)| session).collect();
-            let holds = held.get(&agent).cloned().unwrap_or_default();
-            if listed != holds {
-                return Err(format!("{agent} lists {listed:?}, and the sessions that name it are {holds:?}"));
+            let expected = assigned.get(&agent).cloned().unwrap_or_default();
+            if listed != expected {
+                return Err(format!("{agent} lists {listed:?}, but the assigned sessions are {expected:?}"));
             }
         }
-        self.compare_desk(&held, queued)
+        self.compare_desk(&assigned, queued)
     }
 
-    fn compare_desk(&self, held: &BTreeMap<AgentId, BTreeSet<SessionId>>, queued: u64) -> Result<(), String> {
+    fn compare_desk(&self, assigned: &BTreeMap<AgentId, BTreeSet<SessionId>>, queued: u64) -> Result<(), String> {
         let site = self.site().ok_or("no node knows the site")?;
-        let desk = self.at(Target::Desk(site))?.peek(|state, rows| state.desk(rows, site));
+        let desk = self.leader_for(Target::Desk(site))?.peek(|state, rows| state.desk(rows, site));
         let desk = desk.map_err(|error| error.to_string())?;
         let offered: usize = desk.seats.iter().map(|seat| seat.offered).sum();
         if desk.queue_len + offered as u64 != queued {
@@ -69,10 +70,10 @@ impl World {
             return Err(format!("{queue_len} conversations wait and {offered} are offered; {queued} sessions wait"));
         }
         for seat in &desk.seats {
-            let holds = held.get(&seat.agent).map_or(0, BTreeSet::len);
-            if seat.open as usize != holds + seat.offered {
+            let expected = assigned.get(&seat.agent).map_or(0, BTreeSet::len);
+            if seat.open as usize != expected + seat.offered {
                 return Err(format!(
-                    "the desk counts {} conversations with {}, who has {holds}",
+                    "the desk counts {} conversations with {}, who has {expected}",
                     seat.open, seat.agent
                 ));
             }
@@ -86,14 +87,14 @@ impl World {
         })
     }
 
-    fn at(&self, target: Target) -> Result<Arc<Shard>, String> {
-        self.served(target.shard(self.shards()))
+    fn leader_for(&self, target: Target) -> Result<Arc<Shard>, String> {
+        self.leader_of(target.shard(self.shards()))
     }
 
-    fn served(&self, shard: ShardId) -> Result<Arc<Shard>, String> {
+    fn leader_of(&self, shard: ShardId) -> Result<Arc<Shard>, String> {
         let leader = self.leader(shard.0).ok_or_else(|| format!("{shard} has no leader"))?;
         let node = self.machines[leader as usize - 1].node().ok_or_else(|| format!("n{leader} is down"))?;
         let running = node.running().into_iter().find(|running| running.group.shard == shard);
-        running.and_then(|running| running.shard).ok_or_else(|| format!("{shard} is not at n{leader}"))
+        running.and_then(|running| running.shard).ok_or_else(|| format!("{shard} is not running on n{leader}"))
     }
 }
