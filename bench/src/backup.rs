@@ -26,7 +26,7 @@ const FILL_TEXT_BYTES: usize = 4_000;
 const FILL_IN_FLIGHT: usize = 64;
 
 impl BackupArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.backup.is_some()
     }
 }
@@ -35,22 +35,24 @@ impl BackupArgs {
 /// The cluster does not start, or a backup fails.
 pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
     let target = Target::Own(Box::new(Target::own(target).await?));
-    let Target::Own(cluster) = &target else { anyhow::bail!("processes of its own") };
+    let Target::Own(cluster) = &target else {
+        anyhow::bail!("this measurement needs a cluster that it started itself")
+    };
     fill(&target, load, args.backup.unwrap_or(0) << 20).await?;
     let in_flight = *load.levels().first().context("no level")?;
     println!("without: {}", measure_level(&target, load, in_flight).await?);
     for rate in &args.backup_rate {
-        let place = cluster.dir().join(format!("backups-{rate}")).display().to_string();
-        let said = RefCell::new(Vec::new());
+        let location = cluster.dir().join(format!("backups-{rate}")).display().to_string();
+        let outputs = RefCell::new(Vec::new());
         let backups = async {
             loop {
                 let rate = rate.to_string();
-                let mut command = vec!["backup", "create", &place, "--full"];
+                let mut command = vec!["backup", "create", &location, "--full"];
                 if rate != "0" {
                     command.extend(["--rate", &rate]);
                 }
                 match cluster.command(&command, "").await {
-                    Ok(text) => said.borrow_mut().push(text.trim().to_owned()),
+                    Ok(text) => outputs.borrow_mut().push(text.trim().to_owned()),
                     // The backup that the previous rate started last may still run. It ends by itself.
                     Err(error) if format!("{error:#}").contains("a backup is already running") => {
                         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -64,7 +66,7 @@ pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow:
             error = backups => return Err(error),
         };
         println!("with backups at {rate} MiB/s: {level}");
-        said.borrow().iter().for_each(|line| println!("  {line}"));
+        outputs.borrow().iter().for_each(|line| println!("  {line}"));
     }
     Ok(())
 }
@@ -78,7 +80,7 @@ async fn fill(target: &Target, load: &Load, bytes: u64) -> anyhow::Result<()> {
         stored += measure_level(target, &fill, FILL_IN_FLIGHT).await?.acked * FILL_TEXT_BYTES as u64;
     }
     eprintln!("{} MiB stored in {:.0} s", stored >> 20, started.elapsed().as_secs_f64());
-    // Gives the disk time to finish the writes of the filling, so that they are not measured.
+    // Gives the disk time to finish these writes, so that they are not measured.
     tokio::time::sleep(Duration::from_secs(5)).await;
     Ok(())
 }

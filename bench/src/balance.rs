@@ -1,5 +1,7 @@
-//! Measures how evenly a desk on real nodes spreads conversations. Agents have different shifts and capacities, and visitors arrive in waves.
-//! An agent's share is their load divided by the load of all agents who were online at the same time, as in the simulation of `chat`.
+//! Measures how evenly a desk on real nodes spreads conversations.
+//! Agents have different shifts and capacities, and visitors arrive in waves.
+//! An agent's share is their load divided by the load of all agents who were online at the same time, as in the
+//! simulation of `chat`.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -13,7 +15,7 @@ use proto::client::{EventKind, Party, SeatState};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::desk::{PASSWORD, come};
+use crate::desk::{PASSWORD, enqueue_visitors};
 use crate::figures::round;
 use crate::target::{Target, TargetArgs};
 
@@ -28,24 +30,24 @@ pub struct BalanceArgs {
 }
 
 impl BalanceArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.desk_balance.is_some()
     }
 }
 
 /// How often the load of all agents is sampled.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Time for the conversations that are still open at the end of the day.
-const AFTERWARDS: Duration = Duration::from_secs(10);
+const CLOSING_TIME: Duration = Duration::from_secs(10);
 
-/// An agent, as the measurement counts them.
+/// An agent's shift and load statistics.
 struct Worker {
     capacity: u32,
-    /// Start and end of the shift, as parts of the day from 0 to 1.
+    /// Start and end of the shift, as fractions of the day from 0 to 1.
     shift: (f64, f64),
-    is_here: bool,
+    is_online: bool,
     open: u32,
-    most: u32,
+    open_max: u32,
     given: u64,
     own: f64,
     fair: f64,
@@ -54,20 +56,20 @@ struct Worker {
 type Workers = Rc<RefCell<Vec<Worker>>>;
 
 /// Returns a random number of at least `from` and below `to`.
-fn between(dice: &mut Rng, from: f64, to: f64) -> f64 {
-    from + (to - from) * dice.f64()
+fn between(rng: &mut Rng, from: f64, to: f64) -> f64 {
+    from + (to - from) * rng.f64()
 }
 
-fn workers(count: usize, dice: &mut Rng) -> Vec<Worker> {
-    let worker = |number: usize, dice: &mut Rng| {
-        let from = between(dice, 0.0, 20.0 / 24.0);
-        let shift = (from, from + between(dice, 4.0, 10.0) / 24.0);
+fn workers(count: usize, rng: &mut Rng) -> Vec<Worker> {
+    let worker = |number: usize, rng: &mut Rng| {
+        let from = between(rng, 0.0, 20.0 / 24.0);
+        let shift = (from, from + between(rng, 4.0, 10.0) / 24.0);
         // One in ten agents is online all day, so that somebody always is.
         let shift = if number < count.div_ceil(10) { (0.0, 1.0) } else { shift };
-        let capacity = 2 + dice.u64(..7) as u32;
-        Worker { capacity, shift, is_here: false, open: 0, most: 0, given: 0, own: 0.0, fair: 0.0 }
+        let capacity = 2 + rng.u64(..7) as u32;
+        Worker { capacity, shift, is_online: false, open: 0, open_max: 0, given: 0, own: 0.0, fair: 0.0 }
     };
-    (0..count).map(|number| worker(number, dice)).collect()
+    (0..count).map(|number| worker(number, rng)).collect()
 }
 
 /// Runs the measurement and prints the result.
@@ -76,28 +78,34 @@ fn workers(count: usize, dice: &mut Rng) -> Vec<Worker> {
 pub async fn run(args: &BalanceArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let (visitors, agents) = (args.desk_balance.unwrap_or_default().max(100), args.balance_agents.max(2));
     let cluster = Target::own(target).await?;
-    let mut dice = Rng::with_seed(0x5eed_0dd5);
-    let workers: Workers = Rc::new(RefCell::new(workers(agents, &mut dice)));
+    let mut rng = Rng::with_seed(0x5eed_0dd5);
+    let workers: Workers = Rc::new(RefCell::new(workers(agents, &mut rng)));
     let mut tasks = JoinSet::new();
     let mut clients = Vec::new();
     for number in 0..agents {
         clients.push(agent(&cluster, number, &workers, &mut tasks).await?);
     }
-    // On average, one visitor per agent arrives each second. That fills about two fifths of the capacity that is online, and nearly all of it during the waves.
+    // On average, one visitor per agent arrives each second.
+    // That fills about two fifths of the capacity that is online, and nearly all of it during the waves.
     let day = Duration::from_secs_f64(visitors as f64 / agents as f64);
     let began = Instant::now();
-    let coming = waves(&cluster, visitors, day, &mut dice);
+    let arrivals = waves(&cluster, visitors, day, &mut rng);
     let shifts = shifts(&clients, &workers, day, began);
-    let (came, worked) = tokio::join!(coming, shifts);
-    came.context("visitors")?;
+    let (arrived, worked) = tokio::join!(arrivals, shifts);
+    arrived.context("visitors")?;
     worked.context("shifts")?;
-    tokio::time::sleep(AFTERWARDS).await;
-    tell(&workers.borrow(), visitors, day, as_json)
+    tokio::time::sleep(CLOSING_TIME).await;
+    report(&workers.borrow(), visitors, day, as_json)
 }
 
-fn tell(workers: &[Worker], visitors: usize, day: Duration, as_json: bool) -> anyhow::Result<()> {
+fn report(workers: &[Worker], visitors: usize, day: Duration, as_json: bool) -> anyhow::Result<()> {
     for (number, worker) in workers.iter().enumerate() {
-        anyhow::ensure!(worker.most <= worker.capacity, "agent {number} had {} of {}", worker.most, worker.capacity);
+        anyhow::ensure!(
+            worker.open_max <= worker.capacity,
+            "agent {number} had {} of {}",
+            worker.open_max,
+            worker.capacity
+        );
     }
     let given: u64 = workers.iter().map(|worker| worker.given).sum();
     let shares: Vec<f64> =
@@ -132,48 +140,49 @@ async fn agent(
     cluster.command(&["admin", "seats", "set", SITE, &agent, "--capacity", &capacity], "").await?;
     let (client, mut items) = ChatClient::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
     client.seat(SeatState::Busy).await?;
-    let (ending, workers) = (client.clone(), workers.clone());
+    let (closer, workers) = (client.clone(), workers.clone());
     tasks.spawn_local(async move {
-        let (mut under_way, mut dice) = (JoinSet::new(), Rng::with_seed(0x5eed + number as u64));
+        let (mut closing, mut rng) = (JoinSet::new(), Rng::with_seed(0x5eed + number as u64));
         while let Some(item) = items.recv().await {
             let Item::Event(event) = item else { continue };
             if !matches!(event.kind, EventKind::Assigned { agent, .. } if agent == login.agent) {
                 continue;
             }
-            take(&mut workers.borrow_mut()[number]);
-            let lasts = if dice.u64(..20) == 0 { 5.0 } else { between(&mut dice, 0.3, 1.5) };
-            let (client, workers) = (ending.clone(), workers.clone());
-            under_way.spawn_local(async move {
-                tokio::time::sleep(Duration::from_secs_f64(lasts)).await;
-                // Counted before the close is sent: the desk may assign the next conversation before the close is answered.
+            record_assignment(&mut workers.borrow_mut()[number]);
+            let duration_s = if rng.u64(..20) == 0 { 5.0 } else { between(&mut rng, 0.3, 1.5) };
+            let (client, workers) = (closer.clone(), workers.clone());
+            closing.spawn_local(async move {
+                tokio::time::sleep(Duration::from_secs_f64(duration_s)).await;
+                // Counted before the close is sent: the desk may assign the next conversation before the close is
+                // answered.
                 workers.borrow_mut()[number].open -= 1;
                 drop(client.close_seen(event.session, event.seq).await);
             });
-            while under_way.try_join_next().is_some() {}
+            while closing.try_join_next().is_some() {}
         }
     });
     Ok(client)
 }
 
-fn take(worker: &mut Worker) {
+fn record_assignment(worker: &mut Worker) {
     worker.open += 1;
-    worker.most = worker.most.max(worker.open);
+    worker.open_max = worker.open_max.max(worker.open);
     worker.given += 1;
 }
 
 /// Visitors write one message and leave. Most arrive in two waves, the others at any time.
-async fn waves(cluster: &Cluster, visitors: usize, day: Duration, dice: &mut Rng) -> anyhow::Result<()> {
-    let moment = |dice: &mut Rng| match dice.u64(..10) {
-        0..4 => between(dice, 9.0, 14.0) / 24.0,
-        4..7 => between(dice, 17.0, 22.0) / 24.0,
-        _ => between(dice, 0.0, 1.0),
+async fn waves(cluster: &Cluster, visitors: usize, day: Duration, rng: &mut Rng) -> anyhow::Result<()> {
+    let moment = |rng: &mut Rng| match rng.u64(..10) {
+        0..4 => between(rng, 9.0, 14.0) / 24.0,
+        4..7 => between(rng, 17.0, 22.0) / 24.0,
+        _ => between(rng, 0.0, 1.0),
     };
-    let mut moments: Vec<Duration> = (0..visitors).map(|_| day.mul_f64(moment(dice))).collect();
+    let mut moments: Vec<Duration> = (0..visitors).map(|_| day.mul_f64(moment(rng))).collect();
     moments.sort_unstable();
     let began = Instant::now();
     for chunk in moments.chunk_by(|a, b| a.as_millis() / 250 == b.as_millis() / 250) {
         tokio::time::sleep_until((began + chunk[0]).into()).await;
-        come(cluster, chunk.len()).await?;
+        enqueue_visitors(cluster, chunk.len()).await?;
     }
     Ok(())
 }
@@ -187,17 +196,17 @@ async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began:
         let mut changed = Vec::new();
         {
             let mut workers = workers.borrow_mut();
-            let here = workers.iter().filter(|worker| worker.is_here);
+            let here = workers.iter().filter(|worker| worker.is_online);
             let (busy, room) = here.fold((0, 0), |(busy, room), of| (busy + of.open, room + of.capacity));
             for (number, worker) in workers.iter_mut().enumerate() {
-                if worker.is_here {
+                if worker.is_online {
                     let seconds = (now - last).as_secs_f64();
                     worker.own += f64::from(worker.open) / f64::from(worker.capacity) * seconds;
                     worker.fair += f64::from(busy) / f64::from(room) * seconds;
                 }
                 let is_due = (worker.shift.0..worker.shift.1).contains(&at);
-                if is_due != worker.is_here {
-                    worker.is_here = is_due;
+                if is_due != worker.is_online {
+                    worker.is_online = is_due;
                     changed.push((number, if is_due { SeatState::Online } else { SeatState::Busy }));
                 }
             }
@@ -209,6 +218,6 @@ async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began:
         if at >= 1.0 {
             return Ok(());
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

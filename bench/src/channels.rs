@@ -1,4 +1,5 @@
-//! Measures how fast WhatsApp callbacks are answered at a fixed rate, alone and while another account's platform stalls.
+//! Measures how fast WhatsApp callbacks are answered at a fixed rate, alone and while another account's platform
+//! stalls.
 //! Invariant: a latency starts when the callback was due, so a slow response cannot hide the ones behind it.
 
 use std::cell::RefCell;
@@ -69,7 +70,7 @@ pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     called.context("no node has called the stalled platform")??;
     let mut stored = 0.0;
     for node in cluster.nodes() {
-        stored += cluster.figure(node.number, "chat_channel_messages_total").await?;
+        stored += cluster.metric(node.number, "chat_channel_messages_total").await?;
     }
     let sent = args.visitors + 2 * count;
     ensure!(stored >= f64::from(sent), "the nodes counted only {stored} of {sent} messages");

@@ -1,5 +1,7 @@
-//! The closed loop, which sends a new message for each ack and measures how long acks take. It drives any protocol that implements `Wire`.
-//! Invariant: exactly `in_flight` messages are in flight, or at most that many at a fixed rate, and each ack is counted once.
+//! The closed loop, which sends a new message for each ack and measures how long acks take.
+//! It drives any protocol that implements `Wire`.
+//! Invariant: exactly `in_flight` messages are in flight, or at most that many at a fixed rate, and each ack is counted
+//! once.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -29,14 +31,14 @@ pub struct Lane<W> {
     /// When each message from `base` on was first sent; `None` once acked.
     sent: VecDeque<Option<Instant>>,
     /// Messages that were sent and not answered yet. Refused ones count again once they are sent again.
-    under_way: usize,
+    unanswered: usize,
     refused_until: Option<Instant>,
     /// Messages offered per second. `None`: each ack is followed by a send.
     rate: Option<f64>,
 }
 
 /// Sums over all lanes.
-struct Sums {
+struct Totals {
     stop: Cell<bool>,
     measuring: Cell<bool>,
     acked: Cell<u64>,
@@ -46,7 +48,7 @@ struct Sums {
 
 impl<W: Wire> Lane<W> {
     pub fn new(line: Line, wire: W) -> Self {
-        Lane { line, wire, base: 1, sent: VecDeque::new(), under_way: 0, refused_until: None, rate: None }
+        Lane { line, wire, base: 1, sent: VecDeque::new(), unanswered: 0, refused_until: None, rate: None }
     }
 
     pub fn with_rate(self, rate: Option<f64>) -> Self {
@@ -59,25 +61,25 @@ impl<W: Wire> Lane<W> {
         while self.sent.len() < window {
             self.wire.put(self.base + self.sent.len() as u64, &mut self.line.out);
             self.sent.push_back(Some(now));
-            self.under_way += 1;
+            self.unanswered += 1;
         }
     }
 
     /// After a refusal: waits until every message is answered, then sends those without an ack again, in order.
-    async fn go_back(&mut self) {
-        let Some(until) = self.refused_until.filter(|_| self.under_way == 0) else { return };
+    async fn resend(&mut self) {
+        let Some(until) = self.refused_until.filter(|_| self.unanswered == 0) else { return };
         tokio::time::sleep_until(until.into()).await;
         self.refused_until = None;
         for (n, sent) in (self.base..).zip(&self.sent) {
             if sent.is_some() {
                 self.wire.put(n, &mut self.line.out);
-                self.under_way += 1;
+                self.unanswered += 1;
             }
         }
     }
 
     /// Waits for bytes and handles all answers in them.
-    async fn answers(&mut self, sums: &Sums) -> anyhow::Result<()> {
+    async fn read_answers(&mut self, totals: &Totals) -> anyhow::Result<()> {
         self.line.read().await?;
         let now = Instant::now();
         loop {
@@ -86,19 +88,19 @@ impl<W: Wire> Lane<W> {
             self.line.advance(len);
             match answer {
                 None => continue,
-                Some(Answer::Acked { n }) => self.acked(n, now, sums)?,
+                Some(Answer::Acked { n }) => self.acked(n, now, totals)?,
                 Some(Answer::Refused { n, after }) => {
                     anyhow::ensure!(n >= self.base, "send {n} was refused after its ack");
-                    sums.refused.set(sums.refused.get() + 1);
+                    totals.refused.set(totals.refused.get() + 1);
                     let until = now + after;
                     self.refused_until = Some(self.refused_until.map_or(until, |other| other.max(until)));
                 }
             }
-            self.under_way = self.under_way.checked_sub(1).context("an answer to nothing")?;
+            self.unanswered = self.unanswered.checked_sub(1).context("an answer to nothing")?;
         }
     }
 
-    fn acked(&mut self, n: u64, now: Instant, sums: &Sums) -> anyhow::Result<()> {
+    fn acked(&mut self, n: u64, now: Instant, totals: &Totals) -> anyhow::Result<()> {
         let at = n.checked_sub(self.base).and_then(|at| usize::try_from(at).ok());
         let sent = at.and_then(|at| self.sent.get_mut(at)).and_then(Option::take);
         let Some(sent) = sent else { bail!("send {n} was acked twice or never sent") };
@@ -106,23 +108,23 @@ impl<W: Wire> Lane<W> {
             self.sent.pop_front();
             self.base += 1;
         }
-        if sums.measuring.get() {
-            sums.acked.set(sums.acked.get() + 1);
+        if totals.measuring.get() {
+            totals.acked.set(totals.acked.get() + 1);
             let us = u64::try_from((now - sent).as_micros()).unwrap_or(u64::MAX);
-            sums.latency_us.borrow_mut().saturating_record(us);
+            totals.latency_us.borrow_mut().saturating_record(us);
         }
         Ok(())
     }
 
     /// Keeps `window` messages in flight until `stop` is set, then waits for the last answers.
-    async fn keep(mut self, window: usize, sums: Rc<Sums>) -> anyhow::Result<Vec<Self>> {
+    async fn keep_in_flight(mut self, window: usize, totals: Rc<Totals>) -> anyhow::Result<Vec<Self>> {
         // The random offset keeps the lanes from sending at the same moment.
         let (started, first, offset) = (Instant::now(), self.base, fastrand::f64());
         loop {
             let mut next_due = None;
             if self.refused_until.is_some() {
-                self.go_back().await;
-            } else if !sums.stop.get() {
+                self.resend().await;
+            } else if !totals.stop.get() {
                 let mut wanted = window;
                 if let Some(rate) = self.rate {
                     let due = (started.elapsed().as_secs_f64() * rate + offset) as u64;
@@ -135,26 +137,26 @@ impl<W: Wire> Lane<W> {
             self.line.flush().await?;
             match next_due {
                 Some(due) => {
-                    while let Ok(answered) = tokio::time::timeout_at(due.into(), self.answers(&sums)).await {
+                    while let Ok(answered) = tokio::time::timeout_at(due.into(), self.read_answers(&totals)).await {
                         answered?;
                     }
                 }
                 None if self.sent.is_empty() => return Ok(vec![self]),
-                None => self.answers(&sums).await?,
+                None => self.read_answers(&totals).await?,
             }
         }
     }
 }
 
 /// Keeps one message in flight, which is sent on each lane in turn.
-async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, sums: Rc<Sums>) -> anyhow::Result<Vec<Lane<W>>> {
-    while !sums.stop.get() {
+async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, totals: Rc<Totals>) -> anyhow::Result<Vec<Lane<W>>> {
+    while !totals.stop.get() {
         for lane in &mut lanes {
             lane.fill(1);
             while !lane.sent.is_empty() {
-                lane.go_back().await;
+                lane.resend().await;
                 lane.line.flush().await?;
-                lane.answers(&sums).await?;
+                lane.read_answers(&totals).await?;
             }
         }
     }
@@ -167,7 +169,7 @@ pub struct ClosedLoop<W> {
     /// Empty while the tasks have them.
     lanes: Vec<Lane<W>>,
     tasks: Tasks<W>,
-    sums: Rc<Sums>,
+    totals: Rc<Totals>,
     measured: Duration,
 }
 
@@ -178,8 +180,8 @@ impl<W: Wire + 'static> ClosedLoop<W> {
     pub fn new(in_flight: usize, lanes: Vec<Lane<W>>) -> Self {
         let latency_us = Histogram::new_with_bounds(1, 60_000_000, 3).expect("these bounds are valid");
         let (stop, measuring, acked, refused) = Default::default();
-        let sums = Rc::new(Sums { stop, measuring, acked, refused, latency_us: RefCell::new(latency_us) });
-        ClosedLoop { in_flight, lanes, tasks: JoinSet::new(), sums, measured: Duration::ZERO }
+        let totals = Rc::new(Totals { stop, measuring, acked, refused, latency_us: RefCell::new(latency_us) });
+        ClosedLoop { in_flight, lanes, tasks: JoinSet::new(), totals, measured: Duration::ZERO }
     }
 
     /// Warms up and measures without a pause.
@@ -189,10 +191,10 @@ impl<W: Wire + 'static> ClosedLoop<W> {
         self.start();
         self.wait(load.warmup()).await?;
         let before = counters().await;
-        self.sums.measuring.set(true);
+        self.totals.measuring.set(true);
         let started = Instant::now();
         self.wait(load.measured()).await?;
-        self.sums.measuring.set(false);
+        self.totals.measuring.set(false);
         self.measured = started.elapsed();
         let after = counters().await;
         self.drain().await?;
@@ -201,9 +203,9 @@ impl<W: Wire + 'static> ClosedLoop<W> {
 
     /// Sends for `time`, and waits for the last acks, which count too.
     /// # Errors
-    /// Those of [`ClosedLoop::run`].
+    /// The same as for [`ClosedLoop::run`].
     pub async fn turn(&mut self, time: Duration, is_measured: bool) -> anyhow::Result<()> {
-        self.sums.measuring.set(is_measured);
+        self.totals.measuring.set(is_measured);
         let started = Instant::now();
         self.start();
         self.wait(time).await?;
@@ -216,34 +218,34 @@ impl<W: Wire + 'static> ClosedLoop<W> {
 
     /// Sends for `time` and leaves the load running. Returns the latencies and the refusals since the last call.
     /// # Errors
-    /// Those of [`ClosedLoop::run`].
+    /// The same as for [`ClosedLoop::run`].
     pub async fn sample(&mut self, time: Duration) -> anyhow::Result<(Histogram<u64>, u64)> {
         if self.tasks.is_empty() {
-            self.sums.measuring.set(true);
+            self.totals.measuring.set(true);
             self.start();
         }
         self.wait(time).await?;
-        Ok((self.sums.latency_us.replace_with(|full| Histogram::new_from(full)), self.sums.refused.take()))
+        Ok((self.totals.latency_us.replace_with(|full| Histogram::new_from(full)), self.totals.refused.take()))
     }
 
     /// Waits for the last acks, and returns each lane's wire with its number of acknowledged messages.
     /// # Errors
-    /// Those of [`ClosedLoop::run`].
+    /// The same as for [`ClosedLoop::run`].
     pub async fn finish(mut self) -> anyhow::Result<Vec<(W, u64)>> {
         self.drain().await?;
         Ok(self.lanes.into_iter().map(|lane| (lane.wire, lane.base - 1)).collect())
     }
 
-    /// The figures of all that was measured.
+    /// The figures of all measured periods.
     pub fn level(&self, before: Counters, after: Counters) -> Level {
         let (acked, refused, latency_us) =
-            (self.sums.acked.get(), self.sums.refused.get(), self.sums.latency_us.borrow());
+            (self.totals.acked.get(), self.totals.refused.get(), self.totals.latency_us.borrow());
         Level::new(self.in_flight, self.lanes.len(), acked, refused, self.measured, &latency_us, before, after)
     }
 
     fn start(&mut self) {
-        self.sums.stop.set(false);
-        spawn(self.in_flight, std::mem::take(&mut self.lanes), &self.sums, &mut self.tasks);
+        self.totals.stop.set(false);
+        spawn(self.in_flight, std::mem::take(&mut self.lanes), &self.totals, &mut self.tasks);
     }
 
     /// Lets the load run for `time`. A lane that ends meanwhile has failed.
@@ -258,7 +260,7 @@ impl<W: Wire + 'static> ClosedLoop<W> {
     }
 
     async fn drain(&mut self) -> anyhow::Result<()> {
-        self.sums.stop.set(true);
+        self.totals.stop.set(true);
         let drained = async {
             while let Some(ended) = self.tasks.join_next().await {
                 self.lanes.extend(ended??);
@@ -269,12 +271,12 @@ impl<W: Wire + 'static> ClosedLoop<W> {
     }
 }
 
-fn spawn<W: Wire + 'static>(in_flight: usize, lanes: Vec<Lane<W>>, sums: &Rc<Sums>, tasks: &mut Tasks<W>) {
+fn spawn<W: Wire + 'static>(in_flight: usize, lanes: Vec<Lane<W>>, totals: &Rc<Totals>, tasks: &mut Tasks<W>) {
     let count = lanes.len();
     if in_flight >= count {
         for (number, lane) in lanes.into_iter().enumerate() {
             let window = in_flight / count + usize::from(number < in_flight % count);
-            tasks.spawn_local(lane.keep(window, sums.clone()));
+            tasks.spawn_local(lane.keep_in_flight(window, totals.clone()));
         }
         return;
     }
@@ -283,6 +285,6 @@ fn spawn<W: Wire + 'static>(in_flight: usize, lanes: Vec<Lane<W>>, sums: &Rc<Sum
         groups[number % in_flight].push(lane);
     }
     for group in groups {
-        tasks.spawn_local(take_turns(group, sums.clone()));
+        tasks.spawn_local(take_turns(group, totals.clone()));
     }
 }

@@ -33,7 +33,7 @@ pub struct DeskArgs {
 }
 
 impl DeskArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.desk_queue.is_some()
     }
 }
@@ -41,12 +41,12 @@ impl DeskArgs {
 pub const PASSWORD: &str = "correct horse battery staple";
 /// Length of the short queue, and how many conversations of a queue are assigned while it is measured.
 const SHORT: usize = 6_000;
-const TAKEN: u64 = 4_000;
+const MEASURED: u64 = 4_000;
 /// Conversations assigned before the measurement begins, while agents come online.
 const WARMUP: u64 = 500;
 /// Visitors who arrive in parallel.
-const COMING: usize = 64;
-const WITHIN: Duration = Duration::from_secs(300);
+const ARRIVING_AT_ONCE: usize = 64;
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs the measurement and prints the result.
 /// # Errors
@@ -54,18 +54,20 @@ const WITHIN: Duration = Duration::from_secs(300);
 pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let cluster = Target::own(target).await?;
     let long = args.desk_queue.unwrap_or_default().max(SHORT);
-    let given = Rc::new(Cell::new(0));
-    let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &given).await?;
+    let assigned = Rc::new(Cell::new(0));
+    let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &assigned).await?;
     let mut rates = Vec::new();
     for waiting in [SHORT, long, SHORT] {
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")? as usize;
         let began = Instant::now();
-        come(&cluster, waiting.saturating_sub(queued)).await?;
-        let came = began.elapsed();
+        enqueue_visitors(&cluster, waiting.saturating_sub(queued)).await?;
+        let arrival_time = began.elapsed();
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")?;
-        let per_s = drain(&agents, &given).await?;
+        let per_s = drain(&agents, &assigned).await?;
         settle(&cluster).await?;
-        eprintln!("{queued} waited (came within {came:.0?}): {per_s:.0} conversations given and ended a second");
+        eprintln!(
+            "{queued} queued (arrived in {arrival_time:.0?}): {per_s:.0} conversations assigned and closed per second"
+        );
         rates.push((queued, per_s));
         // Conversations left over from a long queue would distort the next measurement.
         if queued as usize > 2 * SHORT {
@@ -83,12 +85,12 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     Ok(())
 }
 
-/// Lets visitors come, and a few agents end their conversations. Nothing is measured.
+/// Queues visitors, and has a few agents close their conversations. Nothing is measured.
 /// # Errors
 /// A node refuses, or the desk assigns nothing.
 pub async fn serve_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
     let (agents, _reading) = agents(cluster, 4, 8, &Rc::default()).await?;
-    come(cluster, count).await?;
+    enqueue_visitors(cluster, count).await?;
     empty(cluster, &agents).await
 }
 
@@ -101,7 +103,7 @@ async fn agents(
     cluster: &Cluster,
     count: usize,
     capacity: u32,
-    given: &Rc<Cell<u64>>,
+    assigned: &Rc<Cell<u64>>,
 ) -> anyhow::Result<(Vec<ChatClient>, JoinSet<()>)> {
     let (mut agents, mut reading) = (Vec::new(), JoinSet::new());
     for number in 0..count.max(1) {
@@ -113,18 +115,18 @@ async fn agents(
         cluster.command(&["admin", "seats", "set", SITE, &agent, "--capacity", &capacity], "").await?;
         let (client, mut items) = ChatClient::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
         client.seat(SeatState::Busy).await?;
-        let (ending, given) = (client.clone(), given.clone());
+        let (closer, assigned) = (client.clone(), assigned.clone());
         reading.spawn_local(async move {
-            let mut under_way = JoinSet::new();
+            let mut closing = JoinSet::new();
             while let Some(item) = items.recv().await {
                 let Item::Event(event) = item else { continue };
                 if matches!(event.kind, EventKind::Assigned { agent, .. } if agent == login.agent) {
-                    given.set(given.get() + 1);
-                    let client = ending.clone();
+                    assigned.set(assigned.get() + 1);
+                    let client = closer.clone();
                     // A refusal does not matter: the visitor ended the conversation first.
-                    under_way.spawn_local(async move { drop(client.close_seen(event.session, event.seq).await) });
+                    closing.spawn_local(async move { drop(client.close_seen(event.session, event.seq).await) });
                 }
-                while under_way.try_join_next().is_some() {}
+                while closing.try_join_next().is_some() {}
             }
         });
         agents.push(client);
@@ -133,12 +135,12 @@ async fn agents(
 }
 
 /// Lets `count` visitors write one message each and leave.
-pub async fn come(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
-    let mut coming = JoinSet::new();
-    for lane in 0..COMING {
+pub async fn enqueue_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
+    let mut lanes = JoinSet::new();
+    for lane in 0..ARRIVING_AT_ONCE {
         let nodes = cluster.clients_from(lane);
-        let mine = count / COMING + usize::from(lane < count % COMING);
-        coming.spawn_local(async move {
+        let mine = count / ARRIVING_AT_ONCE + usize::from(lane < count % ARRIVING_AT_ONCE);
+        lanes.spawn_local(async move {
             for visitor in create_visitors(&nodes[0], mine).await? {
                 let mut line = connect(&nodes[0], &visitor).await?;
                 let mut wire = EverdeskWire::new(visitor.session, Texts::new(TextKind::Letter, 200));
@@ -157,13 +159,13 @@ pub async fn come(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
             anyhow::Ok(())
         });
     }
-    while let Some(done) = coming.join_next().await {
+    while let Some(done) = lanes.join_next().await {
         done??;
     }
     Ok(())
 }
 
-async fn all_are(agents: &[ChatClient], state: SeatState) -> anyhow::Result<()> {
+async fn set_state(agents: &[ChatClient], state: SeatState) -> anyhow::Result<()> {
     for agent in agents {
         agent.seat(state).await?;
     }
@@ -171,23 +173,26 @@ async fn all_are(agents: &[ChatClient], state: SeatState) -> anyhow::Result<()> 
 }
 
 /// Puts the agents online and returns how many conversations per second they are assigned.
-async fn drain(agents: &[ChatClient], given: &Cell<u64>) -> anyhow::Result<f64> {
-    let before = given.get();
-    all_are(agents, SeatState::Online).await?;
+async fn drain(agents: &[ChatClient], assigned: &Cell<u64>) -> anyhow::Result<f64> {
+    let before = assigned.get();
+    set_state(agents, SeatState::Online).await?;
     let reaches = async |count: u64| {
-        wait::until("the desk gives", WITHIN, async || (given.get() >= before + count).then_some(())).await
+        wait::until("the desk assigns conversations", TIMEOUT, async || {
+            (assigned.get() >= before + count).then_some(())
+        })
+        .await
     };
     reaches(WARMUP).await?;
-    let (from, began) = (given.get(), Instant::now());
-    reaches(WARMUP + TAKEN).await?;
-    let per_s = (given.get() - from) as f64 / began.elapsed().as_secs_f64();
-    all_are(agents, SeatState::Busy).await?;
+    let (from, began) = (assigned.get(), Instant::now());
+    reaches(WARMUP + MEASURED).await?;
+    let per_s = (assigned.get() - from) as f64 / began.elapsed().as_secs_f64();
+    set_state(agents, SeatState::Busy).await?;
     Ok(per_s)
 }
 
 /// Waits until no agent has an open conversation.
 async fn settle(cluster: &Cluster) -> anyhow::Result<()> {
-    let idle = wait::until("the agents have ended what they had", WITHIN, async || {
+    let idle = wait::until("the agents have closed their conversations", TIMEOUT, async || {
         let view = desk(cluster).await.ok()?;
         view["seats"].as_array()?.iter().all(|seat| seat["open"] == 0).then_some(())
     });
@@ -195,9 +200,9 @@ async fn settle(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 async fn empty(cluster: &Cluster, agents: &[ChatClient]) -> anyhow::Result<()> {
-    all_are(agents, SeatState::Online).await?;
-    wait::until("the queue is empty", WITHIN * 4, async || (desk(cluster).await.ok()?["queued"] == 0).then_some(()))
+    set_state(agents, SeatState::Online).await?;
+    wait::until("the queue is empty", TIMEOUT * 4, async || (desk(cluster).await.ok()?["queued"] == 0).then_some(()))
         .await?;
-    all_are(agents, SeatState::Busy).await?;
+    set_state(agents, SeatState::Busy).await?;
     settle(cluster).await
 }

@@ -27,7 +27,7 @@ pub struct DrainArgs {
 }
 
 impl DrainArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.drain_sockets.is_some()
     }
 }
@@ -48,7 +48,7 @@ pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow
     let cluster = Target::own(target).await?;
     let count = args.drain_sockets.unwrap_or_default().max(1);
     let waits: Waits = Rc::new(RefCell::new(vec![Duration::ZERO; count]));
-    let _talk = start_talk(&cluster, count, Duration::from_millis(args.drain_pace_ms), &waits).await?;
+    let _senders = start_senders(&cluster, count, Duration::from_millis(args.drain_pace_ms), &waits).await?;
     tokio::time::sleep(AROUND).await;
     // The waits so far include the time in which sockets were opened.
     reset(&waits);
@@ -80,15 +80,15 @@ fn reset(waits: &Waits) -> Vec<f64> {
 }
 
 /// Starts sessions that connect to the node to be drained first. Dropping the set ends them.
-async fn start_talk(cluster: &Cluster, count: usize, pace: Duration, waits: &Waits) -> anyhow::Result<JoinSet<()>> {
+async fn start_senders(cluster: &Cluster, count: usize, pace: Duration, waits: &Waits) -> anyhow::Result<JoinSet<()>> {
     let nodes = cluster.clients_from(VICTIM as usize - 1);
-    let mut talk = JoinSet::new();
+    let mut senders = JoinSet::new();
     for number in 0..count {
         let new = http::create_visitor(&nodes[0], SITE).await?;
         let (client, items) = ChatClient::start(Config::new(nodes.clone(), new.token, Party::Visitor(new.visitor)));
         drop(items);
         let waits = waits.clone();
-        talk.spawn_local(async move {
+        senders.spawn_local(async move {
             // The sessions start spread over one pace, so that they do not all send at once.
             tokio::time::sleep(pace * (number as u32) / (count as u32)).await;
             loop {
@@ -97,15 +97,15 @@ async fn start_talk(cluster: &Cluster, count: usize, pace: Duration, waits: &Wai
                     return;
                 }
                 let took = sent.elapsed();
-                note(&waits, number, took);
+                record_wait(&waits, number, took);
                 tokio::time::sleep(pace.saturating_sub(took)).await;
             }
         });
     }
-    Ok(talk)
+    Ok(senders)
 }
 
-fn note(waits: &Waits, number: usize, took: Duration) {
+fn record_wait(waits: &Waits, number: usize, took: Duration) {
     let longest = &mut waits.borrow_mut()[number];
     *longest = took.max(*longest);
 }
@@ -114,5 +114,5 @@ fn note(waits: &Waits, number: usize, took: Duration) {
 async fn connections(cluster: &Cluster) -> anyhow::Result<u64> {
     let text = plain::get(&cluster.node(VICTIM).client, "/metrics", &[]).await?.text();
     let line = text.lines().find_map(|line| line.strip_prefix("chat_active_connections "));
-    Ok(line.context("no gauge of connections")?.trim().parse::<f64>()? as u64)
+    Ok(line.context("the metric chat_active_connections is missing")?.trim().parse::<f64>()? as u64)
 }

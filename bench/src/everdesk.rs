@@ -231,7 +231,8 @@ impl Wire for EverdeskWire {
     }
 }
 
-/// Reads id and seq of an ack in the form in which a node writes it: `{"id":7,"ack":{"session":"<32>","cid":"c7","seq":7,"ts":..}}`.
+/// Reads id and seq of an ack in the form in which a node writes it:
+/// `{"id":7,"ack":{"session":"<32>","cid":"c7","seq":7,"ts":..}}`.
 fn quick_ack(body: &[u8]) -> Option<(u64, u64)> {
     const MIDDLE: &[u8] = b",\"ack\":{\"session\":\"";
     const SEQ: &[u8] = b"\",\"seq\":";

@@ -1,4 +1,5 @@
-//! Measures fail-over: sessions in every shard send all the time, the node with most leaders fails, and the gap that clients see is printed.
+//! Measures fail-over: sessions in every shard send all the time, the node with most leaders fails, and the gap that
+//! clients see is printed.
 //! A gap is the time between two acks of one shard, whichever sessions got them.
 
 use std::cell::RefCell;
@@ -47,7 +48,7 @@ pub struct FailoverArgs {
 }
 
 impl FailoverArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.kill_leader || self.stop_leader || self.drain_leader || self.transfer_leader
     }
 
@@ -80,14 +81,14 @@ impl Fault {
     }
 }
 
-/// Time before the fault from which on acks count.
+/// Acks count from this long before the fault.
 const BEFORE: Duration = Duration::from_millis(300);
 /// A killed node restarts only after this time, so that its return does not end the gap.
-const LOOK: Duration = Duration::from_secs(3);
+const DOWNTIME: Duration = Duration::from_secs(3);
 const STOP: Duration = Duration::from_secs(10);
 /// The clients of a drained node leave it over 5 s.
 const DRAINED: Duration = Duration::from_secs(7);
-const MENDED_WITHIN: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Counted for a gap that did not end.
 const NEVER: Duration = Duration::from_secs(60);
 
@@ -100,7 +101,7 @@ type Acks = Rc<RefCell<BTreeMap<u64, Vec<Instant>>>>;
 pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let mut cluster = Target::own(target).await?;
     let acks = Acks::default();
-    let _talk = start_talk(&cluster, args, &acks).await?;
+    let _senders = start_senders(&cluster, args, &acks).await?;
     let (mut affected, mut others) = (Vec::new(), Vec::new());
     for count in 1..=args.kills.max(1) {
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -111,7 +112,7 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
             shards.truncate(1);
         }
         let lost_at = Instant::now();
-        lose(&mut cluster, args.fault(), victim, &shards).await?;
+        inject(&mut cluster, args.fault(), victim, &shards).await?;
         let gaps = gaps(&acks, lost_at).await;
         let mut line = Vec::new();
         for (shard, gap) in &gaps {
@@ -120,7 +121,7 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
             line.push(format!("{}{shard} {ms:.0}", if shards.contains(shard) { "*g" } else { "g" }));
         }
         eprintln!("{count:>3}: lost n{victim} (* led by it), largest gap in ms: {}", line.join("  "));
-        mend(&mut cluster, args.fault(), victim).await?;
+        recover(&mut cluster, args.fault(), victim).await?;
     }
     if affected.is_empty() {
         bail!("no shard was affected");
@@ -140,10 +141,10 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
 }
 
 /// Starts `--talkers` sessions in every shard, spread over the nodes. Their clients retry. Dropping the set ends them.
-async fn start_talk(cluster: &Cluster, args: &FailoverArgs, acks: &Acks) -> anyhow::Result<JoinSet<()>> {
+async fn start_senders(cluster: &Cluster, args: &FailoverArgs, acks: &Acks) -> anyhow::Result<JoinSet<()>> {
     let shards = cluster.status(1).await?.data_shards().count() as u32;
     let mut wanted: BTreeMap<u64, usize> = (1..=u64::from(shards)).map(|shard| (shard, args.talkers)).collect();
-    let mut talk = JoinSet::new();
+    let mut senders = JoinSet::new();
     for number in 0usize.. {
         if wanted.values().all(|&count| count == 0) {
             break;
@@ -160,14 +161,14 @@ async fn start_talk(cluster: &Cluster, args: &FailoverArgs, acks: &Acks) -> anyh
         let (client, items) = ChatClient::start(config);
         drop(items);
         let (acks, pace) = (acks.clone(), Duration::from_millis(args.pace_ms));
-        talk.spawn_local(async move {
+        senders.spawn_local(async move {
             while client.send(new.session, "m".repeat(200)).await.is_ok() {
                 acks.borrow_mut().entry(shard).or_default().push(Instant::now());
                 tokio::time::sleep(pace).await;
             }
         });
     }
-    Ok(talk)
+    Ok(senders)
 }
 
 /// Returns a node that leads the most shards, and those shards. Several such nodes take turns.
@@ -180,11 +181,11 @@ async fn victim(cluster: &Cluster, turn: usize) -> anyhow::Result<(u64, Vec<u64>
     busiest.get(turn % busiest.len().max(1)).cloned().context("no nodes")
 }
 
-async fn lose(cluster: &mut Cluster, fault: Fault, victim: u64, shards: &[u64]) -> anyhow::Result<()> {
+async fn inject(cluster: &mut Cluster, fault: Fault, victim: u64, shards: &[u64]) -> anyhow::Result<()> {
     match fault {
         Fault::Kill => {
             cluster.kill(victim);
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(DOWNTIME).await;
         }
         Fault::Stop => cluster.freeze(victim, STOP).await?,
         Fault::Drain => {
@@ -192,18 +193,20 @@ async fn lose(cluster: &mut Cluster, fault: Fault, victim: u64, shards: &[u64]) 
             tokio::time::sleep(DRAINED).await;
         }
         Fault::Transfer => {
-            let (shard, to) = (shards.first().context("it leads nothing")?, victim % cluster.nodes().len() as u64 + 1);
+            let (shard, to) =
+                (shards.first().context("the node leads no shard")?, victim % cluster.nodes().len() as u64 + 1);
             cluster.command(&["admin", "shards", "lead", &format!("g{shard}"), "--to", &format!("n{to}")], "").await?;
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(DOWNTIME).await;
         }
     }
     Ok(())
 }
 
-/// Returns the longest time between two acks of each shard since shortly before the fault. Waits for shards that are still silent.
+/// Returns the longest time between two acks of each shard since shortly before the fault.
+/// Waits for shards that are still silent.
 async fn gaps(acks: &Acks, lost_at: Instant) -> BTreeMap<u64, Duration> {
-    // A timeout means that a shard stays silent. Its gap says so.
-    let _ = wait::until("every shard acks again", MENDED_WITHIN, async || {
+    // A timeout means that a shard stays silent. Its gap shows that.
+    let _ = wait::until("every shard acks again", RECOVERY_TIMEOUT, async || {
         let acks = acks.borrow();
         acks.values()
             .all(|times| times.last().is_some_and(|&last| last > lost_at + Duration::from_secs(1)))
@@ -220,7 +223,7 @@ async fn gaps(acks: &Acks, lost_at: Instant) -> BTreeMap<u64, Duration> {
     acks.iter().map(|(shard, times)| (*shard, largest(times))).collect()
 }
 
-async fn mend(cluster: &mut Cluster, fault: Fault, victim: u64) -> anyhow::Result<()> {
+async fn recover(cluster: &mut Cluster, fault: Fault, victim: u64) -> anyhow::Result<()> {
     match fault {
         Fault::Kill => cluster.restart(&[victim]).await?,
         Fault::Stop => {}

@@ -23,11 +23,12 @@ pub struct Level {
     pub fsyncs_per_s: Option<f64>,
     /// User and system time of the load generator, which runs on the same cores.
     pub client_cpu_us_per_msg: f64,
-    /// Time that the host gave to other machines, in percent of one core. The more, the less the figures say.
+    /// Time that the host gave to other machines, in percent of one core.
+    /// The higher it is, the less reliable the figures are.
     pub steal_percent: f64,
     pub sockets: usize,
     pub acked: u64,
-    /// Answers that asked to send again, those of the warm-up included.
+    /// Responses that asked for a retry, including those during the warm-up.
     pub refused: u64,
 }
 
@@ -99,7 +100,7 @@ pub fn quantile_ms(times_us: &Histogram<u64>, quantile: f64) -> f64 {
     round(times_us.value_at_quantile(quantile) as f64 / 1e3, 3)
 }
 
-/// Rounds for display, as the figures are not exact to more digits.
+/// Rounds for display, because more digits would not be significant.
 pub fn round(value: f64, digits: i32) -> f64 {
     let scale = 10f64.powi(digits);
     (value * scale).round() / scale

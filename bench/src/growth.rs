@@ -1,4 +1,5 @@
-//! Measures what stored sessions cost: the price of a message, the start of a node, and its memory, while the number of sessions grows.
+//! Measures what stored sessions cost: the CPU time of a message, and a node's startup time and memory, as the number
+//! of sessions grows.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,7 @@ pub struct GrowthArgs {
 }
 
 impl GrowthArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         !self.stored.is_empty()
     }
 }

@@ -1,6 +1,6 @@
 //! Compares this build with another one: both run at the same time and get the load in short turns.
-//! Invariant: what else happens on the machine meets both alike, because it lasts longer than a turn. Each round has new clusters, because one may be lucky
-//! with its files and sessions.
+//! Invariant: other load on the machine affects both builds equally, because it lasts longer than a turn.
+//! Each round has new clusters, because a single cluster may get a favorable layout of files and sessions.
 
 use std::path::PathBuf;
 use std::time::Duration;

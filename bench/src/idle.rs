@@ -31,7 +31,7 @@ pub struct IdleArgs {
 }
 
 impl IdleArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.idle.is_some() || self.idle_cpu.is_some()
     }
 }
@@ -85,7 +85,7 @@ async fn cpu_percent(cluster: &Cluster, time: Duration) -> Vec<f64> {
 #[derive(Clone, Copy)]
 struct Memory {
     resident: u64,
-    /// Differences are taken of this. In the resident memory, pages of code that the system drops would hide what sessions keep.
+    /// The basis for differences. In the resident memory, evicted code pages would hide what sessions use.
     anonymous: u64,
 }
 
@@ -112,7 +112,8 @@ async fn idle_sockets(
     let visitors = make_visitors(&addr, count).await?;
     tokio::time::sleep(SETTLE).await;
     let with_new_visitors = Memory::of(cluster)?;
-    // New sessions give most of their memory back. Counted from before that, sockets would seem to cost less than they do.
+    // New sessions release most of their memory.
+    // With an earlier baseline, sockets would seem to cost less than they do.
     tokio::time::sleep(PASSIVATED).await;
     let with_visitors = Memory::of(cluster)?;
     let mut lines = open_sockets(&crate::tls::socket_address(cluster.node(1)), visitors).await?;

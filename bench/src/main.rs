@@ -39,7 +39,7 @@ mod bots;
 mod channels;
 
 #[cfg_attr(not(feature = "search"), expect(dead_code, reason = "only `search` uses the queries"))]
-mod talk;
+mod generator;
 mod texts;
 mod tls;
 
@@ -168,7 +168,8 @@ pub struct Load {
 const LEVELS: [usize; 4] = [1, 64, 512, 4_096];
 /// With `--json` and no level given, only this level is measured. Most of our figures are stated for it.
 const LEVEL_FOR_SCRIPTS: usize = 512;
-/// With 1 message in flight, sessions of all shards take turns, so that some leaders are on the client's node and some are not.
+/// With 1 message in flight, sessions of all shards take turns, so that some leaders are on the client's node and some
+/// are not.
 const SOCKETS_MIN: usize = 32;
 const SOCKETS_MAX: usize = 128;
 
@@ -247,16 +248,16 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Soak(args)) => soak::run(args).await,
         Some(Other::Heal(args)) => heal::run(&args).await,
         Some(Other::Train) => train::run().await,
-        None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
-        None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,
-        None if args.desk.is_asked() => desk::run(&args.desk, &args.target, args.load.json).await,
-        None if args.balance.is_asked() => balance::run(&args.balance, &args.target, args.load.json).await,
-        None if args.backup.is_asked() => backup::run(&args.backup, &args.target, &args.load).await,
-        None if args.growth.is_asked() => growth::run(&args.growth, &args.target, &args.load).await,
-        None if args.pushes.is_asked() => pushes::run(&args.pushes, &args.target, &args.load).await,
+        None if args.failover.is_requested() => failover::run(&args.failover, &args.target, args.load.json).await,
+        None if args.drain.is_requested() => drain::run(&args.drain, &args.target, args.load.json).await,
+        None if args.desk.is_requested() => desk::run(&args.desk, &args.target, args.load.json).await,
+        None if args.balance.is_requested() => balance::run(&args.balance, &args.target, args.load.json).await,
+        None if args.backup.is_requested() => backup::run(&args.backup, &args.target, &args.load).await,
+        None if args.growth.is_requested() => growth::run(&args.growth, &args.target, &args.load).await,
+        None if args.pushes.is_requested() => pushes::run(&args.pushes, &args.target, &args.load).await,
         #[cfg(feature = "search")]
-        None if args.search.is_asked() => search::run(&args.search),
-        None if args.idle.is_asked() => idle::run(&args.idle, &args.target, args.load.json).await,
+        None if args.search.is_requested() => search::run(&args.search),
+        None if args.idle.is_requested() => idle::run(&args.idle, &args.target, args.load.json).await,
         None => {
             args.load.validate()?;
             let levels = everdesk::measure(&args.load, &args.target).await?;

@@ -1,5 +1,6 @@
 //! NATS JetStream for the comparison: starts three servers and publishes with a fast client.
-//! Invariant: every message is stored in a file, replicated and synced before its own `PubAck`, as an Everdesk message is before its ack.
+//! Invariant: every message is stored in a file, replicated and synced before its own `PubAck`, as an Everdesk message
+//! is before its ack.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Measures how long a message takes to reach the other side, at a fixed rate (open loop): the next message does not wait for earlier ones.
+//! Measures how long a message takes to reach the other side, at a fixed rate (open loop): the next message does not
+//! wait for earlier ones.
 //! Invariant: times count from when a message was due, so that a cluster that falls behind cannot hide it.
 
 use std::cell::RefCell;
@@ -24,7 +25,7 @@ pub struct PushArgs {
 }
 
 impl PushArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.pushes.is_some()
     }
 }
@@ -118,14 +119,14 @@ async fn send(plan: Plan, number: u32, session: String, mut line: Line, size: us
             format!(r#"{{"id":{n},"send":{{"session":"{session}","text":"{nth} {filler}","cid":"c{n}","n":{n}}}}}"#);
         put_frame(send.as_bytes(), &mut line.out);
         line.flush().await?;
-        // The listener sees whether messages arrive, so the answers are only taken off the socket.
+        // The listener sees whether messages arrive, so the responses are read and discarded.
         while line.read_now()? {
             ensure!(find(line.unread(), b"\"error\"").is_none(), "{}", String::from_utf8_lossy(line.unread()));
             let len = line.unread().len();
             line.advance(len);
         }
     }
-    // An open socket keeps the messages under way from being dropped.
+    // An open socket keeps the messages in flight from being dropped.
     tokio::time::sleep(Duration::from_secs(1)).await;
     Ok(())
 }
@@ -137,7 +138,7 @@ async fn listen(plan: Plan, number: u32, mut line: Line, took_us: Rc<RefCell<His
         let frame = next_message(&mut line).await?;
         let Some(at) = find(&frame, TEXT) else { continue };
         let (nth, _) = take_number(&frame[at + TEXT.len()..]).context("a text that nobody sent")?;
-        ensure!(nth == u64::from(expected), "message {nth} came where {expected} was due");
+        ensure!(nth == u64::from(expected), "message {nth} arrived where {expected} was expected");
         if expected >= plan.measured_from {
             let took = plan.start.elapsed().saturating_sub(plan.due(number, expected));
             took_us.borrow_mut().saturating_record(took.as_micros() as u64);

@@ -1,5 +1,6 @@
 //! Ratios between two systems that were measured in rounds.
-//! Invariant: only figures of the same round are divided, because the speed of a shared machine changes from one minute to the next.
+//! Invariant: only figures of the same round are divided, because the speed of a shared machine changes from one minute
+//! to the next.
 
 use std::fmt;
 
@@ -10,7 +11,7 @@ use crate::figures::{Level, round};
 /// One level in one round: ours and theirs.
 pub type Pair = (Level, Level);
 
-/// Ours by theirs: the median of the rounds, and the lowest and highest.
+/// Ours divided by theirs: the median of the rounds, and the lowest and highest.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Ratio {
     pub median: f64,

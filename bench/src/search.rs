@@ -1,4 +1,5 @@
-//! Measures how long searches take in an index that it fills with generated messages. It uses the index directly, without a node.
+//! Measures how long searches take in an index that it fills with generated messages.
+//! It uses the index directly, without a node.
 //! Invariant: the same seed generates the same messages and queries.
 
 use std::time::{Duration, Instant};
@@ -10,7 +11,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 
 use crate::figures::round;
-use crate::talk::Talk;
+use crate::generator::TextGenerator;
 
 /// Arguments of the search measurement.
 #[derive(Debug, Clone, clap::Args)]
@@ -49,7 +50,7 @@ const KINDS: [&str; 14] = [
 ];
 
 impl SearchArgs {
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         self.search.is_some()
     }
 }
@@ -59,15 +60,15 @@ impl SearchArgs {
 pub fn run(args: &SearchArgs) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let (index, _) = Index::open(dir.path(), "bench")?;
-    let mut talk = Talk::new(0x5eed);
+    let mut generator = TextGenerator::new(0x5eed);
     let messages = args.search.unwrap_or_default();
-    fill(&index, &mut talk, messages)?;
+    fill(&index, &mut generator, messages)?;
     let bytes: u64 =
         std::fs::read_dir(dir.path())?.flatten().filter_map(|file| Some(file.metadata().ok()?.len())).sum();
     println!("{messages} messages: {} MiB of index", bytes >> 20);
     let mut all = Histogram::<u64>::new(3)?;
     for kind in KINDS {
-        let (took, found) = measure(&index, &mut talk, kind, args.search_queries)?;
+        let (took, found) = measure(&index, &mut generator, kind, args.search_queries)?;
         print_line(kind, &took, Some(found as f64 / args.search_queries.max(1) as f64));
         all.add(&took)?;
     }
@@ -80,13 +81,13 @@ pub fn run(args: &SearchArgs) -> anyhow::Result<()> {
 }
 
 /// Writes the messages as a node does, in commits of `COMMIT_EVERY`.
-fn fill(index: &Index, talk: &mut Talk, messages: u64) -> anyhow::Result<()> {
+fn fill(index: &Index, generator: &mut TextGenerator, messages: u64) -> anyhow::Result<()> {
     let started = Instant::now();
     let mut making = Duration::ZERO;
     let mut writer = index.writer()?;
     for number in 1..=messages {
         let making_from = Instant::now();
-        let text = talk.message();
+        let text = generator.message();
         making += making_from.elapsed();
         let session =
             SessionId(u128::from(number / SESSION_MESSAGES).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c834));
@@ -110,11 +111,16 @@ fn fill(index: &Index, talk: &mut Talk, messages: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn measure(index: &Index, talk: &mut Talk, kind: &str, queries: usize) -> anyhow::Result<(Histogram<u64>, usize)> {
+fn measure(
+    index: &Index,
+    generator: &mut TextGenerator,
+    kind: &str,
+    queries: usize,
+) -> anyhow::Result<(Histogram<u64>, usize)> {
     let mut took = Histogram::<u64>::new(3)?;
     let mut found = 0;
     for nth in 0..queries {
-        let text = talk.query(kind, nth);
+        let text = generator.query(kind, nth);
         let started = Instant::now();
         let wanted = ParsedQuery::read(&text).with_context(|| text.clone())?;
         let search = Search {

@@ -82,7 +82,7 @@ pub async fn run(mut args: SoakArgs) -> anyhow::Result<()> {
         ("threads", Trend::of(samples.iter().map(|node| node.threads), COUNT_NOISE)),
         ("files", Trend::of(samples.iter().map(|node| node.files), COUNT_NOISE)),
     ]);
-    let (errors, plugin_runs) = (outcomes.errors.get(), cluster.figure(1, "chat_plugin_seconds_count").await?);
+    let (errors, plugin_runs) = (outcomes.errors.get(), cluster.metric(1, "chat_plugin_seconds_count").await?);
     let result = json!({
         "kills": kills, "response": outcomes.response_times(), "errors": errors, "disconnects": outcomes.disconnects.get(),
         "callbacks": callbacks, "channel_replies": replies(), "plugin_runs": plugin_runs, "trends": trends,

@@ -1,4 +1,4 @@
-//! The nodes that are measured, started for it or already running, and their counters.
+//! The nodes under measurement and their counters. They are either started for the run or already running.
 //! Invariant: a counter that cannot be read is `None`, never 0.
 
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// What can be read without asking the nodes.
+    /// The counters that can be read without querying the nodes.
     pub fn of_machine() -> Counters {
         Counters { cpu: None, fsyncs: None, client_cpu: cpu_of(std::process::id()), steal: steal_time() }
     }

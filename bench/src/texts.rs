@@ -1,13 +1,15 @@
-//! The texts that the closed loop sends. They are made in advance, so that the client's share of the CPU stays small.
-//! Invariant: each text has exactly the asked size, and nothing that JSON must escape.
+//! The texts that the closed loop sends.
+//! They are generated in advance, so that the client's share of the CPU stays small.
+//! Invariant: each text has exactly the requested size, and nothing that JSON must escape.
 
 use std::rc::Rc;
 
 use fastrand::Rng;
 
-use crate::talk::Talk;
+use crate::generator::TextGenerator;
 
-/// Bytes of different texts: far more than a block of rows or a dictionary holds, so that compression gains nothing from repeats.
+/// Bytes of different texts: far more than a block of rows or a dictionary holds, so that compression gains nothing
+/// from repeats.
 const POOL_BYTES: usize = 8 << 20;
 
 /// What messages say.
@@ -19,11 +21,11 @@ pub enum TextKind {
     Words,
 }
 
-/// A pool of texts of one size, from which a socket draws.
+/// A pool of texts of one size, from which a socket picks.
 pub struct Texts {
     pool: Rc<[u8]>,
     size: usize,
-    dice: Rng,
+    rng: Rng,
 }
 
 impl Texts {
@@ -31,16 +33,16 @@ impl Texts {
         let pool = match kind {
             TextKind::Letter => vec![b'm'; size],
             TextKind::Words => {
-                let mut talk = Talk::new(1);
-                (0..POOL_BYTES / size).flat_map(|_| words(&mut talk, size).into_bytes()).collect()
+                let mut generator = TextGenerator::new(1);
+                (0..POOL_BYTES / size).flat_map(|_| words(&mut generator, size).into_bytes()).collect()
             }
         };
-        Texts { pool: pool.into(), size, dice: Rng::with_seed(1) }
+        Texts { pool: pool.into(), size, rng: Rng::with_seed(1) }
     }
 
     /// The same pool in another order, for one more socket.
     pub fn fork(&mut self) -> Texts {
-        Texts { pool: self.pool.clone(), size: self.size, dice: self.dice.fork() }
+        Texts { pool: self.pool.clone(), size: self.size, rng: self.rng.fork() }
     }
 
     pub fn size(&self) -> usize {
@@ -48,16 +50,16 @@ impl Texts {
     }
 
     pub fn draw(&mut self) -> &[u8] {
-        let nth = self.dice.usize(..self.pool.len() / self.size);
+        let nth = self.rng.usize(..self.pool.len() / self.size);
         &self.pool[nth * self.size..][..self.size]
     }
 }
 
 /// Words of exactly `size` bytes. Dots stand for a last character that does not fit.
-fn words(talk: &mut Talk, size: usize) -> String {
+fn words(generator: &mut TextGenerator, size: usize) -> String {
     let mut text = String::new();
     while text.len() < size {
-        text.push_str(&talk.message());
+        text.push_str(&generator.message());
     }
     text.truncate(text.floor_char_boundary(size));
     let missing = size - text.len();

@@ -13,7 +13,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// What an address starts with if it needs TLS.
+/// The prefix of an address that needs TLS.
 pub const SCHEME: &str = "https://";
 const NAME: &str = "bench.example";
 

@@ -1,5 +1,6 @@
-//! The load from which `make build PGO=1` learns what code is used most: conversations at a desk, messages at every level, and pushes.
-//! Invariant: the nodes end by themselves, because a killed one does not write what it has counted.
+//! The load from which `make build PGO=1` collects its profile: conversations at a desk, messages at every level, and
+//! pushes.
+//! Invariant: the nodes shut down gracefully, because a killed one does not write its profile.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ const ENDED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Starts three nodes, gives them the load, and stops them.
 /// # Errors
-/// The cluster does not start, violated the protocol, or a node did not end well.
+/// The cluster does not start, violated the protocol, or a node did not exit cleanly.
 pub async fn run() -> anyhow::Result<()> {
     let load = Load {
         levels: Vec::new(),

@@ -28,8 +28,9 @@ pub trait Wire {
     /// Appends the send of message `n`.
     fn put(&mut self, n: u64, out: &mut Vec<u8>);
 
-    /// Reads one frame or protocol line from the front of `input`. Returns its length in bytes, and the answer if it was one. Returns `None` if it is not
-    /// complete yet. Answers to control frames, such as pings, are appended to `out`.
+    /// Reads one frame or protocol line from the front of `input`.
+    /// Returns its length in bytes, and the answer if it was one. Returns `None` if it is not complete yet.
+    /// Answers to control frames, such as pings, are appended to `out`.
     /// # Errors
     /// The server violated the protocol, or closed the connection.
     fn take(&mut self, input: &[u8], out: &mut Vec<u8>) -> anyhow::Result<Option<(usize, Option<Answer>)>>;

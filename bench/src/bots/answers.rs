@@ -1,4 +1,5 @@
-//! Asks a bot questions, and measures its answers at the client and in the nodes. Invariant: each question opens a new conversation.
+//! Asks a bot questions, and measures its answers at the client and in the nodes.
+//! Invariant: each question opens a new conversation.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -102,7 +103,8 @@ async fn ask_in_turns(addrs: Vec<String>, questions: Vec<String>) -> anyhow::Res
     Ok(times)
 }
 
-/// The series of bots, summed over all nodes. The buckets of the answer time are also summed over the steps, and named like `le=0.02`.
+/// The series of bots, summed over all nodes.
+/// The buckets of the answer time are also summed over the steps, and named like `le=0.02`.
 #[derive(Default)]
 struct Metrics(BTreeMap<String, f64>);
 

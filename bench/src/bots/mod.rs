@@ -1,4 +1,5 @@
-//! Measures bots: the time of an answer, the hits of the answer cache, and how much encoding a knowledge base delays other messages.
+//! Measures bots: the time of an answer, the hits of the answer cache, and how much encoding a knowledge base delays
+//! other messages.
 //! Invariant: the bot has a site of its own, so the closed loop's messages go to no bot.
 
 mod answers;
@@ -21,7 +22,7 @@ use crate::texts::TextKind;
 pub const SITE: &str = "faq";
 const PASSWORD: &str = "a password for the benchmark";
 const TRAINED_WITHIN: Duration = Duration::from_secs(900);
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Messages in flight beside the encoder.
 const LEVELS: [usize; 2] = [1, 64];
 /// The file whose change makes a node load its encoder.
@@ -109,7 +110,7 @@ async fn beside_encoder(
     Ok(())
 }
 
-/// Copies the model beside its place first, so that the node never sees a part of it.
+/// Copies the model to a staging path first, so that the node never sees a partial copy.
 fn install(from: &Path, to: &Path) -> std::io::Result<()> {
     let draft = to.with_extension("new");
     std::fs::create_dir_all(&draft)?;
@@ -148,7 +149,7 @@ async fn wait_for_models(cluster: &Cluster, token: &str, wanted: &Value) -> anyh
     let started = Instant::now();
     while !models_are(cluster, token, wanted).await? {
         ensure!(started.elapsed() < TRAINED_WITHIN, "the models are not {wanted} after {TRAINED_WITHIN:?}");
-        wait::pause(LOOK_EVERY).await;
+        wait::pause(POLL_INTERVAL).await;
     }
     Ok(())
 }

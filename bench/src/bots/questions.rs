@@ -1,4 +1,5 @@
-//! Generates a knowledge base, and the first questions of visitors. Invariant: the same seed generates the same questions.
+//! Generates a knowledge base, and the first questions of visitors.
+//! Invariant: the same seed generates the same questions.
 
 use fastrand::Rng;
 use serde_json::{Value, json};
@@ -40,34 +41,36 @@ pub fn knowledge_base(entries: usize) -> Value {
 }
 
 /// The entry of rank n is asked for 1/n as often as the first, in its three phrasings at 60, 25 and 15 %.
-/// Questions come as written, in lower case, without the final punctuation, or with both changes. A unique one also has a greeting and a number.
+/// Questions come as written, in lower case, without the final punctuation, or with both changes.
+/// A unique one also has a greeting and a number.
 pub fn mix(entries: usize, count: usize) -> Vec<String> {
-    let (mut dice, mut total) = (Rng::with_seed(1), 0.0);
+    let (mut rng, mut total) = (Rng::with_seed(1), 0.0);
     let add = |rank| {
         total += 1.0 / rank as f64;
         total
     };
     let weights: Vec<f64> = (1..=entries).map(add).collect();
     let question = |number| {
-        let at = dice.f64() * total;
+        let at = rng.f64() * total;
         let [first, second, third] = phrasings(weights.partition_point(|weight| *weight < at));
-        let mut text = match dice.u8(..100) {
+        let mut text = match rng.u8(..100) {
             0..60 => first,
             60..85 => second,
             _ => third,
         };
-        if dice.bool() {
+        if rng.bool() {
             text = text.to_lowercase();
         }
-        if dice.bool() {
+        if rng.bool() {
             text.pop();
         }
-        if dice.u8(..100) < UNIQUE_PERCENT { format!("Hello, this is customer {number}. {text}") } else { text }
+        if rng.u8(..100) < UNIQUE_PERCENT { format!("Hello, this is customer {number}. {text}") } else { text }
     };
     (0..count).map(question).collect()
 }
 
-/// For each question, whether an earlier one differs only in case and final punctuation. No cache of such texts can have more hits.
+/// For each question, whether an earlier one differs only in case and final punctuation.
+/// No cache of such texts can have more hits.
 pub fn repeats(questions: &[String]) -> Vec<bool> {
     let mut seen = std::collections::HashSet::new();
     questions.iter().map(|text| !seen.insert(text.trim_end_matches(['?', '.']).to_lowercase())).collect()

@@ -1,4 +1,5 @@
-//! Agents who answer every visitor's message at once. Invariant: a message is answered once, although later agents also receive it.
+//! Agents who answer every visitor's message at once.
+//! Invariant: a message is answered once, although later agents also receive it.
 
 use std::cell::RefCell;
 use std::collections::HashMap;

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Outcomes;
-use crate::talk::Talk;
+use crate::generator::TextGenerator;
 use crate::{bots, channels};
 
 pub const QUESTIONS_PER_CONVERSATION: usize = 5;
@@ -36,15 +36,15 @@ pub struct Script {
 
 impl Script {
     pub fn text() -> Script {
-        let mut talk = Talk::new(1);
-        let questions = (0..QUESTIONS).map(|_| talk.message()).collect();
+        let mut generator = TextGenerator::new(1);
+        let questions = (0..QUESTIONS).map(|_| generator.message()).collect();
         Script { kind: "text", site: channels::SITE, questions, image: None }
     }
 
     /// The image is a gradient with noise, so that it does not compress to nothing.
     pub fn images() -> Script {
-        let mut dice = fastrand::Rng::with_seed(1);
-        let pixel = |x: u32, y: u32| image::Rgb([x / 4, y / 3, (x + y) / 6].map(|shade| shade as u8 + dice.u8(..32)));
+        let mut rng = fastrand::Rng::with_seed(1);
+        let pixel = |x: u32, y: u32| image::Rgb([x / 4, y / 3, (x + y) / 6].map(|shade| shade as u8 + rng.u8(..32)));
         let mut jpeg = std::io::Cursor::new(Vec::new());
         image::RgbImage::from_fn(640, 480, pixel)
             .write_to(&mut jpeg, image::ImageFormat::Jpeg)

@@ -1,4 +1,5 @@
-//! Sends hostile input to one site of a node with 1 GiB of memory, and measures the latency of another site's visitor meanwhile.
+//! Sends hostile input to one site of a node with 1 GiB of memory, and measures the latency of another site's visitor
+//! meanwhile.
 //! The node enforces its default rate limits. It needs root, for the memory limit.
 
 mod inputs;
@@ -22,13 +23,14 @@ const PAUSE: Duration = Duration::from_millis(2);
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 const ROUNDS: usize = 3;
 
-/// Sends the inputs whose name contains `only` to one node, each beside a quiet period, and prints the round with the median ratio.
+/// Sends the inputs whose name contains `only` to one node, each beside a quiet period, and prints the round with the
+/// median ratio.
 /// # Errors
 /// The node ends, or does not acknowledge a message of the other site.
 pub async fn run(only: &str) -> anyhow::Result<()> {
     let limit = MemoryLimit::create(1 << 30)?;
     let args = ["--rate-limits", "enforce", "--trusted-proxy", "127.0.0.1"];
-    let mut cluster = Cluster::start_one_behind(&["/bin/sh", "-c", &limit.script()], &args).await?;
+    let mut cluster = Cluster::start_one_with_prefix(&["/bin/sh", "-c", &limit.script()], &args).await?;
     let addr = cluster.node(1).client.clone();
     cluster.command(&["admin", "sites", "add", "--name", "other"], "").await?;
     println!("| input | answers | p99 quiet, ms | p99 meanwhile, ms | ratio | range | peak MiB |");
@@ -90,7 +92,8 @@ async fn measure(addr: &str, input: Input) -> anyhow::Result<Round> {
     Ok(Round { answers, quiet_ms, meanwhile_ms })
 }
 
-/// The 99th percentile of the time to an ack at the other site. Visitors take turns, so that each stays within its rate limit.
+/// The 99th percentile of the time to an ack at the other site.
+/// Visitors take turns, so that each stays within its rate limit.
 async fn p99_ms(addr: &str) -> anyhow::Result<f64> {
     let (started, mut times) = (Instant::now(), Vec::new());
     while started.elapsed() < MEASURED {

@@ -80,7 +80,7 @@ pub async fn run(args: &HealArgs) -> anyhow::Result<()> {
 async fn wait_for_compactions(cluster: &Cluster) {
     let started = Instant::now();
     for node in cluster.nodes() {
-        let debt = async || cluster.figure(node.number, "chat_storage_compaction_debt_bytes").await.ok();
+        let debt = async || cluster.metric(node.number, "chat_storage_compaction_debt_bytes").await.ok();
         while debt().await != Some(0.0) && started.elapsed() < SETTLED_WITHIN {
             wait::pause(SAMPLE_EVERY).await;
         }
@@ -121,7 +121,7 @@ impl Run<'_> {
         let outcome = outcome.await;
         self.table.add(&phase, &self.load);
         outcome?;
-        self.cluster.forget(old);
+        self.cluster.mark_removed(old);
         Ok(tokio::fs::remove_dir_all(&self.cluster.node(old).data_dir).await?)
     }
 

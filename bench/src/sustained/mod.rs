@@ -166,7 +166,7 @@ impl Run {
         }
         let mut rebuilds = 0.0;
         for node in self.cluster.nodes() {
-            rebuilds += self.cluster.figure(node.number, "chat_search_rebuilds_total").await?;
+            rebuilds += self.cluster.metric(node.number, "chat_search_rebuilds_total").await?;
         }
         let secs = started.elapsed().as_secs();
         println!(

@@ -70,56 +70,56 @@ const ENGLISH: [&str; 48] = [
 ];
 
 /// Generates messages from the words of two languages. The word of rank n is about 1/n as frequent as the first.
-pub struct Talk {
+pub struct TextGenerator {
     chinese: Vec<String>,
     english: Vec<String>,
     /// Cumulative sums of 1/n.
     weights: Vec<f64>,
-    dice: Rng,
+    rng: Rng,
 }
 
-impl Talk {
-    pub fn new(seed: u64) -> Talk {
-        let mut dice = Rng::with_seed(seed);
+impl TextGenerator {
+    pub fn new(seed: u64) -> TextGenerator {
+        let mut rng = Rng::with_seed(seed);
         let mut chinese: Vec<String> = CHINESE.map(str::to_owned).to_vec();
         let mut english: Vec<String> = ENGLISH.map(str::to_owned).to_vec();
         while chinese.len() < VOCABULARY {
             // Two of the first 3,000 characters of Unicode's CJK block, like names and products that no dictionary has.
-            let word: String = (0..2).filter_map(|_| char::from_u32(0x4e00 + dice.u64(..3_000) as u32)).collect();
+            let word: String = (0..2).filter_map(|_| char::from_u32(0x4e00 + rng.u64(..3_000) as u32)).collect();
             chinese.push(word);
         }
         while english.len() < VOCABULARY {
-            let syllables = 2 + dice.u64(..3);
-            let syllable = |dice: &mut Rng| {
-                let pick = |of: &'static [u8], dice: &mut Rng| char::from(of[dice.u64(..of.len() as u64) as usize]);
-                [pick(b"bcdfghklmnprstvz", dice), pick(b"aeiou", dice)]
+            let syllables = 2 + rng.u64(..3);
+            let syllable = |rng: &mut Rng| {
+                let pick = |of: &'static [u8], rng: &mut Rng| char::from(of[rng.u64(..of.len() as u64) as usize]);
+                [pick(b"bcdfghklmnprstvz", rng), pick(b"aeiou", rng)]
             };
-            english.push((0..syllables).flat_map(|_| syllable(&mut dice)).collect());
+            english.push((0..syllables).flat_map(|_| syllable(&mut rng)).collect());
         }
         let mut sum = 0.0;
         let weights = (1..=VOCABULARY).map(|rank| {
             sum += 1.0 / rank as f64;
             sum
         });
-        Talk { chinese, english, weights: weights.collect(), dice }
+        TextGenerator { chinese, english, weights: weights.collect(), rng }
     }
 
     fn rank(&mut self) -> usize {
         let total = self.weights.last().copied().unwrap_or(1.0);
-        let at = self.dice.f64() * total;
+        let at = self.rng.f64() * total;
         self.weights.partition_point(|weight| *weight < at).min(VOCABULARY - 1)
     }
 
     /// Nearly half of the messages are Chinese, nearly half English, and one in ten mixes both.
     pub fn message(&mut self) -> String {
-        let (kind, count) = (self.dice.u64(..20), WORDS_MIN + self.dice.u64(..WORDS_MORE));
+        let (kind, count) = (self.rng.u64(..20), WORDS_MIN + self.rng.u64(..WORDS_MORE));
         let mut text = String::new();
         for nth in 0..count {
             let rank = self.rank();
             let is_chinese = if kind < 2 { nth % 2 == 0 } else { kind < 11 };
             if is_chinese {
                 text.push_str(&self.chinese[rank]);
-                if self.dice.u64(..6) == 0 {
+                if self.rng.u64(..6) == 0 {
                     text.push('，');
                 }
             } else {
@@ -132,12 +132,12 @@ impl Talk {
 
     fn common(&mut self, is_chinese: bool) -> String {
         // Nobody searches for the most frequent words.
-        let rank = 5 + self.dice.usize(..COMMON - 5);
+        let rank = 5 + self.rng.usize(..COMMON - 5);
         self.word(is_chinese, rank)
     }
 
     fn rare(&mut self, is_chinese: bool) -> String {
-        let rank = RARE_FROM + self.dice.u64(..(VOCABULARY - RARE_FROM) as u64) as usize;
+        let rank = RARE_FROM + self.rng.u64(..(VOCABULARY - RARE_FROM) as u64) as usize;
         self.word(is_chinese, rank)
     }
 
