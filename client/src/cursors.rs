@@ -1,5 +1,5 @@
-//! Tracks up to which event each session was delivered, and checks every new event against it.
-//! Invariant: a seq is delivered once. A gap, a duplicate or a timestamp that goes back is always reported.
+//! Tracks the last delivered event of each session, and checks every new event against it.
+//! Invariant: a seq is delivered once. A gap, a duplicate or a decreasing timestamp is always reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use proto::client::limits::RESUME_SESSIONS_MAX;
 use proto::client::{Event, EventKind, Party, SessionHead, SessionSeq};
 use proto::ids::SessionId;
 
-/// A rule of the protocol that the node broke.
+/// A protocol violation by the node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
     /// Events are missing.
@@ -25,7 +25,7 @@ pub enum Violation {
     /// One message was acked with two different seqs.
     #[error("session {session}: one send was acked at seq {first} and at {second}")]
     TwoSeqs { session: SessionId, first: u64, second: u64 },
-    /// An ack names another message than the one that was sent.
+    /// An ack refers to a different message than the one that was sent.
     #[error("session {session}: received an ack for {got:?} in response to {sent:?}")]
     ForeignAck { session: SessionId, sent: String, got: String },
     /// The frame is not part of protocol version 1.
@@ -43,7 +43,7 @@ pub(super) enum SeqCheck {
 }
 
 #[derive(Debug, Default)]
-struct Track {
+struct SessionState {
     seq: u64,
     ts: u64,
     /// The agent's subscription ended. The next one may start at a higher seq.
@@ -51,13 +51,13 @@ struct Track {
     /// The conversation is assigned to us, as an agent.
     is_ours: bool,
     /// The newest seq in the last pong, if it was above ours.
-    promised: Option<u64>,
+    reported_head: Option<u64>,
 }
 
 #[derive(Debug)]
 pub(super) struct Cursors {
     me: Party,
-    tracks: BTreeMap<SessionId, Track>,
+    tracks: BTreeMap<SessionId, SessionState>,
     /// Watched sessions. These subscriptions do not end with a conversation.
     watched: BTreeSet<SessionId>,
 }
@@ -68,7 +68,7 @@ impl Cursors {
     }
 
     pub fn start_at(&mut self, session: SessionId, seq: u64) {
-        self.tracks.insert(session, Track { seq, ..Track::default() });
+        self.tracks.insert(session, SessionState { seq, ..SessionState::default() });
     }
 
     /// The last delivered seq of a session.
@@ -76,7 +76,7 @@ impl Cursors {
         self.tracks.get(&session).map(|track| track.seq)
     }
 
-    /// The same, but only while we follow the session. An old seq does not tell what the person sees now.
+    /// Like `head`, but only while we follow the session. Otherwise the seq may not match what the person sees.
     pub fn live_head(&self, session: SessionId) -> Option<u64> {
         self.tracks.get(&session).filter(|track| !track.ended).map(|track| track.seq)
     }
@@ -106,7 +106,7 @@ impl Cursors {
 
     pub fn resume_list(&self) -> Vec<SessionSeq> {
         let live = self.tracks.iter().filter(|(_, track)| !track.ended);
-        let entry = |(&session, track): (&SessionId, &Track)| SessionSeq {
+        let entry = |(&session, track): (&SessionId, &SessionState)| SessionSeq {
             session,
             seq: track.seq,
             watch: self.watched.contains(&session),
@@ -138,7 +138,8 @@ impl Cursors {
         let is_live = self.tracks.get(&session).is_some_and(|track| !track.ended);
         let follows = is_live || self.watched.contains(&session);
         if matches!(self.me, Party::Agent(_)) && !follows {
-            // The message was sent between two subscriptions, so the ack is only an answer. The next subscription delivers the message as an event.
+            // The message was sent between two subscriptions, so the ack only confirms it.
+            // The next subscription delivers the message as an event.
             return SeqCheck::Known;
         }
         self.step(session, seq, ts, true)
@@ -146,12 +147,12 @@ impl Cursors {
 
     fn step(&mut self, session: SessionId, seq: u64, ts: u64, is_ack: bool) -> SeqCheck {
         let Some(track) = self.tracks.get_mut(&session) else {
-            self.tracks.insert(session, Track { seq, ts, ..Track::default() });
+            self.tracks.insert(session, SessionState { seq, ts, ..SessionState::default() });
             return SeqCheck::Next;
         };
         if seq <= track.seq {
-            let double = Violation::Double { session, got: seq, cursor: track.seq };
-            return if is_ack { SeqCheck::Known } else { SeqCheck::Broken(double) };
+            let duplicate = Violation::Double { session, got: seq, cursor: track.seq };
+            return if is_ack { SeqCheck::Known } else { SeqCheck::Broken(duplicate) };
         }
         let expected = track.seq + 1;
         let time_went_back = ts < track.ts;
@@ -162,7 +163,8 @@ impl Cursors {
         if time_went_back { SeqCheck::Broken(Violation::TimeWentBack { session, seq }) } else { SeqCheck::Next }
     }
 
-    /// Compares a welcome with the sessions that we wanted to resume. Returns how many were not resumed, and a broken rule if there is one.
+    /// Compares a welcome with the sessions that we wanted to resume.
+    /// Returns how many were not resumed, and any violation.
     pub fn on_welcome(&mut self, resumed: &[SessionSeq], sessions: &[SessionHead]) -> (usize, Option<Violation>) {
         let mut missing = 0;
         let mut broken = None;
@@ -178,7 +180,7 @@ impl Cursors {
                 broken = Some(Violation::HeadBehind { session: entry.session, head: head.head, cursor: entry.seq });
             }
         }
-        self.tracks.values_mut().for_each(|track| track.promised = None);
+        self.tracks.values_mut().for_each(|track| track.reported_head = None);
         (missing, broken)
     }
 
@@ -187,8 +189,8 @@ impl Cursors {
         let mut stalled = false;
         for head in heads {
             let Some(track) = self.tracks.get_mut(&head.session).filter(|track| !track.ended) else { continue };
-            stalled |= track.promised.is_some_and(|promised| track.seq < promised);
-            track.promised = Some(head.head).filter(|&promised| promised > track.seq);
+            stalled |= track.reported_head.is_some_and(|reported_head| track.seq < reported_head);
+            track.reported_head = Some(head.head).filter(|&reported_head| reported_head > track.seq);
         }
         stalled
     }
@@ -228,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn gaps_and_doubles_are_reported_and_known_acks_are_not() {
+    fn gaps_and_duplicates_are_violations_but_known_acks_are_not() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
         assert_eq!(cursors.on_event(&assigned(4)), SeqCheck::Next);
         assert_eq!(cursors.on_ack(S, 5, 5), SeqCheck::Next);
@@ -247,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ack_between_two_subscriptions_is_only_an_answer() {
+    fn ack_between_subscriptions_does_not_move_the_cursor() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
         assert_eq!(cursors.on_ack(S, 2, 2), SeqCheck::Known);
         assert_eq!(cursors.on_event(&closed(4)), SeqCheck::Next);
@@ -257,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_head_promised_twice_and_not_reached_is_a_stall() {
+    fn head_unreached_after_two_pongs_is_a_stall() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
         cursors.start_at(S, 3);
         let heads = [SessionHead { session: S, head: 5 }];

@@ -1,4 +1,5 @@
-//! The main loop of a client: connects, says hello, sends what is due, handles what arrives, and tries the next node after a failure.
+//! The main loop of a client: connects, says hello, sends what is due, handles what arrives, and tries the next node
+//! after a failure.
 //! Invariant: everything unanswered when a connection breaks is sent again on the next one.
 
 use std::borrow::Cow;
@@ -13,17 +14,17 @@ use proto::client::{
 use proto::ids::SessionId;
 use tokio::sync::{mpsc, oneshot};
 
-use super::asks::{AskReply, Asks};
 use super::clamp_retry_after;
 use super::cursors::{Cursors, SeqCheck, Violation};
 use super::handle::{ClientError, Config, Item, Stats};
 use super::link::Link;
 use super::outbox::{AckReply, Acked, Outbox, borrowed, validation_error};
 use super::own_event;
+use super::requests::{PendingRequests, RequestReply};
 
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// Most messages and requests that wait for answers, over all sessions. Above it, new commands stay in their queue.
+/// The maximum number of unanswered messages and requests across all sessions. At the limit, new commands stay queued.
 const WAITING_LEN_MAX: usize = 4096;
 const SILENT_PINGS_MAX: u32 = 3;
 
@@ -33,11 +34,11 @@ pub(super) enum Command {
         content: Content<'static>,
         reply: AckReply,
     },
-    Ask {
+    Request {
         verb: Verb<'static>,
-        reply: AskReply,
+        reply: RequestReply,
     },
-    /// The node has confirmed a request to watch a session, or to stop that.
+    /// The node has confirmed a request to start or stop watching a session.
     Watched {
         session: SessionId,
         on: bool,
@@ -46,7 +47,7 @@ pub(super) enum Command {
 }
 
 /// Why a connection was closed.
-enum Left {
+enum Disconnect {
     Broken(String),
     /// The node asked us to leave. Wait this long before the next connection.
     Drained(Duration),
@@ -62,8 +63,8 @@ pub(super) struct Driver {
     stats: Arc<Stats>,
     cursors: Cursors,
     outbox: Outbox,
-    asks: Asks,
-    /// The next frame id. It counts over all connections, so that a late answer never matches a new request.
+    requests: PendingRequests,
+    /// The next frame id. It continues across connections, so that a late answer never matches a new request.
     id_next: u64,
     cid_next: u64,
     cid_prefix: String,
@@ -76,10 +77,10 @@ pub(super) struct Driver {
     follows_inbox: bool,
     /// The ping interval from the last welcome.
     ping_every: Duration,
-    /// Since when an answer is due.
+    /// When the client started waiting for a response.
     waiting_since: Option<Instant>,
     /// The last ping was not answered yet.
-    pinged: bool,
+    awaits_pong: bool,
 }
 
 impl Driver {
@@ -103,7 +104,7 @@ impl Driver {
             stats,
             cursors,
             outbox,
-            asks: Asks::default(),
+            requests: PendingRequests::default(),
             id_next: 1,
             cid_next: 1,
             cid_prefix: format!("{:08x}", random() as u32),
@@ -114,7 +115,7 @@ impl Driver {
             follows_inbox: false,
             ping_every: proto::client::limits::PING_EVERY,
             waiting_since: None,
-            pinged: false,
+            awaits_pong: false,
             config,
         }
     }
@@ -124,22 +125,22 @@ impl Driver {
         for node in 0.. {
             let Some(addr) = self.config.nodes.get(node % self.config.nodes.len().max(1)).cloned() else { return };
             let sockets_before = self.sockets;
-            let left = match self.connect(&addr).await {
+            let disconnect = match self.connect(&addr).await {
                 Ok(mut link) => self.serve(&mut link).await,
-                Err(left) => left,
+                Err(disconnect) => disconnect,
             };
             if self.sockets > sockets_before {
                 backoff = BACKOFF_MIN;
             }
             self.outbox.on_disconnect();
-            self.asks.on_disconnect(Instant::now());
+            self.requests.on_disconnect(Instant::now());
             self.out.clear();
             self.waiting_since = None;
-            self.pinged = false;
-            let (reason, pause) = match left {
-                Left::Finished => return,
-                Left::Drained(pause) => ("the node is draining".to_owned(), jittered(pause)),
-                Left::Broken(reason) => (reason, jittered(backoff)),
+            self.awaits_pong = false;
+            let (reason, pause) = match disconnect {
+                Disconnect::Finished => return,
+                Disconnect::Drained(pause) => ("the node is draining".to_owned(), jittered(pause)),
+                Disconnect::Broken(reason) => (reason, jittered(backoff)),
             };
             self.emit(Item::Disconnected { reason }).await;
             tokio::time::sleep(pause).await;
@@ -147,8 +148,9 @@ impl Driver {
         }
     }
 
-    async fn connect(&mut self, addr: &str) -> Result<Link, Left> {
-        let mut link = Link::open(addr, self.config.via, self.config.answer_within).await.map_err(Left::Broken)?;
+    async fn connect(&mut self, addr: &str) -> Result<Link, Disconnect> {
+        let mut link =
+            Link::open(addr, self.config.via, self.config.answer_within).await.map_err(Disconnect::Broken)?;
         self.format = link.format();
         let resume = self.cursors.resume_list();
         let hello = Hello {
@@ -159,33 +161,34 @@ impl Driver {
         let id = self.id_next;
         self.id_next += 1;
         let hello = ClientFrame { id, verb: Verb::Hello(hello) }.encode(self.format);
-        link.write(&mut vec![hello]).await.map_err(Left::Broken)?;
+        link.write(&mut vec![hello]).await.map_err(Disconnect::Broken)?;
         let answer = tokio::time::timeout(self.config.answer_within, link.read()).await;
-        let bytes =
-            answer.map_err(|_| Left::Broken("timed out waiting for welcome".to_owned()))?.map_err(Left::Broken)?;
+        let bytes = answer
+            .map_err(|_| Disconnect::Broken("timed out waiting for welcome".to_owned()))?
+            .map_err(Disconnect::Broken)?;
         self.emit_raw(&bytes).await;
-        let frame = self.format.parse_reply(&bytes).map_err(Left::Broken)?;
+        let frame = self.format.parse_reply(&bytes).map_err(Disconnect::Broken)?;
         match frame.body {
             Reply::Welcome(welcome) => self.on_welcome(welcome, &resume, addr).await,
             Reply::Error(error) if error.code == ErrorCode::Unauthorized => {
                 self.emit(Item::Stopped(error.into_owned())).await;
-                return Err(Left::Finished);
+                return Err(Disconnect::Finished);
             }
-            Reply::Error(error) => return Err(Left::Broken(format!("hello was refused: {}", error.code))),
-            Reply::Drain(drain) => return Err(Left::Drained(clamp_retry_after(drain.retry_ms))),
-            _ => return Err(Left::Broken("the first response was not a welcome".to_owned())),
+            Reply::Error(error) => return Err(Disconnect::Broken(format!("hello was refused: {}", error.code))),
+            Reply::Drain(drain) => return Err(Disconnect::Drained(clamp_retry_after(drain.retry_ms))),
+            _ => return Err(Disconnect::Broken("the first response was not a welcome".to_owned())),
         }
         Ok(link)
     }
 
-    fn ask(&mut self, verb: Verb<'static>, reply: AskReply) {
-        self.asks.push(self.id_next, verb, reply, Instant::now());
+    fn request(&mut self, verb: Verb<'static>, reply: RequestReply) {
+        self.requests.push(self.id_next, verb, reply, Instant::now());
         self.id_next += 1;
     }
 
     /// Sends a request for which no caller waits. If it is refused, nothing happens.
-    fn ask_again(&mut self, verb: Verb<'static>) {
-        self.ask(verb, oneshot::channel().0);
+    fn resubscribe(&mut self, verb: Verb<'static>) {
+        self.request(verb, oneshot::channel().0);
     }
 
     async fn on_welcome(&mut self, welcome: Welcome<'_>, resumed: &[proto::client::SessionSeq], addr: &str) {
@@ -200,14 +203,14 @@ impl Driver {
         }
         for session in self.cursors.watched_beside(resumed) {
             let watch = Watch { session, on: true, seq: self.cursors.head(session) };
-            self.ask_again(Verb::Watch(watch));
+            self.resubscribe(Verb::Watch(watch));
         }
         if self.follows_inbox {
-            self.ask_again(Verb::Inbox(InboxWatch { on: true }));
+            self.resubscribe(Verb::Inbox(InboxWatch { on: true }));
         }
         // The new node does not know yet which page our visitor is on.
         if let Some(visit) = self.visit.clone().filter(|_| self.sockets > 1) {
-            self.ask_again(Verb::Visit(visit));
+            self.resubscribe(Verb::Visit(visit));
         }
         self.ping_every = clamp_retry_after(welcome.ping_s.max(1).saturating_mul(1_000));
         self.emit(Item::Connected { node: welcome.node.into_owned(), addr: addr.to_owned() }).await;
@@ -216,47 +219,47 @@ impl Driver {
         }
     }
 
-    async fn serve(&mut self, link: &mut Link) -> Left {
+    async fn serve(&mut self, link: &mut Link) -> Disconnect {
         let mut ping_at = Instant::now() + self.ping_every;
-        let mut heard_at = Instant::now();
+        let mut received_at = Instant::now();
         loop {
-            self.fill();
+            self.collect_frames();
             if !self.out.is_empty() {
                 self.waiting_since.get_or_insert_with(Instant::now);
                 let mut out = std::mem::take(&mut self.out);
                 let writing = tokio::time::timeout(self.config.answer_within, link.write(&mut out)).await;
                 match writing {
                     Ok(Ok(())) => self.out = out,
-                    Ok(Err(reason)) => return Left::Broken(reason),
-                    Err(_) => return Left::Broken("the node is not reading from the connection".to_owned()),
+                    Ok(Err(reason)) => return Disconnect::Broken(reason),
+                    Err(_) => return Disconnect::Broken("the node is not reading from the connection".to_owned()),
                 }
             }
-            let room = self.outbox.len() + self.asks.len() < WAITING_LEN_MAX;
+            let has_room = self.outbox.len() + self.requests.len() < WAITING_LEN_MAX;
             let wake = self.wake_at(ping_at);
             let step = tokio::select! {
                 bytes = link.read() => Step::Frame(bytes),
-                command = self.commands.recv(), if room => Step::Command(command),
+                command = self.commands.recv(), if has_room => Step::Command(command),
                 () = tokio::time::sleep_until(wake.into()) => Step::Clock,
             };
-            let left = match step {
-                Step::Frame(Err(reason)) => Some(Left::Broken(reason)),
+            let disconnect = match step {
+                Step::Frame(Err(reason)) => Some(Disconnect::Broken(reason)),
                 Step::Frame(Ok(bytes)) => {
-                    heard_at = Instant::now();
+                    received_at = Instant::now();
                     self.emit_raw(&bytes).await;
                     self.on_frame(&bytes).await
                 }
-                Step::Command(None) => Some(Left::Finished),
+                Step::Command(None) => Some(Disconnect::Finished),
                 Step::Command(Some(command)) => self.on_command(command),
-                Step::Clock => self.on_clock(&mut ping_at, heard_at),
+                Step::Clock => self.on_clock(&mut ping_at, received_at),
             };
-            if let Some(left) = left {
-                return left;
+            if let Some(disconnect) = disconnect {
+                return disconnect;
             }
         }
     }
 
     /// Collects all frames that may be sent now.
-    fn fill(&mut self) {
+    fn collect_frames(&mut self) {
         let now = Instant::now();
         let (out, id_next, twice) = (&mut self.out, &mut self.id_next, self.config.send_twice);
         self.outbox.send_ready(now, |send| {
@@ -270,28 +273,28 @@ impl Driver {
             }
             frames
         });
-        self.asks.send_ready(now, |frame| out.push(frame.encode(self.format)));
+        self.requests.send_ready(now, |frame| out.push(frame.encode(self.format)));
     }
 
     fn wake_at(&self, ping_at: Instant) -> Instant {
         let answer_due = self.waiting_since.map(|since| since + self.config.answer_within);
-        [self.outbox.next_due(), self.asks.next_due(), answer_due].into_iter().flatten().fold(ping_at, Instant::min)
+        [self.outbox.next_due(), self.requests.next_due(), answer_due].into_iter().flatten().fold(ping_at, Instant::min)
     }
 
-    fn on_clock(&mut self, ping_at: &mut Instant, heard_at: Instant) -> Option<Left> {
+    fn on_clock(&mut self, ping_at: &mut Instant, received_at: Instant) -> Option<Disconnect> {
         let now = Instant::now();
         if self.waiting_since.is_some_and(|since| now >= since + self.config.answer_within) {
-            return Some(Left::Broken("timed out waiting for a response".to_owned()));
+            return Some(Disconnect::Broken("timed out waiting for a response".to_owned()));
         }
         if now < *ping_at {
             return None;
         }
-        if now >= heard_at + self.ping_every * SILENT_PINGS_MAX {
-            return Some(Left::Broken("the node stopped sending".to_owned()));
+        if now >= received_at + self.ping_every * SILENT_PINGS_MAX {
+            return Some(Disconnect::Broken("the node stopped sending".to_owned()));
         }
         // Pushes from the node do not prove that it receives our frames.
-        if std::mem::replace(&mut self.pinged, true) {
-            return Some(Left::Broken("the node is not receiving frames".to_owned()));
+        if std::mem::replace(&mut self.awaits_pong, true) {
+            return Some(Disconnect::Broken("the node is not receiving frames".to_owned()));
         }
         *ping_at = now + self.ping_every;
         let verb = Verb::Ping(Ping { heads: self.cursors.heads() });
@@ -300,12 +303,13 @@ impl Driver {
         None
     }
 
-    fn on_command(&mut self, command: Command) -> Option<Left> {
+    fn on_command(&mut self, command: Command) -> Option<Disconnect> {
         match command {
             Command::Send { session, content, reply } => {
                 let cid = format!("{}-{}", self.cid_prefix, self.cid_next);
                 if let Some(fault) = validation_error(session, &cid, &content) {
-                    // Refuse it here: a node would not use up its number (`n`), and the numbers of later messages must not shift.
+                    // Refuse it here: a node would not use up its number (`n`), and the numbers of later messages must
+                    // not shift.
                     // The caller may have stopped waiting, and then nobody needs the answer.
                     let _ = reply.send(Err(ClientError::Refused(fault)));
                     return None;
@@ -313,32 +317,33 @@ impl Driver {
                 self.cid_next += 1;
                 self.outbox.push(session, cid, content, reply);
             }
-            Command::Ask { mut verb, reply } => {
+            Command::Request { mut verb, reply } => {
                 match &mut verb {
                     Verb::Visit(visit) => self.visit = Some(visit.clone()),
                     Verb::Inbox(watch) => self.follows_inbox = watch.on,
                     Verb::Watch(watch) => watch.seq = watch.seq.or_else(|| self.cursors.head(watch.session)),
-                    // Stays the same when the request is repeated, so that a conversation is not taken from somebody who got it later.
+                    // `seen` stays the same across retries, so that a conversation is not taken from somebody who got
+                    // it later.
                     Verb::Transfer(transfer) => {
                         transfer.seen = transfer.seen.or_else(|| self.cursors.live_head(transfer.session));
                     }
                     _ => {}
                 }
                 if let Verb::Close(close) = &mut verb {
-                    // Stays the same when the request is repeated. It must not close a conversation that begins later, but it must close the one that our own
-                    // waiting message begins.
+                    // `seen` stays the same across retries. The request must not close a conversation that begins
+                    // later, but it must close the one that our own pending message begins.
                     let own = u64::from(self.outbox.has_any(close.session));
                     close.seen = close.seen.or_else(|| Some(self.cursors.head(close.session)? + own));
                 }
-                self.ask(verb, reply);
+                self.request(verb, reply);
             }
             Command::Watched { session, on } => self.cursors.watch(session, on),
-            Command::Hop => return Some(Left::Broken("the application requested a reconnect".to_owned())),
+            Command::Hop => return Some(Disconnect::Broken("the application requested a reconnect".to_owned())),
         }
         None
     }
 
-    async fn on_frame(&mut self, bytes: &[u8]) -> Option<Left> {
+    async fn on_frame(&mut self, bytes: &[u8]) -> Option<Disconnect> {
         let frame = match self.format.parse_reply(bytes) {
             Ok(frame) => frame,
             Err(reason) => {
@@ -346,7 +351,7 @@ impl Driver {
                 return None;
             }
         };
-        let mut left = None;
+        let mut disconnect = None;
         match (frame.body, frame.id) {
             (Reply::Event(event), _) => {
                 let verdict = self.cursors.on_event(&event);
@@ -363,10 +368,10 @@ impl Driver {
                 let now = Instant::now();
                 let error = error.into_owned();
                 if !self.outbox.on_refusal(id, &error, now) {
-                    self.asks.on_refusal(id, error, now);
+                    self.requests.on_refusal(id, error, now);
                 }
             }
-            (Reply::Error(error), None) => left = Some(Left::Broken(format!("refused: {}", error.code))),
+            (Reply::Error(error), None) => disconnect = Some(Disconnect::Broken(format!("refused: {}", error.code))),
             (Reply::Cursor(state), None) => self.emit(Item::Cursor(state)).await,
             (Reply::Typing(notice), _) => self.emit(Item::Typing(notice)).await,
             (Reply::Presence(presence), _) => self.emit(Item::Presence(presence)).await,
@@ -374,20 +379,20 @@ impl Driver {
             (Reply::Place(place), _) => self.emit(Item::Place(place)).await,
             (Reply::Triggers(triggers), _) => self.emit(Item::Triggers(triggers)).await,
             (Reply::Inbox(inbox), _) => self.emit(Item::Inbox(inbox)).await,
-            (Reply::Drain(drain), _) => left = Some(Left::Drained(clamp_retry_after(drain.retry_ms))),
+            (Reply::Drain(drain), _) => disconnect = Some(Disconnect::Drained(clamp_retry_after(drain.retry_ms))),
             (Reply::Pong(pong), _) => {
-                self.pinged = false;
+                self.awaits_pong = false;
                 if self.cursors.on_pong(&pong.heads) {
                     Stats::add(&self.stats.reloads_needed);
-                    left = Some(Left::Broken("the event stream stalled before the head".to_owned()));
+                    disconnect = Some(Disconnect::Broken("the event stream stalled before the head".to_owned()));
                 }
             }
-            (reply, Some(id)) => self.asks.on_reply(id, reply),
+            (reply, Some(id)) => self.requests.on_reply(id, reply),
             (_, None) => self.violation(Violation::NotAFrame { reason: "a response has no id".to_owned() }).await,
         }
-        let waits = self.outbox.awaits_answers() || self.asks.awaits_answers();
+        let waits = self.outbox.awaits_answers() || self.requests.awaits_answers();
         self.waiting_since = waits.then(Instant::now);
-        left
+        disconnect
     }
 
     /// Finds the send whose message arrived as an event, because its ack was lost with an earlier connection.
@@ -413,7 +418,8 @@ impl Driver {
         };
         let verdict = self.cursors.on_ack(ack.session, ack.seq, ack.ts);
         let Some(Acked { cid, content, reply }) = acked else {
-            // The ack of a repeated send. Its seq must already be known; otherwise the node gave the message a second seq.
+            // The ack of a repeated send.
+            // Its seq must already be known; otherwise the node gave the message a second seq.
             if verdict != SeqCheck::Known {
                 let (session, got) = (ack.session, ack.seq);
                 self.violation(Violation::TwoSeqs { session, first: 0, second: got }).await;
@@ -427,7 +433,8 @@ impl Driver {
         let Ack { session, seq, ts, dup, text, .. } = ack;
         let ack = Ack { session, cid: Cow::Owned(cid), seq, ts, dup, text };
         let event = own_event::from_ack(&ack, self.config.me, content);
-        // Deliver the event before the ack, because the caller may look for it then. A caller that stopped waiting misses only the ack.
+        // Deliver the event before the ack, because the caller may look for it then.
+        // A caller that stopped waiting misses only the ack.
         self.deliver_event(verdict, event).await;
         let _ = reply.send(Ok(ack));
     }
@@ -437,9 +444,9 @@ impl Driver {
             SeqCheck::Next => self.emit(Item::Event(event)).await,
             SeqCheck::Known => {}
             SeqCheck::Broken(violation) => {
-                let is_double = matches!(violation, Violation::Double { .. });
+                let is_duplicate = matches!(violation, Violation::Double { .. });
                 self.violation(violation).await;
-                if !is_double {
+                if !is_duplicate {
                     self.emit(Item::Event(event)).await;
                 }
             }

@@ -1,16 +1,17 @@
-//! Lets a fuzz target pass any frames to a client, without a connection. Invariant: there is room for every item, so that nothing waits.
+//! Lets a fuzz target pass arbitrary frames to a client, without a connection.
+//! Invariant: the item channel never fills up, so nothing blocks.
 
 use super::*;
 use futures_util::FutureExt;
 use proto::client::ServerFrame;
 
-/// Most frames that one client gets. Also determines the room for its items.
+/// The maximum number of frames for one client. It also sizes the item channel.
 const FRAMES_MAX: usize = 64;
 
 /// Passes frames, one per line, to a client that waits for an ack and an answer.
 pub fn hear(frames: &str) {
-    let (_hand, commands) = mpsc::channel(1);
-    let (items, _kept) = mpsc::channel(16 * FRAMES_MAX);
+    let (_sender, commands) = mpsc::channel(1);
+    let (items, _receiver) = mpsc::channel(16 * FRAMES_MAX);
     let session = SessionId(1);
     let me = proto::client::Party::Visitor(proto::ids::VisitorId(1));
     let config = Config { raw: true, ..Config::new(Vec::new(), String::new(), me) };
@@ -19,26 +20,26 @@ pub fn hear(frames: &str) {
         driver.on_command(Command::Send { session, content: Content::text("hello"), reply });
     }
     let verb = Verb::History(proto::client::History { session, from: proto::client::HistoryFrom::Latest, limit: None });
-    driver.on_command(Command::Ask { verb, reply: tokio::sync::oneshot::channel().0 });
+    driver.on_command(Command::Request { verb, reply: tokio::sync::oneshot::channel().0 });
     for frame in frames.lines().take(FRAMES_MAX) {
-        driver.fill();
+        driver.collect_frames();
         driver.out.clear();
         if let Ok(ServerFrame { body: Reply::Welcome(welcome), .. }) = serde_json::from_str(frame) {
             let resume = driver.cursors.resume_list();
-            driver.on_welcome(welcome, &resume, "n").now_or_never().expect("items have room");
-            // The main loop computes the same, so it must not overflow.
+            driver.on_welcome(welcome, &resume, "n").now_or_never().expect("the item channel is not full");
+            // The main loop does the same arithmetic, which must not overflow.
             let _ = (Instant::now() + driver.ping_every, driver.ping_every * SILENT_PINGS_MAX);
             continue;
         }
-        match driver.on_frame(frame.as_bytes()).now_or_never().expect("items have room") {
-            Some(Left::Drained(pause)) => drop(Instant::now() + jittered(pause)),
-            Some(Left::Broken(_)) => {
+        match driver.on_frame(frame.as_bytes()).now_or_never().expect("the item channel is not full") {
+            Some(Disconnect::Drained(pause)) => drop(Instant::now() + jittered(pause)),
+            Some(Disconnect::Broken(_)) => {
                 driver.outbox.on_disconnect();
-                driver.asks.on_disconnect(Instant::now());
+                driver.requests.on_disconnect(Instant::now());
             }
-            Some(Left::Finished) | None => {}
+            Some(Disconnect::Finished) | None => {}
         }
-        let _ = (driver.outbox.next_due(), driver.asks.next_due());
+        let _ = (driver.outbox.next_due(), driver.requests.next_due());
     }
 }
 
@@ -48,7 +49,7 @@ mod tests {
 
     /// Found by the fuzz target `rust_client`: each of these overflowed the clock.
     #[test]
-    fn a_wait_that_no_node_means_is_cut_and_no_panic() {
+    fn huge_retry_delay_is_clamped() {
         let max = u64::MAX;
         hear(&format!(r#"{{"drain":{{"retry_ms":{max}}}}}"#));
         hear(&format!(r#"{{"id":1,"welcome":{{"node":"n1","ping_s":{max},"sessions":[]}}}}"#));

@@ -38,21 +38,24 @@ struct Log {
 }
 
 #[expect(clippy::large_enum_variant, reason = "a test holds one value at a time")]
-enum Told {
+enum SendOutcome {
     Frame(ServerFrame<'static>),
     Broken,
 }
 
 impl Log {
-    fn send(&mut self, id: u64, send: &proto::client::Send<'_>) -> Told {
+    fn send(&mut self, id: u64, send: &proto::client::Send<'_>) -> SendOutcome {
         self.sends += 1;
-        let n = send.n.expect("the client numbers");
+        let n = send.n.expect("the client numbers its messages");
         if self.refuse_every > 0 && self.sends.is_multiple_of(self.refuse_every) {
             let full = ErrorInfo::retry(ErrorCode::Overloaded, "full", Duration::from_millis(5));
-            return Told::Frame(ServerFrame { id: Some(id), body: Reply::Error(full) });
+            return SendOutcome::Frame(ServerFrame { id: Some(id), body: Reply::Error(full) });
         }
         if n > self.n_last + 1 {
-            return Told::Frame(ServerFrame { id: Some(id), body: Reply::Error(ErrorInfo::cid_gap(self.n_last + 1)) });
+            return SendOutcome::Frame(ServerFrame {
+                id: Some(id),
+                body: Reply::Error(ErrorInfo::cid_gap(self.n_last + 1)),
+            });
         }
         let dup = n <= self.n_last;
         if !dup {
@@ -75,11 +78,11 @@ impl Log {
             });
         }
         if self.break_every > 0 && self.sends.is_multiple_of(self.break_every) {
-            return Told::Broken;
+            return SendOutcome::Broken;
         }
         let seq = self.seqs[&*send.cid];
         let ack = Ack { session: S, cid: send.cid.clone().into_owned().into(), seq, ts: seq, dup, text: None };
-        Told::Frame(ServerFrame { id: Some(id), body: Reply::Ack(ack) })
+        SendOutcome::Frame(ServerFrame { id: Some(id), body: Reply::Ack(ack) })
     }
 
     fn hello(&self, id: u64, after: u64) -> Vec<ServerFrame<'static>> {
@@ -103,8 +106,8 @@ async fn serve(stream: TcpStream, log: Arc<Mutex<Log>>) {
         let answers = match &frame.verb {
             Verb::Hello(hello) => log.lock().hello(frame.id, hello.resume.first().map_or(0, |entry| entry.seq)),
             Verb::Send(send) => match log.lock().send(frame.id, send) {
-                Told::Frame(answer) => vec![answer],
-                Told::Broken => return,
+                SendOutcome::Frame(answer) => vec![answer],
+                SendOutcome::Broken => return,
             },
             _ => vec![ServerFrame { id: Some(frame.id), body: Reply::Ok }],
         };
@@ -116,12 +119,12 @@ async fn serve(stream: TcpStream, log: Arc<Mutex<Log>>) {
     }
 }
 
-/// Opens `doors` listening ports for one log.
-async fn cluster(log: Log, doors: usize) -> (Vec<String>, Arc<Mutex<Log>>, JoinSet<()>) {
+/// Opens `ports` listening ports for one log.
+async fn cluster(log: Log, ports: usize) -> (Vec<String>, Arc<Mutex<Log>>, JoinSet<()>) {
     let log = Arc::new(Mutex::new(log));
     let mut tasks = JoinSet::new();
     let mut nodes = Vec::new();
-    for _ in 0..doors {
+    for _ in 0..ports {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         nodes.push(listener.local_addr().unwrap().to_string());
         let log = log.clone();
@@ -136,7 +139,11 @@ async fn cluster(log: Log, doors: usize) -> (Vec<String>, Arc<Mutex<Log>>, JoinS
 }
 
 /// Sends `count` texts and returns the events in the order of their delivery.
-async fn talk(log: Log, config: impl FnOnce(&mut Config), count: u64) -> (Vec<Event<'static>>, ChatClient, u64) {
+async fn send_messages(
+    log: Log,
+    config: impl FnOnce(&mut Config),
+    count: u64,
+) -> (Vec<Event<'static>>, ChatClient, u64) {
     let (nodes, log, _tasks) = cluster(log, 2).await;
     let mut settings = Config::new(nodes, "token".to_owned(), ME);
     config(&mut settings);
@@ -159,7 +166,8 @@ async fn talk(log: Log, config: impl FnOnce(&mut Config), count: u64) -> (Vec<Ev
         }
         events
     };
-    let events = tokio::time::timeout(Duration::from_secs(30), work).await.expect("within the deadline");
+    let events =
+        tokio::time::timeout(Duration::from_secs(30), work).await.expect("the client finishes before the deadline");
     let stored = log.lock().events.len() as u64;
     (events, client, stored)
 }
@@ -173,9 +181,9 @@ fn assert_in_order(events: &[Event<'_>]) {
 }
 
 #[tokio::test]
-async fn broken_sockets_and_refusals_lose_double_and_reorder_nothing() {
+async fn messages_arrive_once_in_order_despite_drops_and_refusals() {
     let log = Log { break_every: 29, refuse_every: 31, ..Log::default() };
-    let (events, client, stored) = talk(log, |_| {}, 300).await;
+    let (events, client, stored) = send_messages(log, |_| {}, 300).await;
     assert_in_order(&events);
     assert_eq!(stored, 300);
     assert!(client.stats().reconnects.load(std::sync::atomic::Ordering::Relaxed) > 0);
@@ -185,7 +193,7 @@ async fn broken_sockets_and_refusals_lose_double_and_reorder_nothing() {
 #[tokio::test]
 async fn a_client_that_sends_everything_twice_gets_each_seq_once() {
     let log = Log { break_every: 37, ..Log::default() };
-    let (events, _client, stored) = talk(log, |config| config.send_twice = true, 100).await;
+    let (events, _client, stored) = send_messages(log, |config| config.send_twice = true, 100).await;
     assert_in_order(&events);
     assert_eq!(stored, 100);
 }
@@ -206,12 +214,14 @@ async fn a_gap_after_a_resume_is_reported() {
             }
         }
     });
-    assert!(found.await.expect("within the deadline").to_string().contains("expected seq 2, got 3"));
+    assert!(
+        found.await.expect("the client finishes before the deadline").to_string().contains("expected seq 2, got 3")
+    );
 }
 
 /// Like a released node, the fake cluster selects the JSON subprotocol and drops a socket that sends a binary frame.
 #[tokio::test]
 async fn an_old_node_answers_in_json() {
-    let (events, _, stored) = talk(Log::default(), |config| config.via = Via::Protobuf, 5).await;
+    let (events, _, stored) = send_messages(Log::default(), |config| config.via = Via::Protobuf, 5).await;
     assert_eq!((events.len(), stored), (5, 5));
 }

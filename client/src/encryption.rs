@@ -1,4 +1,5 @@
-//! End-to-end encryption: the keys and sessions, and the HTTP calls that exchange keys. Invariant: no private key is sent unencrypted.
+//! End-to-end encryption: the keys and sessions, and the HTTP calls that exchange keys.
+//! Invariant: no private key is sent unencrypted.
 
 use crate::http::{HttpError, call};
 use proto::model::end_to_end::{Approval, NewSiteKey};

@@ -15,11 +15,11 @@ use proto::ids::{AttachmentId, SessionId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use super::asks::Answer;
 use super::cursors::Violation;
 use super::driver::{Command, Driver};
+use super::requests::Response;
 
-/// Most commands that wait for the driver. While the queue is full, callers wait.
+/// The capacity of the driver's command queue. While the queue is full, callers wait.
 const COMMANDS_LEN_MAX: usize = 1024;
 
 /// How frames are exchanged with a node. All ways carry the same frames.
@@ -46,9 +46,10 @@ pub struct Config {
     pub via: Via,
     /// The token from [`super::http::create_visitor`] or [`super::http::login`].
     pub token: String,
-    /// Whom the token belongs to. Our own messages are delivered with this author.
+    /// The owner of the token. Our own messages are delivered with this author.
     pub me: Party,
-    /// The id of this device; `None` creates a new one. For a device that was used before, set its `last_n` in `resume`.
+    /// The id of this device; `None` creates a new one.
+    /// For a device that was used before, set its `last_n` in `resume`.
     pub device: Option<String>,
     /// The sessions and events that an earlier run has already received.
     pub resume: Vec<ResumePoint>,
@@ -60,7 +61,7 @@ pub struct Config {
     pub raw: bool,
     /// If the node sends nothing for this long while an answer is due, the next node is tried. Default 3 s.
     pub answer_within: Duration,
-    /// Most items that wait for the consumer. At the limit the client stops reading from the node. Default 1024.
+    /// The maximum number of unread items. At the limit the client stops reading from the node. Default 1024.
     pub items_len_max: usize,
 }
 
@@ -76,7 +77,7 @@ pub struct ResumePoint {
 }
 
 impl Config {
-    /// The usual settings: a new device, numbered messages, and no sessions to resume.
+    /// The default settings: a new device, numbered messages, and no sessions to resume.
     pub fn new(nodes: Vec<String>, token: String, me: Party) -> Self {
         Config {
             nodes,
@@ -134,11 +135,11 @@ pub struct Stats {
     pub resumed_ok: AtomicU64,
     /// Sessions that were not resumed, or that stopped receiving events although the node has newer ones.
     pub reloads_needed: AtomicU64,
-    /// Broken rules of the protocol.
+    /// Protocol violations by nodes.
     pub violations: AtomicU64,
     /// Messages that were acked.
     pub acked: AtomicU64,
-    /// Acked messages whose ack said that they were repeated (`dup`).
+    /// Messages whose ack marked them as duplicates (`dup`).
     pub dups: AtomicU64,
 }
 
@@ -159,7 +160,7 @@ pub enum ClientError {
     Stopped,
 }
 
-/// A message on its way. Its ack can arrive after reconnects and fail-overs.
+/// A message in flight. Its ack can arrive after reconnects and failovers.
 #[derive(Debug)]
 pub struct PendingAck(oneshot::Receiver<Result<Ack<'static>, ClientError>>);
 
@@ -168,7 +169,7 @@ impl PendingAck {
     /// # Cancel safety
     /// Dropping it does not cancel the message.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn acked(self) -> Result<Ack<'static>, ClientError> {
         self.0.await.unwrap_or(Err(ClientError::Stopped))
     }
@@ -184,7 +185,8 @@ pub struct ChatClient {
 
 impl ChatClient {
     /// Starts the client in the current tokio runtime. It connects by itself and runs until the last handle is dropped.
-    /// Keep reading the items: when `items_len_max` are unread, the client stops reading from the node. After the receiver is dropped, items are discarded.
+    /// Keep reading the items: when `items_len_max` are unread, the client stops reading from the node.
+    /// After the receiver is dropped, items are discarded.
     pub fn start(config: Config) -> (ChatClient, mpsc::Receiver<Item>) {
         let (commands, commands_in) = mpsc::channel(COMMANDS_LEN_MAX);
         let (items, items_out) = mpsc::channel(config.items_len_max.max(1));
@@ -216,7 +218,7 @@ impl ChatClient {
 
     /// Sends any content, such as an [encrypted](crate::encryption) message, and waits for its ack.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn send_content(
         &self,
         session: SessionId,
@@ -225,16 +227,16 @@ impl ChatClient {
         self.enqueue_content(session, content).await?.acked().await
     }
 
-    /// Does an act that is stored with the messages, for example a reaction or a label, and waits for its ack.
+    /// Sends an act that is stored with the messages, for example a reaction or a label, and waits for its ack.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn act(&self, session: SessionId, act: Act) -> Result<Ack<'static>, ClientError> {
         self.enqueue_content(session, Content::Act(act)).await?.acked().await
     }
 
     /// Replies to the message at `reply_to`, and waits for the ack.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn reply(
         &self,
         session: SessionId,
@@ -247,7 +249,7 @@ impl ChatClient {
 
     /// Sends a message with files that were already uploaded, and waits for the ack. The text may be empty.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn send_files(
         &self,
         session: SessionId,
@@ -260,72 +262,72 @@ impl ChatClient {
 
     /// Sends a message and waits for its ack.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn send(&self, session: SessionId, text: impl Into<String>) -> Result<Ack<'static>, ClientError> {
         self.enqueue(session, text).await?.acked().await
     }
 
     /// Reports up to which seq we have received and read a session. Returns our cursors as the node stores them.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn cursor(
         &self,
         session: SessionId,
         received: Option<u64>,
         read: Option<u64>,
     ) -> Result<Option<CursorState>, ClientError> {
-        match self.ask(Verb::Cursor(Cursor { session, received, read })).await? {
-            Answer::Cursor(state) => Ok(Some(state)),
+        match self.request(Verb::Cursor(Cursor { session, received, read })).await? {
+            Response::Cursor(state) => Ok(Some(state)),
             _ => Ok(None),
         }
     }
 
-    /// Reports that the person is typing, or has stopped. Not repeated when the connection breaks.
+    /// Reports that the person is typing, or has stopped. It is not resent when the connection breaks.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn typing(&self, session: SessionId, on: bool) -> Result<(), ClientError> {
-        self.ask(Verb::Typing(Typing { session, on, draft: None })).await.map(drop)
+        self.request(Verb::Typing(Typing { session, on, draft: None })).await.map(drop)
     }
 
-    /// Shows agents what our visitor has typed so far. Not repeated when the connection breaks.
+    /// Shows agents what our visitor has typed so far. It is not resent when the connection breaks.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn draft(&self, session: SessionId, draft: impl Into<String>) -> Result<(), ClientError> {
-        self.ask(Verb::Typing(Typing { session, on: true, draft: Some(draft.into().into()) })).await.map(drop)
+        self.request(Verb::Typing(Typing { session, on: true, draft: Some(draft.into().into()) })).await.map(drop)
     }
 
     /// Closes the conversation that is open after the last delivered event.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close(&self, session: SessionId) -> Result<(), ClientError> {
-        self.ask(Verb::Close(Close { session, seen: None, reason: None })).await.map(drop)
+        self.request(Verb::Close(Close { session, seen: None, reason: None })).await.map(drop)
     }
 
     /// Like [`ChatClient::close`], with a reason.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close_because(&self, session: SessionId, reason: impl Into<String>) -> Result<(), ClientError> {
-        self.ask(Verb::Close(Close { session, seen: None, reason: Some(reason.into().into()) })).await.map(drop)
+        self.request(Verb::Close(Close { session, seen: None, reason: Some(reason.into().into()) })).await.map(drop)
     }
 
     /// Closes the conversation that was open after event `seen`. A conversation that began later stays open.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close_seen(&self, session: SessionId, seen: u64) -> Result<(), ClientError> {
-        self.ask(Verb::Close(Close { session, seen: Some(seen), reason: None })).await.map(drop)
+        self.request(Verb::Close(Close { session, seen: Some(seen), reason: None })).await.map(drop)
     }
 
     /// Reads one page of history.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn history(
         &self,
         session: SessionId,
         from: HistoryFrom,
         limit: Option<u64>,
     ) -> Result<HistoryPage<'static>, ClientError> {
-        match self.ask(Verb::History(History { session, from, limit })).await? {
-            Answer::History(page) => Ok(page),
+        match self.request(Verb::History(History { session, from, limit })).await? {
+            Response::History(page) => Ok(page),
             _ => Ok(HistoryPage { session, events: Vec::new(), head: 0 }),
         }
     }
@@ -334,95 +336,95 @@ impl ChatClient {
     /// # Errors
     /// `Refused` when the offer is no longer valid, or `Stopped`.
     pub async fn accept(&self, Offered { session, offer, .. }: Offered) -> Result<(), ClientError> {
-        self.ask(Verb::Accept(Offer { session, offer })).await.map(drop)
+        self.request(Verb::Accept(Offer { session, offer })).await.map(drop)
     }
 
     /// Declines a conversation that is offered to our agent, so that it is offered to somebody else.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn decline(&self, Offered { session, offer, .. }: Offered) -> Result<(), ClientError> {
-        self.ask(Verb::Decline(Offer { session, offer })).await.map(drop)
+        self.request(Verb::Decline(Offer { session, offer })).await.map(drop)
     }
 
     /// Assigns a waiting conversation from the queue to our agent.
     /// # Errors
     /// `Refused` when somebody else has it or our agent has no free capacity, or `Stopped`.
     pub async fn take(&self, session: SessionId, conversation: u64) -> Result<(), ClientError> {
-        self.ask(Verb::Take(Take { session, conversation })).await.map(drop)
+        self.request(Verb::Take(Take { session, conversation })).await.map(drop)
     }
 
     /// Transfers a conversation of our agent to another agent, to a team, or back to the queue.
     /// # Errors
     /// `Refused` when it is not ours, or the other agent is not available or has no free capacity; or `Stopped`.
     pub async fn transfer(&self, session: SessionId, to: TransferTo) -> Result<(), ClientError> {
-        self.ask(Verb::Transfer(Transfer { session, to, seen: None })).await.map(drop)
+        self.request(Verb::Transfer(Transfer { session, to, seen: None })).await.map(drop)
     }
 
     /// Sets whether our agent takes conversations.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn seat(&self, state: SeatState) -> Result<(), ClientError> {
-        self.ask(Verb::Seat(SeatSaid { state })).await.map(drop)
+        self.request(Verb::Seat(SeatSaid { state })).await.map(drop)
     }
 
     /// Lists the waiting conversations, at most `limit` (1 to 200).
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn queue(&self, limit: Option<u64>) -> Result<Queue, ClientError> {
-        match self.ask(Verb::Queue(QueueAsk { limit })).await? {
-            Answer::Queue(queue) => Ok(queue),
+        match self.request(Verb::Queue(QueueAsk { limit })).await? {
+            Response::Queue(queue) => Ok(queue),
             _ => Ok(Queue { waiting: Vec::new(), total: 0 }),
         }
     }
 
     /// Sets what is known about our visitor, for the next conversation.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn about(&self, about: About<'static>) -> Result<(), ClientError> {
-        self.ask(Verb::About(about)).await.map(drop)
+        self.request(Verb::About(about)).await.map(drop)
     }
 
     /// Reports which page our visitor is on. The client repeats this after every reconnect.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn visit(&self, visit: Visit<'static>) -> Result<(), ClientError> {
-        self.ask(Verb::Visit(visit)).await.map(drop)
+        self.request(Verb::Visit(visit)).await.map(drop)
     }
 
     /// Reports that the condition of a trigger is met. Its message then arrives as an event.
     /// # Errors
     /// `Refused` when the trigger does not apply now or on this page, or `Stopped`.
     pub async fn trigger(&self, session: SessionId, trigger: impl Into<String>) -> Result<(), ClientError> {
-        self.ask(Verb::Trigger(Trigger { session, trigger: trigger.into().into() })).await.map(drop)
+        self.request(Verb::Trigger(Trigger { session, trigger: trigger.into().into() })).await.map(drop)
     }
 
     /// Dismisses a note that mentions our agent.
     /// # Errors
-    /// `Refused` permanently, or `Stopped`.
+    /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn dismiss(&self, Mention { session, seq }: Mention) -> Result<(), ClientError> {
-        self.ask(Verb::Dismiss(Dismiss { session, seq })).await.map(drop)
+        self.request(Verb::Dismiss(Dismiss { session, seq })).await.map(drop)
     }
 
     /// Asks for a person instead of the bot that has the visitor's conversation.
     /// # Errors
     /// The node refuses, or the client has stopped.
     pub async fn handoff(&self, session: SessionId) -> Result<(), ClientError> {
-        self.ask(Verb::Handoff(proto::client::Handoff { session })).await.map(drop)
+        self.request(Verb::Handoff(proto::client::Handoff { session })).await.map(drop)
     }
 
-    /// Watches another agent's conversation, or stops that. Continues after a reconnect.
+    /// Starts or stops watching another agent's conversation. Continues after a reconnect.
     /// # Errors
     /// `Refused` when our agent is not a supervisor, or `Stopped`.
     pub async fn watch(&self, session: SessionId, on: bool) -> Result<(), ClientError> {
-        self.ask(Verb::Watch(Watch { session, on, seq: None })).await?;
+        self.request(Verb::Watch(Watch { session, on, seq: None })).await?;
         self.command(Command::Watched { session, on }).await
     }
 
-    /// Reports every change of the site's conversations, or stops that. Continues after a reconnect.
+    /// Subscribes to or unsubscribes from changes to the site's conversations. Continues after a reconnect.
     /// # Errors
     /// `Refused` when we are a visitor, or `Stopped`.
     pub async fn follow_inbox(&self, on: bool) -> Result<(), ClientError> {
-        self.ask(Verb::Inbox(InboxWatch { on })).await.map(drop)
+        self.request(Verb::Inbox(InboxWatch { on })).await.map(drop)
     }
 
     /// Closes this connection and connects to the next node.
@@ -437,9 +439,9 @@ impl ChatClient {
         &self.stats
     }
 
-    async fn ask(&self, verb: Verb<'static>) -> Result<Answer, ClientError> {
+    async fn request(&self, verb: Verb<'static>) -> Result<Response, ClientError> {
         let (reply, answer) = oneshot::channel();
-        self.command(Command::Ask { verb, reply }).await?;
+        self.command(Command::Request { verb, reply }).await?;
         answer.await.unwrap_or(Err(ClientError::Stopped))
     }
 

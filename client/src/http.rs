@@ -1,4 +1,5 @@
-//! The two HTTP calls that are needed before a client can connect: creating a visitor and logging in an agent. Invariant: no blocking call on an async thread.
+//! The two HTTP calls that are needed before a client can connect: creating a visitor and logging in an agent.
+//! Invariant: no blocking call on an async thread.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use serde::de::DeserializeOwned;
 use ureq::http::request::{Builder, Request};
 
-const WITHIN: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -49,7 +50,7 @@ pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(request: Builder,
 
 fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T, HttpError> {
     let no_answer = |error: ureq::Error| HttpError::NoAnswer(error.to_string());
-    let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(WITHIN)).build();
+    let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT)).build();
     let agent = ureq::Agent::new_with_config(config);
     let answer = match body {
         "" => request.body(()).map(|request| agent.run(request)),
@@ -62,13 +63,13 @@ fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T,
     }
     match serde_json::from_str::<ErrorBody<'_>>(&text) {
         Ok(refusal) => Err(HttpError::Refused(refusal.error.into_owned())),
-        Err(_) => Err(of_problem(answer.status().as_u16(), &text)
+        Err(_) => Err(parse_problem(answer.status().as_u16(), &text)
             .unwrap_or_else(|| HttpError::NoAnswer(format!("status {}", answer.status())))),
     }
 }
 
-/// The refusal in a response of the site API, which has no error code.
-fn of_problem(status: u16, body: &str) -> Option<HttpError> {
+/// Parses an error response of the site API, which has no error code.
+fn parse_problem(status: u16, body: &str) -> Option<HttpError> {
     let code = match status {
         400 | 409 | 422 => ErrorCode::BadRequest,
         401 => ErrorCode::Unauthorized,

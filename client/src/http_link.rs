@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use super::handle::Via;
 
-/// Most received frames that wait to be read. At the limit, nothing more is read from the node.
+/// The maximum number of unread frames. At the limit, nothing more is read from the node.
 const FRAMES_MAX: usize = 256;
 
 pub(super) struct HttpLink {
@@ -32,7 +32,7 @@ struct Opened {
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct PollResponse {
     next: u64,
     frames: Vec<Box<RawValue>>,
     closed: Option<u16>,
@@ -42,8 +42,8 @@ fn text(error: reqwest::Error) -> String {
     error.without_url().to_string()
 }
 
-fn checked(answer: Response) -> Result<Response, String> {
-    if answer.status().is_success() { Ok(answer) } else { Err(format!("status {}", answer.status().as_u16())) }
+fn checked(response: Response) -> Result<Response, String> {
+    if response.status().is_success() { Ok(response) } else { Err(format!("status {}", response.status().as_u16())) }
 }
 
 impl HttpLink {
@@ -58,8 +58,8 @@ impl HttpLink {
         let (frames_in, frames) = mpsc::channel(FRAMES_MAX);
         let mut reader = JoinSet::new();
         let address = if via == Via::Sse {
-            let answer = checked(client.get(format!("http://{addr}/v1/sse")).send().await.map_err(text)?)?;
-            let mut events = Events { answer, bytes: Vec::new() };
+            let response = checked(client.get(format!("http://{addr}/v1/sse")).send().await.map_err(text)?)?;
+            let mut events = Events { response, bytes: Vec::new() };
             let (kind, data) = events.next().await?;
             let opened = serde_json::from_str::<Opened>(&data).ok().filter(|_| kind == "connection");
             let name = opened.ok_or("the node returned no connection id")?.connection;
@@ -78,8 +78,8 @@ impl HttpLink {
             });
             format!("http://{addr}/v1/sse/{name}")
         } else {
-            let answer = checked(client.post(format!("http://{addr}/v1/poll")).send().await.map_err(text)?)?;
-            let body = answer.text().await.map_err(text)?;
+            let response = checked(client.post(format!("http://{addr}/v1/poll")).send().await.map_err(text)?)?;
+            let body = response.text().await.map_err(text)?;
             let opened: Opened = serde_json::from_str(&body).map_err(|error| error.to_string())?;
             let address = format!("http://{addr}/v1/poll/{}", opened.connection);
             reader.spawn(poll(client.clone(), address.clone(), frames_in));
@@ -105,18 +105,18 @@ impl HttpLink {
 
 /// Requests frames until the connection ends.
 async fn poll(client: Client, address: String, frames: mpsc::Sender<Result<String, String>>) {
-    /// If an answer is lost, the next request gets it again.
+    /// If a response is lost, the next request gets it again.
     const TRIES_MAX: u32 = 3;
     const PAUSE: Duration = Duration::from_millis(100);
     let (mut after, mut failed) = (0, 0);
     loop {
-        let asked = async {
-            let answer = checked(client.get(format!("{address}?after={after}")).send().await.map_err(text)?)?;
-            let body = answer.text().await.map_err(text)?;
-            serde_json::from_str::<Answer>(&body).map_err(|error| error.to_string())
+        let request = async {
+            let response = checked(client.get(format!("{address}?after={after}")).send().await.map_err(text)?)?;
+            let body = response.text().await.map_err(text)?;
+            serde_json::from_str::<PollResponse>(&body).map_err(|error| error.to_string())
         };
-        let answer = match asked.await {
-            Ok(answer) => answer,
+        let response = match request.await {
+            Ok(response) => response,
             Err(_) if failed < TRIES_MAX => {
                 failed += 1;
                 tokio::time::sleep(PAUSE).await;
@@ -124,13 +124,13 @@ async fn poll(client: Client, address: String, frames: mpsc::Sender<Result<Strin
             }
             Err(error) => return drop(frames.send(Err(error)).await),
         };
-        (after, failed) = (answer.next, 0);
-        for frame in answer.frames {
+        (after, failed) = (response.next, 0);
+        for frame in response.frames {
             if frames.send(Ok(frame.get().to_owned())).await.is_err() {
                 return;
             }
         }
-        if let Some(code) = answer.closed {
+        if let Some(code) = response.closed {
             return drop(frames.send(Err(format!("closed with {code}"))).await);
         }
     }
@@ -138,7 +138,7 @@ async fn poll(client: Client, address: String, frames: mpsc::Sender<Result<Strin
 
 /// The events of an endless stream. Source: the HTML standard, "Server-sent events".
 struct Events {
-    answer: Response,
+    response: Response,
     bytes: Vec<u8>,
 }
 
@@ -148,11 +148,11 @@ impl Events {
         loop {
             while let Some(end) = self.bytes.windows(2).position(|pair| pair == b"\n\n") {
                 let block: Vec<u8> = self.bytes.drain(..end + 2).collect();
-                if let Some(event) = event_of(&String::from_utf8_lossy(&block)) {
+                if let Some(event) = parse_event(&String::from_utf8_lossy(&block)) {
                     return Ok(event);
                 }
             }
-            match self.answer.chunk().await.map_err(text)? {
+            match self.response.chunk().await.map_err(text)? {
                 Some(part) => self.bytes.extend_from_slice(&part),
                 None => return Err("closed".to_owned()),
             }
@@ -161,7 +161,7 @@ impl Events {
 }
 
 /// Parses an event. `None`: the block contains only a comment.
-fn event_of(block: &str) -> Option<(String, String)> {
+fn parse_event(block: &str) -> Option<(String, String)> {
     let (mut kind, mut data) = ("message".to_owned(), Vec::new());
     for line in block.lines() {
         match line.split_once(": ") {
@@ -178,10 +178,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_has_its_kind_and_data_and_a_comment_is_none() {
-        assert_eq!(event_of(": still here\n\n"), None);
-        assert_eq!(event_of(":\n\n"), None);
-        assert_eq!(event_of("data: {\"a\": 1}\n\n"), Some(("message".into(), "{\"a\": 1}".into())));
-        assert_eq!(event_of("event: closed\ndata: {}\n\n"), Some(("closed".into(), "{}".into())));
+    fn parse_event_reads_kind_and_data_and_skips_comments() {
+        assert_eq!(parse_event(": still here\n\n"), None);
+        assert_eq!(parse_event(":\n\n"), None);
+        assert_eq!(parse_event("data: {\"a\": 1}\n\n"), Some(("message".into(), "{\"a\": 1}".into())));
+        assert_eq!(parse_event("event: closed\ndata: {}\n\n"), Some(("closed".into(), "{}".into())));
     }
 }

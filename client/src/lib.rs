@@ -1,7 +1,8 @@
-//! A chat client for visitors and agents. It keeps messages until a node has stored them, follows sessions, and connects to another node when one fails.
-//! Invariant: every event of a session is delivered once, in seq order. If a node breaks this order, the client reports it.
+//! A chat client for visitors and agents.
+//! It keeps messages until a node has stored them, follows sessions, and connects to another node when one fails.
+//! Invariant: every event of a session is delivered once, in seq order.
+//! If a node breaks this order, the client reports it.
 
-mod asks;
 mod cursors;
 mod driver;
 pub mod encryption;
@@ -11,15 +12,16 @@ mod http_link;
 mod link;
 mod outbox;
 mod own_event;
+mod requests;
 mod socket;
 
 pub use cursors::Violation;
 pub use handle::{ChatClient, ClientError, Config, Item, PendingAck, ResumePoint, Stats, Via};
 
-/// Longest wait that a node can request from a client.
+/// The longest wait that a node can request from a client.
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_secs(3600);
 
-/// The wait that a node requests, limited so that a wrong number cannot overflow the clock.
+/// Clamps the wait that a node requests, so that a wrong number cannot overflow the clock.
 fn clamp_retry_after(wait_ms: u64) -> std::time::Duration {
     std::time::Duration::from_millis(wait_ms).min(WAIT_MAX)
 }

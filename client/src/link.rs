@@ -1,4 +1,5 @@
-//! Exchanges frames with one node, over a WebSocket or plain HTTP. Invariant: a WebSocket sends frames only after the subprotocol was agreed.
+//! Exchanges frames with one node, over a WebSocket or plain HTTP.
+//! Invariant: a WebSocket sends frames only after the subprotocol was agreed.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
 //! Keeps messages that are not acked yet, with their order, numbers and retries.
-//! Invariant: messages of a session are sent in order, each always with the same cid. A message is removed only by an ack or a final refusal.
+//! Invariant: messages of a session are sent in order, each always with the same cid.
+//! A message is removed only by an ack or a final refusal.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -13,9 +14,9 @@ use tokio::sync::oneshot;
 use super::cursors::Violation;
 use super::handle::ClientError;
 
-/// Most unacked sends per session on one connection.
+/// The maximum number of unacked sends per session on one connection.
 const UNACKED_PER_SESSION_MAX: usize = 64;
-/// Shortest pause before a refused message is sent again, if the node names none. It doubles up to `PAUSE_MAX`.
+/// The first pause before a refused message is resent, unless the node specifies one. It doubles up to `PAUSE_MAX`.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -38,7 +39,7 @@ struct Lane {
     /// How many messages at the front of the queue were sent and await their ack.
     sent: usize,
     n_last: u64,
-    strikes: u32,
+    refusals: u32,
     not_before: Option<Instant>,
 }
 
@@ -116,15 +117,16 @@ impl Outbox {
         !self.attempts.is_empty()
     }
 
-    /// Calls `write` for every message that may be sent now, in order. `write` returns the frame ids it used; the first is the one whose refusal counts.
+    /// Calls `write` for every message that may be sent now, in order.
+    /// `write` returns the frame ids it used; the first is the one whose refusal counts.
     pub fn send_ready(&mut self, now: Instant, mut write: impl FnMut(Outgoing<'_>) -> Vec<u64>) {
         for (&session, lane) in &mut self.lanes {
             if lane.not_before.is_some_and(|at| at > now) {
                 continue;
             }
             lane.not_before = None;
-            // After a refusal, one message is sent as a test. Its ack allows more again.
-            let window = if self.numbered && lane.strikes == 0 { UNACKED_PER_SESSION_MAX } else { 1 };
+            // After a refusal, one message is sent as a probe. Its ack reopens the window.
+            let window = if self.numbered && lane.refusals == 0 { UNACKED_PER_SESSION_MAX } else { 1 };
             while lane.sent < window.min(lane.queue.len()) {
                 let entry = &mut lane.queue[lane.sent];
                 let n = self.numbered.then_some(entry.n);
@@ -156,7 +158,7 @@ impl Outbox {
             let sent = lane.queue[at].cid.clone();
             return Err(Violation::ForeignAck { session, sent, got: ack.cid.clone().into_owned() });
         }
-        lane.strikes = 0;
+        lane.refusals = 0;
         lane.sent -= usize::from(at < lane.sent);
         let Some(entry) = lane.queue.remove(at) else { return Ok(None) };
         self.len -= 1;
@@ -170,7 +172,7 @@ impl Outbox {
     pub fn on_own_event(&mut self, session: SessionId, cid: &str, seq: u64) -> Option<Acked> {
         let lane = self.lanes.get_mut(&session)?;
         let at = lane.queue.iter().position(|entry| entry.cid == cid)?;
-        lane.strikes = 0;
+        lane.refusals = 0;
         lane.sent -= usize::from(at < lane.sent);
         let entry = lane.queue.remove(at)?;
         self.len -= 1;
@@ -180,8 +182,8 @@ impl Outbox {
         Some(Acked { cid: entry.cid, content: entry.content, reply: entry.reply })
     }
 
-    /// Handles a refusal. A final one is passed to the caller. After any other, this message and the later ones are sent again in order. Returns false when the
-    /// frame was not a message.
+    /// Handles a refusal. A final one is passed to the caller. After any other, this message and the later ones are
+    /// sent again in order. Returns false when the frame was not a message.
     pub fn on_refusal(&mut self, frame: u64, error: &ErrorInfo<'static>, now: Instant) -> bool {
         let Some(attempt) = self.attempts.remove(&frame) else { return false };
         let lane = self.lanes.entry(attempt.session).or_default();
@@ -191,7 +193,8 @@ impl Outbox {
         };
         lane.queue[at].attempts -= 1;
         if lane.queue[at].frame != Some(frame) {
-            return true; // The refusal is for an older or a duplicate attempt. The one that counts is still unanswered.
+            // The refusal is for an older or a duplicate attempt. The one that counts is still unanswered.
+            return true;
         }
         if !error.code.retryable() {
             lane.sent -= usize::from(at < lane.sent);
@@ -201,7 +204,7 @@ impl Outbox {
             }
             return true;
         }
-        lane.go_back(at, error, now);
+        lane.rewind(at, error, now);
         true
     }
 
@@ -211,7 +214,7 @@ impl Outbox {
         self.settled.clear();
         for lane in self.lanes.values_mut() {
             lane.sent = 0;
-            lane.strikes = 0;
+            lane.refusals = 0;
             lane.not_before = None;
             for entry in &mut lane.queue {
                 entry.frame = None;
@@ -238,9 +241,10 @@ impl Outbox {
 
 impl Lane {
     /// Marks the messages from `at` on as not sent, so that their order stays the same although one was refused.
-    fn go_back(&mut self, at: usize, error: &ErrorInfo<'_>, now: Instant) {
+    fn rewind(&mut self, at: usize, error: &ErrorInfo<'_>, now: Instant) {
         let is_gap = error.code == ErrorCode::CidGap;
-        // After a `cid_gap`, start with the first message. The node may expect a lower number than that one has, because a final refusal left a number unused.
+        // After a `cid_gap`, start with the first message.
+        // The node may expect a lower number than that one has, because a final refusal left a number unused.
         let from = if is_gap { 0 } else { at };
         self.sent = self.sent.min(from);
         for entry in self.queue.iter_mut().skip(from) {
@@ -254,8 +258,8 @@ impl Lane {
                 self.n_last = n;
             }
         }
-        let pause = PAUSE_MIN.saturating_mul(1 << self.strikes.min(8)).min(PAUSE_MAX);
-        self.strikes += 1;
+        let pause = PAUSE_MIN.saturating_mul(1 << self.refusals.min(8)).min(PAUSE_MAX);
+        self.refusals += 1;
         self.not_before = Some(now + error.retry_after_ms.map_or(pause, super::clamp_retry_after));
     }
 }
@@ -273,7 +277,7 @@ pub(super) fn borrowed<'a>(content: &'a Content<'static>) -> Content<'a> {
     }
 }
 
-/// The fault that any node would find in the message before it looks at the session.
+/// Returns the error that any node would report for the message, regardless of the session's state.
 pub(super) fn validation_error(
     session: SessionId,
     cid: &str,

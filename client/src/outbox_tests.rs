@@ -33,7 +33,7 @@ fn ack(cid: &str, seq: u64) -> Ack<'_> {
 }
 
 #[test]
-fn at_most_64_are_under_way() {
+fn at_most_64_sends_are_in_flight() {
     let (mut outbox, _replies) = outbox_with(100);
     let now = Instant::now();
     assert_eq!(sent(&mut outbox, 0, now).len(), 64);
@@ -42,7 +42,7 @@ fn at_most_64_are_under_way() {
 }
 
 #[test]
-fn an_overloaded_send_goes_out_again_alone_and_its_ack_lets_the_rest_follow() {
+fn overloaded_send_is_retried_alone_before_the_rest() {
     let (mut outbox, _replies) = outbox_with(4);
     let now = Instant::now();
     sent(&mut outbox, 0, now);
@@ -50,7 +50,7 @@ fn an_overloaded_send_goes_out_again_alone_and_its_ack_lets_the_rest_follow() {
     let full = ErrorInfo::retry(ErrorCode::Overloaded, "full", Duration::from_millis(200));
     assert!(outbox.on_refusal(1, &full, now));
     assert!(outbox.on_refusal(2, &ErrorInfo::cid_gap(2), now), "a stale gap changes nothing");
-    assert!(sent(&mut outbox, 10, now).is_empty(), "not before the pause is over");
+    assert!(sent(&mut outbox, 10, now).is_empty(), "nothing is sent during the pause");
     let later = now + Duration::from_millis(200);
     assert_eq!(sent(&mut outbox, 10, later), [2]);
     assert!(outbox.on_ack(10, &ack("c2", 2)).is_ok_and(|acked| acked.is_some()));
@@ -69,12 +69,12 @@ fn a_final_refusal_uses_its_number_up() {
     assert_eq!(
         sent(&mut outbox, 10, now),
         [3],
-        "a copy of the first may still come to the session: its number is not given again"
+        "a copy of the first may still reach the session, so its number is not reused"
     );
 }
 
 #[test]
-fn a_new_socket_sends_everything_again_under_the_same_numbers() {
+fn reconnect_resends_everything_with_the_same_numbers() {
     let (mut outbox, _replies) = outbox_with(2);
     let now = Instant::now();
     assert_eq!(sent(&mut outbox, 0, now), [1, 2]);

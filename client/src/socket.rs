@@ -1,4 +1,4 @@
-//! The connection below a client's WebSocket: TCP, or a simulated network in a simulation.
+//! The transport under a client's WebSocket: TCP, or a simulated network in a simulation.
 
 use std::io;
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -1,9 +1,11 @@
-//! Freezes the client's public API as of the release `ec086bab`, with the types of `proto` and `end-to-end` that it exposes.
-//! Invariant: these lists only grow by new types and functions. New data comes through new types and methods, because a new
-//! field or variant breaks programs that construct or match the type.
+//! Freezes the client's public API as of the release `ec086bab`, with the types of `proto` and `end-to-end` that it
+//! exposes.
+//! Invariant: these lists only grow by new types and functions. New data comes through new types and methods, because a
+//! new field or variant breaks programs that construct or match the type.
 //!
-//! These types have private fields, so only their functions are listed: `ChatClient`, `PendingAck`, `KeyringApi`, `SigningKey`,
-//! `DeviceKey`, `SiteSecrets`, `VisitorSession` and `AgentSession`. No exposed type is `#[non_exhaustive]`.
+//! These types have private fields, so only their functions are listed: `ChatClient`, `PendingAck`, `KeyringApi`,
+//! `SigningKey`, `DeviceKey`, `SiteSecrets`, `VisitorSession` and `AgentSession`.
+//! No exposed type is `#[non_exhaustive]`.
 
 use everdesk_client::encryption::{
     AgentSession, DeviceKey, Error, File, Keyring, KeyringApi, Plaintext, PublishedKey, SigningKey, SiteSecrets, Suite,
