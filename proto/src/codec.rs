@@ -29,8 +29,9 @@ const SMALL_DECODED_BYTES_MAX: usize = 64 << 10;
 const MEDIUM_BYTES_MAX: usize = 1 << 10;
 const MEDIUM_DECODED_BYTES_MAX: usize = 1 << 20;
 
-/// bincode allocates a list as soon as it has read the list's length. The limit grows with the input in three steps, up to 1 KiB per byte, so that
-/// ten hostile bytes cannot allocate 16 MiB. Valid input needs at most about 200 bytes per byte.
+/// bincode allocates a list as soon as it has read the list's length.
+/// The limit grows with the input in three steps, up to 1 KiB per byte, so that ten hostile bytes cannot allocate 16
+/// MiB. Valid input needs at most about 200 bytes per byte.
 fn read<T: Decode<()>>(body: &[u8]) -> Result<(T, usize), bincode::error::DecodeError> {
     if body.len() <= SMALL_BYTES_MAX {
         bincode::decode_from_slice(body, limited::<SMALL_DECODED_BYTES_MAX>())
@@ -82,10 +83,10 @@ pub fn encode_bare_into<T: Encode>(value: &T, out: &mut Vec<u8>) {
         .expect("a Vec takes every byte and derived encoders do not fail");
 }
 
-/// What `write` appends, in an allocation of just that size. A growing one would be copied several times.
+/// Returns the output of `write` in an allocation of exactly that size. A growing one would be copied several times.
 fn written(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     thread_local!(static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) });
-    // Taken, not borrowed: encoders may encode parts of a value by themselves.
+    // The buffer is taken instead of borrowed, because an encoder may call this function for a nested value.
     let mut buffer = BUFFER.take();
     buffer.clear();
     write(&mut buffer);
@@ -147,23 +148,23 @@ mod tests {
     }
 
     #[test]
-    fn a_short_input_cannot_reserve_what_only_a_long_one_could_fill() {
-        let lie = |numbers: u32, bytes: usize| {
-            let mut lie = vec![250, 1, b'x', 252];
-            lie.extend_from_slice(&numbers.to_le_bytes());
-            lie.resize(1 + bytes, 0);
-            decode::<Sample>(&lie).map_err(|error| error.to_string()).expect_err("the numbers are not there")
+    fn allocation_limit_depends_on_the_input_length() {
+        let decode_error = |numbers: u32, bytes: usize| {
+            let mut input = vec![250, 1, b'x', 252];
+            input.extend_from_slice(&numbers.to_le_bytes());
+            input.resize(1 + bytes, 0);
+            decode::<Sample>(&input).map_err(|error| error.to_string()).expect_err("the input is too short")
         };
         // The lengths claim 1 MiB, 8 MiB and 32 MiB of numbers: decoding stops before it reads them.
         for (numbers, bytes) in [(1 << 17, SMALL_BYTES_MAX), (1 << 20, MEDIUM_BYTES_MAX), (1 << 22, 1 << 16)] {
-            assert!(lie(numbers, bytes).contains("LimitExceeded"), "{numbers} in {bytes} bytes");
+            assert!(decode_error(numbers, bytes).contains("LimitExceeded"), "{numbers} in {bytes} bytes");
         }
-        // A length that could be true is read up to the end of the input.
-        assert!(lie(1 << 17, 1 << 16).contains("UnexpectedEnd"));
+        // A length that is within the limit is read up to the end of the input.
+        assert!(decode_error(1 << 17, 1 << 16).contains("UnexpectedEnd"));
     }
 
     #[test]
-    fn a_foreign_tag_is_named() {
+    fn wrong_tag_is_reported() {
         assert_eq!(decode::<Sample>(&[9, 0, 0]), Err(CodecError::Tag { expected: 250, found: 9 }));
     }
 }

@@ -1,5 +1,5 @@
 //! The types of ids.
-//! Invariant: two kinds of id never mix.
+//! Invariant: each kind of id has its own type, so they cannot be mixed up.
 
 use std::fmt;
 use std::str::FromStr;
@@ -56,7 +56,7 @@ macro_rules! number_id {
 }
 
 number_id!(
-    /// A node of the cluster. The meta group allots the id when the node joins. Text form `n1`.
+    /// A node of the cluster. The meta group assigns the id when the node joins. Text form `n1`.
     NodeId, u32, "n", "node id"
 );
 number_id!(
@@ -64,23 +64,25 @@ number_id!(
     ShardId, u32, "g", "shard id"
 );
 number_id!(
-    /// One replica of one shard on one node; the Raft node id. The meta group allots it and never reuses it. Text form `r1`.
+    /// One replica of one shard on one node; the Raft node id. The meta group assigns it and never reuses it.
+    /// Text form `r1`.
     ReplicaId, u32, "r", "replica id"
 );
 number_id!(
-    /// A site: one tenant. The meta group allots the id. Text form `site1`; clients use the site's name.
+    /// A site: one tenant. The meta group assigns the id. Text form `site1`; clients use the site's name.
     SiteId, u32, "site", "site id"
 );
 number_id!(
-    /// An agent. The meta group allots the id. Text form `a1`.
+    /// An agent. The meta group assigns the id. Text form `a1`.
     AgentId, u64, "a", "agent id"
 );
 number_id!(
-    /// A team of agents within a site. Whoever sets the team's rules chooses the number; 0 means everybody. Text form `t1`.
+    /// A team of agents within a site. The caller that creates the team chooses the number, and 0 means all agents.
+    /// Text form `t1`.
     TeamId, u32, "t", "team id"
 );
 number_id!(
-    /// A webhook of a site. The meta group allots the id and never reuses it. Text form `w1`.
+    /// A webhook of a site. The meta group assigns the id and never reuses it. Text form `w1`.
     WebhookId, u64, "w", "webhook id"
 );
 number_id!(
@@ -144,11 +146,12 @@ wide_id!(
     AttachmentId, "attachment id"
 );
 wide_id!(
-    /// The cluster: random, made at bootstrap. Text form: 32 lower-case hex digits.
+    /// The cluster: random, generated at bootstrap. Text form: 32 lower-case hex digits.
     ClusterId, "cluster id"
 );
 
-/// Reads exactly 32 lower-case hex digits. Each message names a session, and `u128::from_str_radix` checks for overflow after every digit.
+/// Reads exactly 32 lower-case hex digits.
+/// Each message names a session, and `u128::from_str_radix` checks for overflow after every digit.
 fn parse_hex(text: &str) -> Option<u128> {
     let digits: &[u8; 32] = text.as_bytes().try_into().ok()?;
     if !digits.iter().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {

@@ -20,7 +20,8 @@ impl Target {
             Target::Agent(id) => id.0 ^ 0xa9e1_7000_0000_0000,
             Target::Desk(id) => u64::from(id.0) ^ 0xde5c_0000_0000_0000,
         };
-        // This is the finalizer of splitmix64. It spreads the ids of agents and sites, which are consecutive numbers. Frozen with the stored data.
+        // This is the finalizer of splitmix64. It spreads the ids of agents and sites, which are consecutive numbers.
+        // Frozen with the stored data.
         let mut hash = key.wrapping_add(0x9e37_79b9_7f4a_7c15);
         hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

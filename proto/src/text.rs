@@ -109,7 +109,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(32), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn it_is_written_and_read_as_a_string(text in ".{0,8}|.{0,300}") {
+        fn text_is_encoded_and_decoded_like_a_string(text in ".{0,8}|.{0,300}") {
             let bytes = encode(&OfString(text.clone(), 7));
             prop_assert_eq!(&encode(&OfText(text.as_str().into(), 7)), &bytes);
             let OfText(read, after) = decode(&bytes).unwrap();
@@ -117,7 +117,7 @@ mod tests {
         }
 
         #[test]
-        fn damaged_bytes_are_refused_as_by_a_string(text in ".{0,8}|.{0,300}", at: usize, byte: u8) {
+        fn damaged_bytes_decode_as_they_do_for_a_string(text in ".{0,8}|.{0,300}", at: usize, byte: u8) {
             let mut bytes = encode(&OfString(text, 7));
             let at = at % bytes.len();
             prop_assert!(decode::<OfText>(&bytes[..at]).is_err());

@@ -1,17 +1,18 @@
-//! The version of everything that is stored and sent: commands, rows, frames. The meta group decides which version is in force.
-//! Invariant: a build reads and writes every version of its range, and a node writes only the one in force.
+//! The version of everything that is stored and sent: commands, rows, frames.
+//! The meta group decides which version is active.
+//! Invariant: a build reads and writes every version of its range, and a node writes only the active one.
 
 use bincode::{Decode, Encode};
 use std::fmt;
 
-/// Oldest version that this build speaks.
+/// Oldest version that this build supports.
 pub const VERSION_MIN: u16 = 1;
-/// Newest version that this build speaks. The feature `next` stands for the next release, in tests of upgrades.
+/// Newest version that this build supports. The feature `next` simulates the next release in upgrade tests.
 pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 6 } else { 5 };
-/// The first released version, of commit ffdbc82. What belongs to it is written in every version.
+/// The first released version, from commit ffdbc82. Its types and commands can be written under every version.
 pub const VERSION_FIRST: u16 = 1;
 
-/// The versions that a build speaks, both ends included.
+/// The versions that a build supports, both ends included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Versions {
     pub min: u16,
@@ -33,7 +34,7 @@ impl fmt::Display for Versions {
     }
 }
 
-/// The text for a node that does not speak the version in force.
+/// The error message for a node that does not support the active version.
 pub fn version_text(version: u16) -> String {
     format!(
         "the cluster is at version {version}, but this build supports {}: use a build that supports version {version}",

@@ -1,5 +1,5 @@
 //! Reads and writes the JSON of acts, in a client's send and in events. The rules in `chat` decide who may do them.
-//! Invariant: equal acts are equal bytes.
+//! Invariant: equal acts encode to equal bytes.
 
 use serde::Serialize;
 use serde::ser::{SerializeMap, SerializeStruct};
@@ -19,7 +19,7 @@ pub enum Content<'a> {
     Text {
         /// 1 byte to 16 KiB; with attachments it may be empty.
         text: Cow<'a, str>,
-        /// The seq of the message that this one answers.
+        /// The seq of the message that this one replies to.
         reply_to: Option<u64>,
         /// The ids of uploads.
         attachments: Vec<AttachmentId>,
@@ -35,8 +35,8 @@ pub enum Content<'a> {
     },
 }
 
-/// The names of the acts that a client can send. Attributes and invitations come over HTTP, which knows the attributes' types. Sessions are merged
-/// when visitors prove who they are.
+/// The names of the acts that a client can send. Attributes and invitations come over HTTP, which knows the attributes'
+/// types. Sessions are merged when a visitor's identity is verified.
 pub(super) const ACTS: [&str; 9] = ["note", "edit", "recall", "react", "label", "snooze", "reopen", "rate", "decline"];
 
 /// The field of a send that holds this act.
@@ -153,7 +153,7 @@ impl Serialize for Body<'_> {
 }
 
 impl Content<'_> {
-    /// A plain message that answers no other one.
+    /// A plain message that is not a reply.
     pub fn text(text: impl Into<String>) -> Content<'static> {
         Content::Text { text: Cow::Owned(text.into()), reply_to: None, attachments: Vec::new() }
     }
@@ -278,7 +278,7 @@ impl AnyAct<'_> {
         })
     }
 
-    /// Builds the act of an event with that `kind`; `None`: the event is no act, or a field is missing.
+    /// Builds the act of an event with that `kind`. Returns `None` if the event is not an act, or a field is missing.
     pub(super) fn of_event(self, kind: &str) -> Option<Act> {
         let AnyAct { of, text, mentions, emoji, label, on, conversation, until, .. } = self;
         let AnyAct { score, comment, whose, name, value, trigger, earlier, upto, .. } = self;
@@ -339,7 +339,7 @@ fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {
     Ok(agents)
 }
 
-/// Reads the ids of the uploads that a message names.
+/// Reads the ids of the uploads that are attached to a message.
 pub(super) fn attachments(reader: &mut Reader<'_>) -> Result<Vec<AttachmentId>, Fault> {
     let mut ids = Vec::new();
     reader.array("send.attachments", |reader| {

@@ -1,19 +1,19 @@
 //! An attachment as clients see it.
-//! Invariant: JSON fields keep their order, so that equal attachments are equal bytes.
+//! Invariant: JSON fields keep their order, so that equal attachments encode to equal bytes.
 
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
 use crate::ids::AttachmentId;
 
-/// A file that goes with a message.
+/// A file that is attached to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attachment<'a> {
     /// Unique within the session.
     pub id: AttachmentId,
     /// The name that the uploader gave it.
     pub name: Cow<'a, str>,
-    /// The media type, found from the bytes.
+    /// The media type, detected from the content.
     #[serde(rename = "type")]
     pub media: Cow<'a, str>,
     /// The size of the file.

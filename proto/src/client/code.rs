@@ -7,7 +7,8 @@ use super::party::Text;
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $text:literal, $http:literal, $disposition:ident;)*) => {
-        /// Why a frame or an HTTP request was refused. The list is closed: a later protocol version may add to it, v1 does not.
+        /// Why a frame or an HTTP request was refused.
+        /// The list is closed: a later protocol version may add to it, v1 does not.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum ErrorCode { $($(#[$doc])* $name,)* }
 
@@ -49,7 +50,8 @@ codes! {
     BadRequest = "bad_request", 400, Refused;
     /// A `cid` that is empty, above 64 bytes, or holds control characters.
     BadCid = "bad_cid", 400, Refused;
-    /// A numbered send skipped a number; `expected_n` is the number that must come next. Send again from there, in order.
+    /// A numbered send skipped a number; `expected_n` is the number that must come next.
+    /// Send again from there, in order.
     CidGap = "cid_gap", 409, Retry;
     /// A text above 16 KiB.
     TooLarge = "too_large", 413, Refused;
@@ -57,7 +59,7 @@ codes! {
     FrameTooLarge = "frame_too_large", 413, Disconnect;
     /// The token or the password is not valid.
     Unauthorized = "unauthorized", 401, Disconnect;
-    /// The session exists, but this token may not touch it.
+    /// The session exists, but this token may not access it.
     Forbidden = "forbidden", 403, Refused;
     /// No such site, session or path.
     NotFound = "not_found", 404, Refused;
@@ -73,15 +75,15 @@ codes! {
     UnsupportedMedia = "unsupported_media", 415, Refused;
     /// HTTP only: the path exists, the method does not.
     MethodNotAllowed = "method_not_allowed", 405, Refused;
-    /// This client sends too much; wait `retry_after_ms`.
+    /// The client exceeded a rate limit; wait `retry_after_ms`.
     RateLimited = "rate_limited", 429, Retry;
     /// The node is full; wait `retry_after_ms` or use another node.
     Overloaded = "overloaded", 503, Retry;
-    /// The shard has no leader just now, or the outcome is unknown; send the same `cid` again after `retry_after_ms`.
+    /// The shard currently has no leader, or the outcome is unknown; send the same `cid` again after `retry_after_ms`.
     Unavailable = "unavailable", 503, Retry;
-    /// The client did not read fast enough what was pushed to it; reconnect and resume.
+    /// The client did not read its pushes fast enough; reconnect and resume.
     TooSlow = "too_slow", 503, Disconnect;
-    /// An error of the node, which has logged it.
+    /// An internal error, which the node has logged.
     Internal = "internal", 500, Refused;
 }
 
@@ -142,11 +144,11 @@ pub enum CloseCode {
     Unsupported = 1003,
     /// A text frame that is not UTF-8.
     NotUtf8 = 1007,
-    /// No `hello`, a bad token, silence, or ten faulty frames in a row.
+    /// No `hello`, a bad token, silence, or ten invalid frames in a row.
     Policy = 1008,
     /// A frame above 64 KiB.
     TooBig = 1009,
-    /// An error of the node.
+    /// An internal error.
     Internal = 1011,
     /// The node is full, or this socket reads too slowly: reconnect and resume.
     TryAgain = 1013,

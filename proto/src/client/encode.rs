@@ -1,6 +1,6 @@
-//! Writes the JSON of the most frequent frames by hand: `ack`, `event` and `history`. An event takes 0.15 µs, where serde takes 1.0 µs: of the 40 µs
-//! of processor time that a message costs in all, that saves two.
-//! Invariant: the bytes are those that serde would write; `round_trip_tests` compares them.
+//! Writes the JSON of the most frequent frames by hand: `ack`, `event` and `history`.
+//! An event takes 0.15 µs instead of serde's 1.0 µs. That saves 2 of the 40 µs of CPU time that a message costs.
+//! Invariant: the output is identical to serde's. `round_trip_tests` compares them.
 
 use super::event::{Event, EventKind};
 use super::party::Party;

@@ -1,5 +1,5 @@
 //! The numbered events of a session, as clients see them.
-//! Invariant: JSON fields keep their order, so that equal events are equal bytes.
+//! Invariant: JSON fields keep their order, so that equal events encode to equal bytes.
 
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -21,7 +21,7 @@ pub struct Event<'a> {
     pub session: SessionId,
     /// Gapless from 1 within the session.
     pub seq: u64,
-    /// The clock of the shard's leader in milliseconds since 1970; never less than that of the event before.
+    /// The clock of the shard's leader in milliseconds since 1970; never less than that of the previous event.
     pub ts: u64,
     /// The content of the event.
     pub kind: EventKind<'a>,
@@ -29,9 +29,11 @@ pub struct Event<'a> {
     pub bot: Option<Box<Bot>>,
     /// The files of a note. On the wire they are `attachments`, as in a message.
     pub note_files: Vec<Attachment<'a>>,
-    /// For agents: the state of a message on its way to a messaging platform. The kind is then `hidden`, which older clients skip.
+    /// For agents: the state of a message on its way to a messaging platform.
+    /// The kind is then `hidden`, which older clients skip.
     pub delivery: Option<Box<Delivery>>,
-    /// The ciphertext of an end-to-end encrypted message or note, whose text is then a placeholder. In JSON, the kind is `encrypted`.
+    /// The ciphertext of an end-to-end encrypted message or note, whose text is then a placeholder.
+    /// In JSON, the kind is `encrypted`.
     pub encrypted: Option<Box<Envelope>>,
 }
 
@@ -50,15 +52,15 @@ pub struct Bot {
 /// The content of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EventKind<'a> {
-    /// Somebody wrote.
+    /// A message.
     Message {
         /// The author.
         from: Party,
-        /// Empty, without attachments: the message was recalled.
+        /// The text. If it and the attachments are both empty, the message was recalled.
         text: Cow<'a, str>,
         /// The attached files.
         attachments: Vec<Attachment<'a>>,
-        /// The seq of the message that this one answers.
+        /// The seq of the message that this one replies to.
         reply_to: Option<u64>,
         /// The author's own id of the message, by which the author's other tabs recognise it.
         cid: Option<Cow<'a, str>>,
@@ -82,11 +84,11 @@ pub enum EventKind<'a> {
         /// Who returned it.
         by: Party,
     },
-    /// Somebody did something other than writing a message.
+    /// An action other than a message.
     Act {
-        /// Who did it.
+        /// The author.
         from: Party,
-        /// What they did.
+        /// The action.
         act: Act,
         /// The author's own id of the act.
         cid: Option<Cow<'a, str>>,
@@ -95,7 +97,7 @@ pub enum EventKind<'a> {
     Gone,
     /// All events up to a seq were erased.
     Erased {
-        /// That seq.
+        /// The last erased seq.
         upto: u64,
     },
     /// Only agents may see this event. Visitors learn its seq and nothing else.

@@ -1,4 +1,4 @@
-//! The two formats in which frames travel.
+//! The two formats in which frames are encoded.
 
 use super::{ClientFrame, FrameError, ServerFrame, protobuf};
 

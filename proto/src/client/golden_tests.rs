@@ -25,7 +25,7 @@ fn document(name: &str) -> String {
     std::fs::read_to_string(format!("../docs/{name}")).unwrap()
 }
 
-fn same<'a, T: serde::Serialize + Deserialize<'a>>(name: &str, text: &'a str) {
+fn assert_round_trip<'a, T: serde::Serialize + Deserialize<'a>>(name: &str, text: &'a str) {
     let value: T = serde_json::from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(serde_json::to_string(&value).unwrap(), text, "{name}");
 }
@@ -42,11 +42,11 @@ fn every_golden_reads_and_writes_the_same_bytes() {
             assert_eq!(serde_json::to_string(&frame).unwrap(), text, "{name}");
         } else {
             match name.as_str() {
-                "http-visitor-created" => same::<http::VisitorCreated>(&name, &text),
-                "http-site" | "http-site-closed" => same::<http::SiteState>(&name, &text),
-                "http-login" => same::<http::Login>(&name, &text),
-                "http-logged-in" => same::<http::LoggedIn>(&name, &text),
-                "http-error" => same::<http::ErrorBody<'_>>(&name, &text),
+                "http-visitor-created" => assert_round_trip::<http::VisitorCreated>(&name, &text),
+                "http-site" | "http-site-closed" => assert_round_trip::<http::SiteState>(&name, &text),
+                "http-login" => assert_round_trip::<http::Login>(&name, &text),
+                "http-logged-in" => assert_round_trip::<http::LoggedIn>(&name, &text),
+                "http-error" => assert_round_trip::<http::ErrorBody<'_>>(&name, &text),
                 "refused" => {}
                 other => panic!("{other}.json has no reader"),
             }
@@ -79,14 +79,14 @@ struct Refused {
 }
 
 #[test]
-fn every_named_bad_frame_gets_its_own_answer() {
+fn every_invalid_golden_frame_gets_its_error() {
     let text = std::fs::read_to_string(folder().join("refused.json")).unwrap();
     let refused: Vec<Refused> = serde_json::from_str(&text).unwrap();
     assert!(refused.len() >= 40);
     for case in refused {
         let error = parse(case.frame.as_bytes()).expect_err(&case.name);
-        let told = (error.id, error.code, &*error.message);
-        assert_eq!(told, (case.id, case.code, &*case.message), "{}", case.name);
+        let actual = (error.id, error.code, &*error.message);
+        assert_eq!(actual, (case.id, case.code, &*case.message), "{}", case.name);
     }
 }
 
@@ -120,8 +120,8 @@ fn asyncapi_quotes_the_words_that_yaml_takes_for_true_and_false() {
         let (name, value) = text.split_once(':').unwrap_or(("", text));
         let listed = value.trim().strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(value);
         for word in listed.split(',').chain([name]) {
-            let is_truth = matches!(word.trim(), "on" | "off" | "yes" | "no" | "y" | "n");
-            assert!(!is_truth, "write {word:?} in quotation marks: {line}");
+            let is_boolean = matches!(word.trim(), "on" | "off" | "yes" | "no" | "y" | "n");
+            assert!(!is_boolean, "write {word:?} in quotation marks: {line}");
         }
     }
 }

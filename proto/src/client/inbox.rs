@@ -17,7 +17,7 @@ pub struct InboxWatch {
 pub struct Inbox {
     /// Conversations of the site that have changed, in their new state.
     pub lines: Vec<InboxLine>,
-    /// Sessions that are in no list any more, because they were erased or merged into another one.
+    /// Sessions that were removed from all lists, because they were erased or merged into another one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gone: Vec<SessionId>,
 }

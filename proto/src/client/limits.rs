@@ -25,9 +25,10 @@ pub const RESUME_SESSIONS_MAX: usize = 500;
 pub const HEADS_MAX: usize = 500;
 /// Events in one history page.
 pub const HISTORY_LIMIT_MAX: u64 = 200;
-/// Events in one history page when the client names no limit.
+/// Events in one history page when the client sets no limit.
 pub const HISTORY_LIMIT_DEFAULT: u64 = 50;
-/// Encoded events in one history page, in bytes. The page ends before it gets larger, but always has at least one event.
+/// Encoded events in one history page, in bytes.
+/// The page ends before it gets larger, but always has at least one event.
 pub const HISTORY_BYTES_MAX: usize = 256 * 1024;
 /// Files of one message.
 pub const ATTACHMENTS_PER_MESSAGE_MAX: usize = 8;
@@ -59,7 +60,7 @@ pub const DRAFT_BYTES_MAX: usize = 1024;
 pub const REASON_BYTES_MAX: usize = 256;
 /// Conversations in one answer to `queue`.
 pub const QUEUE_LIMIT_MAX: u64 = 200;
-/// Conversations in one answer to `queue` when the client names no limit.
+/// Conversations in one answer to `queue` when the client sets no limit.
 pub const QUEUE_LIMIT_DEFAULT: u64 = 50;
 /// Facts about a visitor.
 pub const FACTS_MAX: usize = 32;
@@ -79,14 +80,14 @@ pub const TRIGGER_BYTES_MAX: usize = 64;
 pub const TRIGGERS_WAITING_MAX: usize = 32;
 /// Levels of nesting in a client's frame.
 pub const DEPTH_MAX: usize = 16;
-/// Faulty frames in a row before the socket is closed.
+/// Consecutive invalid frames before the socket is closed.
 pub const FAULTS_IN_A_ROW_MAX: u32 = 10;
 /// The body of an HTTP request, in bytes.
 pub const HTTP_BODY_BYTES_MAX: usize = 16 * 1024;
 
 /// A socket that has not sent `hello` within this time is closed.
 pub const HELLO_WITHIN: Duration = Duration::from_secs(5);
-/// Clients send a ping this often; `welcome.ping_s` tells them.
+/// Clients send a ping this often. The node announces the interval in `welcome.ping_s`.
 pub const PING_EVERY: Duration = Duration::from_secs(15);
 /// A socket is closed after it was silent for this many ping intervals.
 pub const SILENT_PINGS_MAX: u32 = 3;

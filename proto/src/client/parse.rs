@@ -25,7 +25,7 @@ pub struct FrameError {
     pub id: Option<u64>,
     /// The error code. It also decides whether the socket is closed.
     pub code: ErrorCode,
-    /// A text for the developer of the client.
+    /// A message for the developer of the client.
     pub message: Cow<'static, str>,
 }
 
@@ -382,11 +382,12 @@ fn unknown_verb(key: &str) -> Fault {
     Fault { code: ErrorCode::UnknownVerb, message: Cow::Owned(format!("unknown verb {shown:?}")) }
 }
 
-/// Reads a refused frame again to find its id, so that the client can match the error to its request. This is off the hot path.
+/// Reads a refused frame again to find its id, so that the client can match the error to its request.
+/// This is off the hot path.
 fn find_id(text: &str) -> Option<u64> {
     let mut id = None;
     let mut reader = Reader::new(text);
-    // The same error ends this reading too; an id before it was found by then.
+    // This pass can fail too, but any id before the error has been found by then.
     let _ = reader.object("frame", |reader, key| {
         if key == "id" && id.is_none() {
             id = Some(reader.u64("id")?);

@@ -16,7 +16,7 @@ fn send_of(cid: &str, text: &str) -> String {
 }
 
 #[test]
-fn a_text_of_exactly_the_limit_passes_and_one_byte_more_is_refused() {
+fn text_at_the_limit_passes_and_longer_text_is_refused() {
     assert!(parse(send_of("c", &"x".repeat(TEXT_BYTES_MAX)).as_bytes()).is_ok());
     let error = parse(send_of("c", &"x".repeat(TEXT_BYTES_MAX + 1)).as_bytes()).unwrap_err();
     assert_eq!((error.id, error.code), (Some(7), ErrorCode::TooLarge));
@@ -89,7 +89,7 @@ fn typing_without_on_means_on() {
 }
 
 #[test]
-fn the_id_is_found_behind_the_fault() {
+fn id_is_found_after_an_invalid_field() {
     let error = parse(br#"{"send":{"session":5},"id":31}"#).unwrap_err();
     assert_eq!(error.id, Some(31));
     assert_eq!(

@@ -47,7 +47,7 @@ pub struct SessionHead {
 #[derive(Deserialize)]
 pub(super) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
-/// As `text_id`, for an id that may be left out.
+/// Like `text_id`, for an optional id.
 pub(super) mod text_id_option {
     use super::*;
 

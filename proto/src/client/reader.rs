@@ -48,8 +48,8 @@ impl<'a> Reader<'a> {
         Reader { text, at: 0, depth: 0 }
     }
 
-    /// Reads an object. `on_field` reads the value of a key that it knows, and returns false for others. Unknown fields are skipped, so that newer
-    /// clients can send more.
+    /// Reads an object. `on_field` reads the value of a key that it knows, and returns false for others.
+    /// Unknown fields are skipped, so that newer clients can send more.
     pub fn object(
         &mut self,
         field: &str,
@@ -168,7 +168,7 @@ impl<'a> Reader<'a> {
         hit
     }
 
-    /// A value of another type is the client's mistake in this field. Anything that starts no JSON value makes the frame malformed.
+    /// A value of the wrong type is a `bad_request` for this field. Text that is not a JSON value is `malformed`.
     fn unexpected(&mut self, field: &str, what: &str) -> Fault {
         match self.here() {
             Some(b'{' | b'[' | b'"' | b't' | b'f' | b'n' | b'-' | b'0'..=b'9') => Fault::wanted(field, what),

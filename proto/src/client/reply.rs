@@ -139,7 +139,7 @@ pub struct Pong {
 pub struct ErrorInfo<'a> {
     /// One of the closed list of codes.
     pub code: ErrorCode,
-    /// A text for the developer of the client. Do not show it to people, and do not parse it.
+    /// A message for the developer of the client. Do not show it to people, and do not parse it.
     #[serde(borrow)]
     pub message: Cow<'a, str>,
     /// When to try again, in milliseconds.
@@ -151,7 +151,7 @@ pub struct ErrorInfo<'a> {
 }
 
 impl<'a> ErrorInfo<'a> {
-    /// An error without a time for a retry.
+    /// An error without a retry delay.
     pub fn new(code: ErrorCode, message: impl Into<Cow<'a, str>>) -> Self {
         ErrorInfo { code, message: message.into(), retry_after_ms: None, expected_n: None }
     }
@@ -178,7 +178,7 @@ pub struct TypingNotice {
     /// The session.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// Who types.
+    /// Who is typing.
     pub from: Party,
     /// False when they stopped.
     pub on: bool,
@@ -263,7 +263,7 @@ pub struct Waiting {
     pub session: SessionId,
     /// The number of the conversation within the session, counted from 1.
     pub conversation: u64,
-    /// The team that it waits for; left out: any team.
+    /// The team that it waits for. Omitted if any team can take it.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "text_id_option")]
     pub team: Option<TeamId>,
     /// Higher is served first.
@@ -278,12 +278,12 @@ pub struct Place {
     /// The session that waits.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// 1 is the next of its team. 0: an agent has the offer.
+    /// The position in the team's queue, from 1. 0 means that the conversation is offered to an agent.
     pub position: u64,
-    /// The expected wait, in milliseconds; left out if it is not known.
+    /// The expected wait, in milliseconds. Omitted if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_ms: Option<u64>,
-    /// When the site opens, in milliseconds since 1970; 0: unknown. Left out while it is open.
+    /// When the site opens, in milliseconds since 1970, or 0 if unknown. Omitted while it is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub opens: Option<u64>,
 }
@@ -294,11 +294,11 @@ pub struct Triggers {
     /// The session.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// The page reports the first trigger whose conditions all hold. The list replaces that of the page before.
+    /// The page reports the first trigger whose conditions all hold. The list replaces that of the previous page.
     pub triggers: Vec<TriggerWaits>,
 }
 
-/// The conditions of a trigger that only the page can check. A trigger without any speaks at once.
+/// The conditions of a trigger that only the page can check. A trigger without any fires immediately.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TriggerWaits {
     /// The trigger's name.
@@ -320,7 +320,7 @@ fn is_false(flag: &bool) -> bool {
 
 /// `Reply::Ok` on the wire. Fields that a newer node may add are ignored.
 #[derive(Serialize, Deserialize)]
-struct Nothing {}
+struct EmptyBody {}
 
 impl Serialize for ServerFrame<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -333,7 +333,7 @@ impl Serialize for ServerFrame<'_> {
             Reply::Ack(body) => map.serialize_entry("ack", body)?,
             Reply::History(body) => map.serialize_entry("history", body)?,
             Reply::Cursor(body) => map.serialize_entry("cursor", body)?,
-            Reply::Ok => map.serialize_entry("ok", &Nothing {})?,
+            Reply::Ok => map.serialize_entry("ok", &EmptyBody {})?,
             Reply::Pong(body) => map.serialize_entry("pong", body)?,
             Reply::Error(body) => map.serialize_entry("error", body)?,
             Reply::Event(body) => map.serialize_entry("event", body)?,
@@ -377,7 +377,7 @@ impl<'de> Visitor<'de> for FrameVisitor {
                 "ack" => Reply::Ack(map.next_value()?),
                 "history" => Reply::History(map.next_value()?),
                 "cursor" => Reply::Cursor(map.next_value()?),
-                "ok" => map.next_value::<Nothing>().map(|_| Reply::Ok)?,
+                "ok" => map.next_value::<EmptyBody>().map(|_| Reply::Ok)?,
                 "pong" => Reply::Pong(map.next_value()?),
                 "error" => Reply::Error(map.next_value()?),
                 "event" => Reply::Event(map.next_value()?),

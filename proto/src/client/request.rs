@@ -15,7 +15,7 @@ use crate::model::desk::{Channel, SeatState};
 /// One frame from a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientFrame<'a> {
-    /// The client's number for this request, usually counted up. The answer has the same id.
+    /// The client's number for this request, usually a counter. The answer has the same id.
     pub id: u64,
     /// The request itself.
     pub verb: Verb<'a>,
@@ -24,15 +24,15 @@ pub struct ClientFrame<'a> {
 /// The verbs of protocol v1.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verb<'a> {
-    /// Authenticates the socket. It must be the first frame, and only that.
+    /// Authenticates the socket. It must be the first frame, and can be sent only once.
     Hello(Hello<'a>),
-    /// Writes a message, or does another act that the session's history keeps; answered by `ack`.
+    /// Sends a message, or another act that is stored in the session's history; answered by `ack`.
     Send(Send<'a>),
     /// Reads a page of events; answered by `history`.
     History(History),
     /// Sets how far the client has received and read a session; answered by `cursor`.
     Cursor(Cursor),
-    /// Reports that the person types or has stopped; answered by `ok`.
+    /// Reports that the person started or stopped typing; answered by `ok`.
     Typing(Typing<'a>),
     /// Closes the open conversation; answered by `ok`.
     Close(Close<'a>),
@@ -46,7 +46,7 @@ pub enum Verb<'a> {
     Take(Take),
     /// An agent sets whether they take conversations; answered by `ok`.
     Seat(SeatSaid),
-    /// An agent asks who waits in the queue; answered by `queue`.
+    /// An agent lists the queued conversations; answered by `queue`.
     Queue(QueueAsk),
     /// The agent who has a conversation transfers it to an agent, a team or the queue; answered by `ok`.
     Transfer(Transfer),
@@ -77,9 +77,10 @@ pub const VERBS: [&str; 20] = [
 pub struct Hello<'a> {
     /// From `POST /v1/sites/{site}/visitors` or `POST /v1/agents/login`.
     pub token: Cow<'a, str>,
-    /// The name of the client's store of unsent messages. Together with a send's number or `cid` it identifies the send.
+    /// The name of the client's store of unsent messages.
+    /// Together with a send's number or `cid` it identifies the send.
     pub device: Cow<'a, str>,
-    /// The sessions of which the client already has events.
+    /// The sessions for which the client already has events.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub resume: Vec<SessionSeq>,
 }
@@ -91,7 +92,7 @@ pub struct Send<'a> {
     pub session: SessionId,
     /// The client's own id of this send: 1 to 64 bytes, no control characters.
     pub cid: Cow<'a, str>,
-    /// On the wire, the field's name says what it is: `text`, or the name of an act.
+    /// On the wire, the field name identifies the kind: `text`, or the name of an act.
     pub content: Content<'a>,
     /// The device's count of its sends into this session, from 1.
     pub n: Option<u64>,
@@ -130,7 +131,7 @@ pub enum HistoryFrom {
     Latest,
 }
 
-/// See [`Verb::Cursor`]. A field that is left out does not change; cursors never go back.
+/// See [`Verb::Cursor`]. An omitted field does not change, and cursors never move backward.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Cursor {
     /// The session.
@@ -163,8 +164,8 @@ pub struct Close<'a> {
     /// The session whose open conversation is closed.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// The last event that the client has. A conversation that began later stays open, even if this request is late or repeated. The default is the
-    /// last event that this socket was sent.
+    /// The last event that the client has. A conversation that began later stays open, even if this request is late or
+    /// repeated. The default is the last event that this socket was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<u64>,
     /// The reason, for agents: up to 256 bytes, no control characters.
@@ -198,7 +199,8 @@ pub struct Watch {
     pub session: SessionId,
     /// False stops watching. The default on the wire is true.
     pub on: bool,
-    /// The client has every event up to this one. Without it, the client gets the open conversation from its first event.
+    /// The client has every event up to this one.
+    /// Without it, the client gets the open conversation from its first event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
 }
@@ -217,7 +219,8 @@ pub struct Offer {
     /// The session of the offer.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// The number of the offer, from the push `seat`. An answer to another offer changes nothing, however late it comes.
+    /// The number of the offer, from the push `seat`.
+    /// An answer to another offer changes nothing, however late it comes.
     pub offer: u64,
 }
 
@@ -253,19 +256,19 @@ pub struct Transfer {
     pub session: SessionId,
     /// The new owner.
     pub to: TransferTo,
-    /// The last event that the client has. If the conversation was reassigned after it, the transfer is refused. The default is the last event that
-    /// this socket was sent.
+    /// The last event that the client has. If the conversation was reassigned after it, the transfer is refused.
+    /// The default is the last event that this socket was sent.
     pub seen: Option<u64>,
 }
 
 /// The target of a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransferTo {
-    /// To this agent, who must be online and have room.
+    /// To this agent, who must be online and have free capacity.
     Agent(AgentId),
-    /// To any agent of the team who has room.
+    /// To any agent of the team who has free capacity.
     Team(TeamId),
-    /// To any agent who has room, as when the conversation began.
+    /// To any agent who has free capacity, as when the conversation began.
     Queue,
 }
 
@@ -301,7 +304,7 @@ pub struct About<'a> {
     pub channel: Channel,
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref)] // the form that serde asks for
+#[allow(clippy::trivially_copy_pass_by_ref)] // serde requires this signature
 fn is_web(channel: &Channel) -> bool {
     *channel == Channel::WEB
 }
@@ -312,7 +315,8 @@ pub struct Visit<'a> {
     /// The session.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// The pages of this visit, oldest first; the last is the current one. If there are too many, the oldest are left out.
+    /// The pages of this visit, oldest first; the last is the current one.
+    /// If there are too many, the oldest are left out.
     pub trail: Vec<PageSeen<'a>>,
     /// The page from which the visitor came to the site.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -55,7 +55,7 @@ fn act() -> impl Strategy<Value = Act> {
 }
 
 /// Acts that clients receive but never send.
-fn told_act() -> impl Strategy<Value = Act> {
+fn server_only_act() -> impl Strategy<Value = Act> {
     let short = || "[ -~]{1,32}";
     prop_oneof![
         (any::<bool>(), short(), proptest::option::of(short())).prop_map(|(visitor, name, value)| {
@@ -66,7 +66,7 @@ fn told_act() -> impl Strategy<Value = Act> {
     ]
 }
 
-fn first() -> impl Strategy<Value = Act> {
+fn proactive_act() -> impl Strategy<Value = Act> {
     let prompt = (name(), proptest::option::of(name()), text()).prop_map(|(trigger, name, text)| Act::Prompt {
         trigger: trigger.into_owned(),
         name: name.map(Cow::into_owned),
@@ -81,9 +81,9 @@ fn first() -> impl Strategy<Value = Act> {
 fn attachment() -> impl Strategy<Value = Attachment<'static>> {
     let size = proptest::option::of(any::<(u32, u32)>());
     (any::<u128>(), text(), name(), any::<u64>(), size, proptest::option::of(name())).prop_map(
-        |(id, called, media, bytes, size, thumbnail)| Attachment {
+        |(id, file_name, media, bytes, size, thumbnail)| Attachment {
             id: AttachmentId(id),
-            name: called,
+            name: file_name,
             media: media.clone(),
             bytes,
             width: size.map(|(width, _)| width),
@@ -129,7 +129,7 @@ fn event() -> impl Strategy<Value = Event<'static>> {
                 reply_to,
                 cid
             }),
-        (party(), prop_oneof![act(), told_act(), first()], proptest::option::of(name()))
+        (party(), prop_oneof![act(), server_only_act(), proactive_act()], proptest::option::of(name()))
             .prop_map(|(from, act, cid)| EventKind::Act { from, act, cid }),
         Just(EventKind::Hidden),
         Just(EventKind::Gone),
@@ -301,18 +301,18 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_parse_panic(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+    fn parse_never_panics_on_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
         let _ = parse(&bytes);
     }
 
     #[test]
-    fn what_serde_calls_json_is_not_malformed_and_the_rest_is_refused(text in "[\\[\\]{}\",:0-9eE.+\\-truefalsn\\\\ ]{0,30}") {
+    fn parser_agrees_with_serde_on_json_syntax(text in "[\\[\\]{}\",:0-9eE.+\\-truefalsn\\\\ ]{0,30}") {
         let wrapped = format!("{{\"id\":1,\"ping\":{{\"x\":{text}}}}}");
-        let told = parse(wrapped.as_bytes());
+        let parsed = parse(wrapped.as_bytes());
         if serde_json::from_str::<serde::de::IgnoredAny>(&wrapped).is_ok() {
-            prop_assert!(!matches!(told, Err(error) if error.code == ErrorCode::Malformed));
+            prop_assert!(!matches!(parsed, Err(error) if error.code == ErrorCode::Malformed));
         } else {
-            prop_assert!(told.is_err());
+            prop_assert!(parsed.is_err());
         }
     }
 }

@@ -4,8 +4,8 @@
 const ONES: u64 = 0x0101_0101_0101_0101;
 const HIGH: u64 = 0x8080_8080_8080_8080;
 
-/// The index of the first quote, backslash or control byte at or after `from`; the length if there is none. Both reading and writing of strings use
-/// it.
+/// Returns the index of the first quote, backslash or control byte at or after `from`, or the length if there is none.
+/// Both the string reader and the string writer use it.
 pub(super) fn next_special(bytes: &[u8], from: usize) -> usize {
     let mut at = from;
     while let Some(chunk) = bytes.get(at..at + 8) {
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_byte_is_judged_alike_at_every_offset() {
+    fn every_byte_is_classified_the_same_at_every_offset() {
         for byte in 0..=255u8 {
             for offset in 0..20 {
                 let mut bytes = vec![b'x'; 20];

@@ -41,15 +41,16 @@ impl std::fmt::Debug for SecretBytes {
     }
 }
 
-/// One Raft entry of a data shard: all commands that arrived while the entries before it were under way.
+/// One Raft entry of a data shard: all commands that arrived while the previous entries were in flight.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Batch {
-    /// The leader's clock when it proposed the batch, in milliseconds since 1970. Apply never lets time go back.
+    /// The leader's clock when it proposed the batch, in milliseconds since 1970.
+    /// Applying it never moves time backward.
     pub now_ms: u64,
     pub commands: Vec<Command>,
 }
 
-/// Who speaks or acts in a session.
+/// The author of a message or an act in a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Party {
     Visitor,
@@ -59,13 +60,16 @@ pub enum Party {
     Bot(BotId),
 }
 
-/// What a data shard's replicas apply. A command that names a session is proposed only to the shard of that session.
+/// A command that a data shard's replicas apply.
+/// A command that names a session is proposed only to the shard of that session.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Command {
     /// Creates the session of a new visitor. Idempotent for the same token hash.
     OpenSession { session: SessionId, site: SiteId, visitor: VisitorId, token: TokenHash },
-    /// Sends a message. `n` counts the device's sends in this session from 1; with 0 the send has no number, and `cid` tells a repetition.
-    /// `reply_to`: the seq of the message that this one answers. `attachments`: finished uploads of the sender that no message has named yet.
+    /// Sends a message. `n` counts the device's sends in this session from 1; with 0 the send has no number, and `cid`
+    /// identifies a retry.
+    /// `reply_to`: the seq of the message that this one replies to.
+    /// `attachments`: finished uploads of the sender that are not attached to a message yet.
     Send {
         session: SessionId,
         from: Party,
@@ -76,7 +80,7 @@ pub enum Command {
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
     },
-    /// Sets how far a party has received and read the session. A cursor never goes back.
+    /// Sets how far a party has received and read the session. A cursor never moves backward.
     Cursor { session: SessionId, party: Party, received: u64, read: u64 },
     /// Closes the open conversation. Idempotent.
     Close { session: SessionId, by: Party },
@@ -88,43 +92,48 @@ pub enum Command {
     Inbox { from: ShardId, seq: u64, message: Mail },
     /// The target has applied every mail up to `upto`: this shard deletes them from its outbox.
     OutboxAcked { to: ShardId, upto: u64 },
-    /// Puts a version in force for this shard. It never goes back to an older one.
+    /// Activates a format version for this shard. The version never decreases.
     SetShardVersion { version: u16 },
     /// An operator assigns the open conversation to this agent of the same site, whoever had it before. Idempotent.
     Reassign { session: SessionId, agent: AgentId },
-    /// As `Close`, but only for the conversation that is open after event `seen`: a late or repeated command never closes a newer one.
+    /// Like `Close`, but only for the conversation that is open after event `seen`: a late or repeated command never
+    /// closes a newer one.
     /// `reason`: the agent's reason for closing; may be empty.
     CloseSeen { session: SessionId, by: Party, seen: u64, reason: String },
-    /// As `Reassign`, but refused if the conversation has changed after event `seen`.
+    /// Like `Reassign`, but refused if the conversation has changed after event `seen`.
     ReassignSeen { session: SessionId, agent: AgentId, seen: u64 },
-    /// Sets the rules of a team. `None` removes the team: then everybody serves its waiting conversations, and routes to it are skipped.
+    /// Sets the rules of a team.
+    /// `None` removes the team: then all agents serve its waiting conversations, and routes to it are skipped.
     PutTeam { site: SiteId, team: TeamId, rules: Option<TeamRules> },
     /// Sets the rules of an agent's seat.
     PutSeat { site: SiteId, agent: AgentId, rules: SeatRules },
     /// Sets the rules of the site.
     PutSite { site: SiteId, rules: SiteRules },
-    /// The agent accepts the offer with this number. Each new offer of the same conversation has a new number. Idempotent.
+    /// The agent accepts the offer with this number. Each new offer of the same conversation has a new number.
+    /// Idempotent.
     Accept { site: SiteId, agent: AgentId, session: SessionId, offer: u64 },
     /// The agent declines an offer. Idempotent.
     Decline { site: SiteId, agent: AgentId, session: SessionId, offer: u64 },
     /// The agent takes a waiting conversation from the queue. Idempotent.
     Take { site: SiteId, agent: AgentId, session: SessionId, conversation: u64 },
-    /// Sets the state that the agent chose, such as busy or away. Whether the agent has a socket comes with `AgentPresence`.
+    /// Sets the state that the agent chose, such as busy or away.
+    /// Whether the agent has a socket comes with `AgentPresence`.
     AgentState { agent: AgentId, state: SeatState },
-    /// Does everything that is due by the time of the log. The leader proposes it when a timer has run out.
+    /// Processes every timer that is due at the batch's time. The leader proposes it when a timer expires.
     Tick,
-    /// Replaces what is known of the visitor. Routes use it, and agents see it.
+    /// Replaces the information about the visitor. Routes use it, and agents see it.
     About { session: SessionId, about: About },
-    /// Returns the open conversation to the queue, for `team` or, without one, for the team that it had before. Refused if the conversation has
-    /// changed after event `seen`.
+    /// Returns the open conversation to the queue, for `team` or, without one, for the team that it had before.
+    /// Refused if the conversation has changed after event `seen`.
     Release { session: SessionId, by: Party, seen: u64, team: Option<TeamId> },
-    /// The agent transfers their conversation to another agent of the site who has room for it. Idempotent.
-    /// `part`: the session's count of transfers when the agent looked at it.
+    /// The agent transfers their conversation to another agent of the site who has free capacity. Idempotent.
+    /// `part`: the session's count of transfers that the agent last saw.
     Hand { site: SiteId, agent: AgentId, session: SessionId, conversation: u64, part: u64, to: AgentId },
-    /// As `Send`, for acts that are not messages. Acts and messages share the device's count. `site`: the site of the agent who acts.
+    /// Like `Send`, for acts that are not messages. Acts and messages share the device's count.
+    /// `site`: the site of the agent who acts.
     Act { session: SessionId, site: Option<SiteId>, from: Party, device: Text, n: u64, cid: Text, act: Act },
-    /// Whether the site is open now, by the leader's calendar. `None`: open. Otherwise the time of its next opening in milliseconds since 1970; 0:
-    /// unknown.
+    /// Sets whether the site is open, by the leader's calendar. `closed` is `None` while it is open.
+    /// Otherwise it is the next opening time in milliseconds since 1970, or 0 if that is unknown.
     Hours { site: SiteId, closed: Option<u64> },
     /// The agent has dealt with a mention. Idempotent.
     Dismiss { agent: AgentId, session: SessionId, seq: u64 },
@@ -132,23 +141,27 @@ pub enum Command {
     Webhook { webhook: WebhookId, change: WebhookChange },
     /// Stores one of the site's resources; `None` deletes it. Idempotent.
     PutResource { site: SiteId, kind: ItemKind, name: String, text: Option<String> },
-    /// Blocks the visitor until then, in milliseconds since 1970: everything that they send is refused. `None` unblocks them. Idempotent.
+    /// Blocks the visitor until `until_ms`, in milliseconds since 1970: everything that they send is refused.
+    /// `None` unblocks them. Idempotent.
     Block { session: SessionId, until_ms: Option<u64> },
-    /// Records a send that a blocklist or a message filter rejected. The send uses up its number, and every repetition gets the same refusal.
+    /// Records a send that a blocklist or a message filter rejected.
+    /// The send uses up its number, and every retry gets the same refusal.
     Bar { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
-    /// Erases the contents of all events up to `upto`; their seqs stay. `forget`: also erases all that is known of the visitor. Refused while a
-    /// conversation is open. Idempotent.
+    /// Erases the contents of all events up to `upto`; their seqs stay.
+    /// `forget`: also erases all data about the visitor. Refused while a conversation is open. Idempotent.
     Erase { session: SessionId, upto: u64, forget: bool },
-    /// As `OpenSession`, for a visitor who proved who they are. A proof opens the session once; a repetition is accepted for a moment, or with the
-    /// same token. `until_ms`: when the proof expires, in milliseconds since 1970.
+    /// Like `OpenSession`, for a visitor whose identity is verified.
+    /// A proof opens the session once; a retry is accepted for a short time, or with the same token.
+    /// `until_ms`: when the proof expires, in milliseconds since 1970.
     Identify { session: SessionId, site: SiteId, visitor: VisitorId, token: TokenHash, proof: TokenHash, until_ms: u64 },
     /// Revokes the visitor's token. Idempotent.
     Logout { session: SessionId, token: TokenHash },
-    /// The visitor with this token has proved who they are: moves them from this session to their own session `into`.
+    /// Moves the visitor with this token, whose identity was verified, from this session to their own session `into`.
     Merge { session: SessionId, token: TokenHash, into: SessionId },
-    /// Appends an act to the site's audit chain; site 0 is the chain of the operators. For a while, the act's number makes this idempotent.
+    /// Appends an act to the site's audit chain; site 0 is the chain of the operators.
+    /// For a while, the act's number makes this idempotent.
     Audit { site: SiteId, act: Box<AuditAct> },
-    /// Stores one piece of an uploaded file. The first piece that arrives begins the upload. Idempotent.
+    /// Stores one chunk of an uploaded file. The first chunk that arrives begins the upload. Idempotent.
     AttachmentChunk {
         session: SessionId,
         attachment: AttachmentId,
@@ -157,16 +170,17 @@ pub enum Command {
         number: u32,
         bytes: SecretBytes,
     },
-    /// The upload is complete: from now on a message can name the attachment. `source` is the hash of the uploaded bytes, `sha256` that of the stored
-    /// ones. Idempotent.
+    /// The upload is complete: from now on the file can be attached to a message.
+    /// `source` is the hash of the uploaded bytes, `sha256` that of the stored ones. Idempotent.
     AttachmentDone { session: SessionId, by: Party, attachment: Attachment, source: TokenHash, sha256: TokenHash },
-    /// A trigger writes to the visitor, unless it may not repeat itself yet or somebody is talking with the visitor. Idempotent: see `Again`.
+    /// Sends a trigger's message, unless it may not be repeated yet or somebody is talking with the visitor.
+    /// Idempotent: see `Again`.
     Prompt { session: SessionId, site: SiteId, prompt: Box<Prompt> },
     /// Records what happened to a session's old events in the archive.
     Archive { session: SessionId, change: Box<ArchiveChange> },
-    /// Changes the e-mails that wait in a shard.
+    /// Changes a shard's pending e-mails.
     Email { change: EmailChange },
-    /// As `PutSite`, but only if the current rules have the hash `before`: see `chat::rules_hash`.
+    /// Like `PutSite`, but only if the current rules have the hash `before`: see `chat::rules_hash`.
     ChangeSite { site: SiteId, rules: Box<SiteRules>, before: u64 },
     /// Revokes every token of the visitor, which logs them out on all open pages. Idempotent.
     EndVisitorLogins { session: SessionId },
@@ -183,19 +197,20 @@ pub enum Command {
         attachments: Vec<AttachmentId>,
         bots: Box<[Candidate]>,
     },
-    /// Answers the visitor's messages up to `question_seq` of the answer's record. Refused unless this bot has the conversation. Idempotent.
+    /// Answers the visitor's messages up to `question_seq` of the answer's record.
+    /// Refused unless this bot has the conversation. Idempotent.
     BotAnswer { session: SessionId, bot: BotId, answer: Box<BotAnswer> },
     /// Moves a conversation from its bot to the queue, if it began at event `seen` or before. Idempotent.
     Handoff { session: SessionId, seen: u64, reason: HandoffReason },
-    /// Several `PutResource`s. The first refusal ends them. Idempotent.
+    /// Several `PutResource`s. Processing stops at the first refusal. Idempotent.
     PutResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<String>)> },
-    /// Adds to today's token count of an LLM connector. A repetition counts twice, which errs on the side of the budget.
+    /// Adds to today's token count of an LLM connector. A retry counts twice, which errs on the side of the budget.
     CountTokens { site: SiteId, connector: String, tokens: u64 },
     /// Sets or removes a site's SLA in the shard that this command is proposed to. Idempotent.
     SetSla { site: SiteId, schedule: Option<Box<SlaSchedule>> },
     /// Marks that the visitor left while waiting in the queue, or that they are back. Idempotent.
     VisitorLeft { session: SessionId, has_left: bool },
-    /// As `Act` with an `Act::Note`, for a note with files.
+    /// Like `Act` with an `Act::Note`, for a note with files.
     NoteWithFiles {
         session: SessionId,
         site: SiteId,
@@ -212,7 +227,7 @@ pub enum Command {
     Channel { session: SessionId, site: SiteId, account: String, change: Box<ChannelChange> },
     /// Records a visitor's step in the site's experiments.
     Experiment { session: SessionId, step: Box<ExperimentStep> },
-    /// As `Send`, for an end-to-end encrypted message or note. `site`: the sender's site.
+    /// Like `Send`, for an end-to-end encrypted message or note. `site`: the sender's site.
     SendEncrypted {
         session: SessionId,
         site: SiteId,
@@ -222,7 +237,7 @@ pub enum Command {
         cid: Text,
         content: Box<EncryptedContent>,
     },
-    /// As `Bar`, for plain text where encryption is required. The text stays out of the log.
+    /// Like `Bar`, for plain text where encryption is required. The text stays out of the log.
     BarPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
@@ -238,8 +253,9 @@ pub enum Mail {
     Done { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
     /// Agent to desk: the agent's state has changed.
     AgentState { site: SiteId, agent: AgentId, state: SeatState },
-    /// Desk to session: assign this agent, if the conversation is still in that part. `part` grows each time that the conversation goes to
-    /// another agent or back to the desk. `turn` counts the desk's assignments. `team`: the team whose queue the conversation was in.
+    /// Desk to session: assign this agent, if the conversation is still in that part.
+    /// `part` grows each time that the conversation goes to another agent or back to the desk.
+    /// `turn` counts the desk's assignments. `team`: the team whose queue the conversation was in.
     Assign { session: SessionId, conversation: u64, part: u64, agent: AgentId, turn: u64, team: TeamId },
     /// Session to agent: the conversation is now yours.
     Assigned { agent: AgentId, session: SessionId, conversation: u64 },
@@ -247,7 +263,7 @@ pub enum Mail {
     Unassigned { agent: AgentId, session: SessionId, conversation: u64 },
     /// Session to desk: the conversation now belongs to this agent, wherever it was before.
     Reassigned { site: SiteId, session: SessionId, conversation: u64, part: u64, agent: AgentId },
-    /// Desk to agent: an offer that the agent may accept until then, in milliseconds since 1970.
+    /// Desk to agent: an offer that the agent may accept until `until_ms`, in milliseconds since 1970.
     Offered { agent: AgentId, session: SessionId, offer: u64, until_ms: u64 },
     /// Desk to agent: the offer is withdrawn. `missed`: the agent did not answer in time, and is now away.
     Withdrawn { agent: AgentId, session: SessionId, offer: u64, missed: bool },
@@ -259,7 +275,8 @@ pub enum Mail {
     Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, ask: Box<Ask> },
     /// Desk to session: the conversation moves from agent `from` to `agent`, if it is still in that part.
     Handed { session: SessionId, conversation: u64, part: u64, from: AgentId, agent: AgentId, turn: u64 },
-    /// Desk to agent: the agent has been offline for so long that the site's rules return their conversations to the queue.
+    /// Desk to agent: the agent has been offline for so long that the site's rules return their conversations to the
+    /// queue.
     Absent { agent: AgentId },
     /// Agent to session: the agent is absent; the conversation returns to the queue.
     Release { session: SessionId, conversation: u64, agent: AgentId },
@@ -267,9 +284,11 @@ pub enum Mail {
     Mentioned { agent: AgentId, site: SiteId, session: SessionId, seq: u64 },
     /// Session to desk: a trigger has written to the visitor, or the visitor has answered it.
     Prompted { site: SiteId, trigger: String, answered: bool },
-    /// A visitor's anonymous session to their own one, after they proved who they are. `from` holds events up to `upto`.
+    /// Anonymous session to the visitor's own session, after their identity was verified.
+    /// `from` holds events up to `upto`.
     Merged { session: SessionId, from: SessionId, site: SiteId, upto: u64, carried: Box<Carried> },
-    /// Agent to session: the agent may have no conversations any more. The conversation returns to the queue, with a note that says why.
+    /// Agent to session: the agent may no longer have conversations.
+    /// The conversation returns to the queue, with a note that says why.
     Barred { session: SessionId, conversation: u64, agent: AgentId },
     /// Session to desk: a bot could not answer this question, and an agent replied before `closed_seq`. Version 4.
     Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
@@ -279,7 +298,7 @@ pub enum Mail {
     Encrypted { session: SessionId, from: SessionId },
 }
 
-/// What a session hands over to the one it is merged into.
+/// The data that a session passes to the one that it is merged into.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Carried {
     /// Names and values of the visitor's attributes.
@@ -289,7 +308,7 @@ pub struct Carried {
     pub agent: Option<AgentId>,
     /// A conversation was open.
     pub is_open: bool,
-    /// Everything that the visitor sends is refused until then, in milliseconds since 1970.
+    /// Everything that the visitor sends is refused until this time, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
     /// The visitor has unsubscribed from e-mails.
     pub unsubscribed: bool,
@@ -298,7 +317,7 @@ pub struct Carried {
 crate::frozen!(Batch = 1, Event = 2, Mail = 4,);
 
 impl Command {
-    /// The version that introduced this command. It may be logged once that version is in force for the shard.
+    /// The version that introduced this command. It may be logged once that version is active for the shard.
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
@@ -324,7 +343,7 @@ impl Command {
         }
     }
 
-    /// The session, agent or site whose shard must apply this command; `None`: the command does not name one.
+    /// The session, agent or site whose shard must apply this command, or `None` if the command does not name one.
     pub fn target(&self) -> Option<Target> {
         match self {
             Command::OpenSession { session, .. }

@@ -1,4 +1,4 @@
-//! The events that commands become.
+//! The events that commands produce.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::{AgentId, BotId};
@@ -16,7 +16,7 @@ use bincode::{Decode, Encode};
 pub struct Event {
     /// Gapless from 1 within the session.
     pub seq: u64,
-    /// The leader's clock in milliseconds since 1970; never less than that of the event before.
+    /// The leader's clock in milliseconds since 1970; never less than that of the previous event.
     pub ts_ms: u64,
     pub body: EventBody,
 }
@@ -78,7 +78,7 @@ pub enum EventBody {
 }
 
 impl EventBody {
-    /// True for what only agents may see. Visitors learn that an event has this seq, but not its content.
+    /// Whether only agents may see this. Visitors learn that an event has this seq, but not its content.
     pub fn is_internal(&self) -> bool {
         match self {
             EventBody::Act { act, .. } => act.is_internal(),

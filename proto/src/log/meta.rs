@@ -42,18 +42,18 @@ pub enum NodeState {
     Removed,
 }
 
-/// What the meta group's replicas apply.
+/// A command that the meta group's replicas apply.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum MetaCommand {
     /// The first entry of a cluster.
     Bootstrap { cluster: u128, shards: u32, address: NodeAddress, admin_token: TokenHash, admin_password: String },
     /// Stores the hash of a single-use join token.
     CreateJoinToken { token: TokenHash, expires_ms: u64 },
-    /// Uses up the token and allots a node id. `request` makes a retry get the same id.
+    /// Consumes the token and assigns a node id. `request` makes a retry get the same id.
     Join { token: TokenHash, request: u128, address: NodeAddress },
     /// A node was restarted with other addresses.
     MoveNode { node: NodeId, address: NodeAddress },
-    /// Allots the id of a new replica of `shard` on `node`. Refused while the node has a live replica of that shard.
+    /// Assigns the id of a new replica of `shard` on `node`. Refused while the node has a live replica of that shard.
     AddReplica { shard: ShardId, node: NodeId },
     /// The replica becomes a voter of its shard's Raft group.
     SetVoter { replica: ReplicaId },
@@ -61,9 +61,10 @@ pub enum MetaCommand {
     RetireReplica { replica: ReplicaId },
     /// Creates a site. Idempotent by name.
     AddSite { name: String },
-    /// Adds an agent; `password` is an argon2id hash in PHC form. The same name again sets the password.
+    /// Adds an agent; `password` is an argon2id hash in PHC form. If the name exists, this sets the password.
     AddAgent { site: String, name: String, password: String },
-    /// Sets the state that the operator wants a node to have. Refused if its replicas would have no other node to go to.
+    /// Sets the state that the operator wants a node to have.
+    /// Refused if its replicas would have no other node to go to.
     SetNodeState { node: NodeId, state: NodeState },
     /// The meta leader has not reached the node for a long time, or reaches it again.
     SetNodeDead { node: NodeId, dead: bool },
@@ -73,16 +74,16 @@ pub enum MetaCommand {
     RetireExcess { replica: ReplicaId },
     /// Replaces this replica by a new one on node `to`.
     MoveReplica { replica: ReplicaId, to: NodeId },
-    /// Adds a certificate authority of the cluster (X.509 and PKCS#8, DER). The newest one signs, all are trusted. Refused while a change of
-    /// authority is under way.
+    /// Adds a certificate authority of the cluster (X.509 and PKCS#8, DER). The newest one signs, all are trusted.
+    /// Refused while a change of authority is in progress.
     AddAuthority { certificate: Vec<u8>, key: SecretBytes },
-    /// Ends the trust in all authorities but the newest. Refused while a member has a certificate of an older one.
+    /// Stops trusting all authorities except the newest. Refused while a member has a certificate of an older one.
     DropAuthorities,
     /// Records the newest authority that a node trusts, and the one that signed its certificate.
     SetNodeTrust { node: NodeId, trusts: u32, certified: u32 },
-    /// Records the versions that a node's build speaks.
+    /// Records the versions that a node's build supports.
     SetNodeVersions { node: NodeId, versions: Versions },
-    /// Puts a version in force for good. Refused while a member does not speak it.
+    /// Activates a format version permanently. Refused while a member does not support it.
     Finalize { version: u16 },
     /// Stores the hash of a token for the admin API. Refused while another token has that name.
     CreateApiToken { token: TokenHash, name: String, role: Role, expires_ms: Option<u64> },
@@ -98,7 +99,8 @@ pub enum MetaCommand {
     SetAgentRole { agent: AgentId, role: AgentRole },
     /// Creates a webhook of the site, or changes the one with that name. `secret` is only used for a new one.
     PutWebhook { site: SiteId, name: String, rules: WebhookRules, secret: SecretBytes },
-    /// Replaces the secret that signs deliveries. The old one also signs until then, in milliseconds since 1970.
+    /// Replaces the secret that signs deliveries.
+    /// The old one also signs until `before_until_ms`, in milliseconds since 1970.
     SetWebhookSecret { webhook: WebhookId, secret: SecretBytes, before_until_ms: u64 },
     /// Removes a webhook. Idempotent.
     RemoveWebhook { webhook: WebhookId },
@@ -108,7 +110,8 @@ pub enum MetaCommand {
     RevokeApiKey { site: SiteId, name: String },
     /// Changes a setting of a site.
     ConfigureSite { site: SiteId, change: SiteChange },
-    /// Adds an agent. Refused if the site has somebody with that name. With an empty password, the agent sets one through a link.
+    /// Adds an agent. Refused if the site has somebody with that name.
+    /// With an empty password, the agent sets one through a link.
     NewAgent { site: SiteId, name: String, password: String, role: AgentRole, by: ChangedBy },
     /// Changes an agent's account, if `by` still has the right to do so when this is applied.
     ChangeAccount { agent: AgentId, by: ChangedBy, change: AccountChange },
@@ -120,19 +123,23 @@ pub enum MetaCommand {
     SetFounderToken { token: TokenHash },
     /// Remembers sessions that were erased completely, so that a restored backup does not bring them back. Idempotent.
     NoteErased { sessions: Vec<SessionId> },
-    /// Creates or changes a connector. `settings` is JSON. Without `secret`, the stored one stays; an empty one deletes it. Idempotent.
+    /// Creates or changes a connector. `settings` is JSON.
+    /// Without `secret`, the stored one stays; an empty one deletes it. Idempotent.
     PutConnector { key: ConnectorKey, settings: String, secret: Option<SecretBytes> },
     /// Removes a connector and its secret. Idempotent.
     RemoveConnector { key: ConnectorKey },
-    /// Replaces the cluster's ACME state, which is JSON with private keys. Refused unless `revision` is one above the stored one. Idempotent.
+    /// Replaces the cluster's ACME state, which is JSON with private keys.
+    /// Refused unless `revision` is one above the stored one. Idempotent.
     PutAcme { revision: u64, state: SecretBytes },
-    /// Replaces a sign-in record and its secret, which may be empty. Refused unless the revision is one above the stored one. Idempotent.
+    /// Replaces a sign-in record and its secret, which may be empty.
+    /// Refused unless the revision is one above the stored one. Idempotent.
     PutSignIn { owner: SignInOwner, row: SignInRow, secret: SecretBytes },
     /// Stores a chunk of the WebAssembly module with this SHA-256. Idempotent.
     PutModuleChunk { module: TokenHash, number: u8, bytes: SecretBytes },
     /// Creates a plug-in or replaces its module. Refused unless the module's chunks add up to `bytes`. Idempotent.
     SetPluginModule { site: SiteId, name: String, module: TokenHash, bytes: u32 },
-    /// Applies all changes or none. Refused unless their settings have the `expected` revision. `request` is random, and identifies a retry.
+    /// Applies all changes or none. Refused unless their settings have the `expected` revision.
+    /// `request` is random, and identifies a retry.
     PutConfig { expected: u64, request: u128, change: ConfigChange },
     /// Changes a site's end-to-end encryption. Idempotent.
     ChangeKeyring { site: SiteId, change: Box<KeyringChange> },
@@ -162,10 +169,11 @@ pub enum AccountChange {
     Role(AgentRole),
     /// A suspended agent cannot log in and gets no conversations.
     Suspended(bool),
-    /// The account is removed for good. Histories keep the name, and a new agent may use it.
+    /// The account is removed permanently. Histories keep the name, and a new agent may use it.
     Removed,
     EndLogins,
-    /// SHA-256 of a link through which the agent sets a password, and when the link expires, in milliseconds since 1970.
+    /// SHA-256 of a link through which the agent sets a password, and when the link expires, in milliseconds since
+    /// 1970.
     Link {
         link: TokenHash,
         until_ms: u64,
@@ -173,7 +181,7 @@ pub enum AccountChange {
 }
 
 impl MetaCommand {
-    /// The version that introduced this command. It may be logged once that version is in force in the cluster.
+    /// The version that introduced this command. It may be logged once that version is active in the cluster.
     pub fn version(&self) -> u16 {
         match self {
             MetaCommand::NewAgent { .. } | MetaCommand::ChangeAccount { .. } | MetaCommand::UseLink { .. } => 2,
@@ -205,19 +213,20 @@ impl MetaCommand {
 /// A change of a site's settings.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum SiteChange {
-    /// Closed conversations are erased after this many days; 0: never.
+    /// Closed conversations are erased after this many days. 0 means never.
     Retention { days: u32 },
-    /// Sets whether visitors must prove who they are.
+    /// Sets whether visitors must verify their identity.
     Identity { mode: IdentityMode },
-    /// A key with which the site signs its visitors' identities; without a secret the key is revoked. A site has at most two.
+    /// A key with which the site signs its visitors' identities; without a secret the key is revoked.
+    /// A site has at most two.
     IdentityKey { name: String, secret: Option<SecretBytes> },
-    /// Closed conversations are moved to the archive after this many days; 0: never.
+    /// Closed conversations are moved to the archive after this many days. 0 means never.
     Archive { days: u32 },
     /// Sets whether and how the site sends e-mails.
     Email { rules: EmailRules },
-    /// Files are moved to the archive this many hours after a message has named them; `None`: never.
+    /// Files are moved to the archive this many hours after they were attached to a message. `None` means never.
     ArchiveFiles { hours: Option<u32> },
-    /// An agent's login expires after `idle_days` without use, and `age_days` after it was made; 0: never.
+    /// An agent's login expires after `idle_days` without use, and `age_days` after it was made. 0 means never.
     Logins { idle_days: u32, age_days: u32 },
     /// Sets the name that visitors see for an agent. Version 2.
     AgentName { agent: AgentId, name: Option<String> },
@@ -229,7 +238,7 @@ pub enum SiteChange {
     KeepLogins { keep: bool },
 }
 
-/// Whether visitors of a site must prove who they are.
+/// Whether visitors of a site must verify their identity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub enum IdentityMode {
     /// Visitors may stay anonymous.
@@ -269,7 +278,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The order of rights. The stored numbers follow the order in which the roles were introduced instead.
+    /// The rank by permissions. The stored numbers follow the order in which the roles were introduced instead.
     fn rank(self) -> u8 {
         match self {
             Role::Monitor => 0,
@@ -292,19 +301,20 @@ impl Ord for Role {
     }
 }
 
-/// The answer that a repeated write gets. The body is missing when it held a secret, because secrets are shown only once.
+/// The answer that a repeated write gets.
+/// The body is missing when it held a secret, because secrets are shown only once.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OnceAnswer {
     pub status: u16,
     pub body: Option<String>,
 }
 
-/// What is known of an idempotency key when a write begins.
+/// The state of an idempotency key when a write begins.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum OnceState {
-    /// The key is new: go on with the write.
+    /// The key is new: continue with the write.
     Go,
-    /// Another request with this key is under way.
+    /// Another request with this key is in progress.
     Held,
     /// The key was used for a different request.
     Other,

@@ -1,4 +1,4 @@
-//! What the Raft logs hold: commands, and the events that they become.
+//! The commands in the Raft logs, and the events that they produce.
 
 pub mod command;
 mod event;

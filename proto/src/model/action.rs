@@ -8,10 +8,10 @@ use crate::text::Text;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// What somebody did in a session.
+/// An action in a session other than a message.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Act {
-    /// An agent writes a note for other agents. Those who are mentioned are notified.
+    /// An agent writes a note for other agents. Mentioned agents are notified.
     Note { text: String, mentions: Vec<AgentId> },
     /// The author changes the text of the message at `seq`.
     Edit { seq: u64, text: String },
@@ -21,7 +21,8 @@ pub enum Act {
     React { seq: u64, emoji: String, on: bool },
     /// Adds a label to the session's conversation, or removes it.
     Label { label: String, on: bool },
-    /// The agent snoozes the open conversation until then, in milliseconds since 1970, or until the visitor writes.
+    /// The agent snoozes the open conversation until `until_ms`, in milliseconds since 1970, or until the visitor
+    /// writes.
     Snooze { conversation: u64, until_ms: u64 },
     /// An agent reopens the last conversation. Since version 3, 0 opens the first one of a visitor who never had any.
     Reopen { conversation: u64 },
@@ -29,11 +30,13 @@ pub enum Act {
     Rate { conversation: u64, score: u8, comment: String },
     /// Sets an attribute; `None` removes it.
     Attribute { whose: Whose, name: String, value: Option<String> },
-    /// Another session of the same visitor was merged into this one after they proved who they are. `upto`: its last seq.
+    /// Another session of the same visitor was merged into this one after their identity was verified.
+    /// `upto`: its last seq.
     Merge { session: SessionId, upto: u64 },
     /// A trigger of the site writes to the visitor, under `name` if it has one. No client sends this: see [`Prompt`].
     Prompt { trigger: String, name: Option<String>, text: String },
-    /// An agent of the site writes first. The visitor may answer until then, in milliseconds since 1970, and is then assigned to that agent.
+    /// An agent of the site writes first.
+    /// The visitor may answer until `until_ms`, in milliseconds since 1970, and is then assigned to that agent.
     Invite { text: String, until_ms: u64 },
     /// The visitor declines the invitation at `seq`.
     Decline { seq: u64 },
@@ -52,7 +55,7 @@ pub struct PrivateAct {
     pub attachments: Vec<Attachment>,
 }
 
-/// What a trigger writes to a visitor, and how often it may.
+/// A trigger's message to a visitor, and how often it may be sent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Prompt {
     /// The trigger's name within the site.
@@ -61,7 +64,7 @@ pub struct Prompt {
     pub name: Option<String>,
     pub text: String,
     pub again: Again,
-    /// The number of the visit, as the visitor's browser counts; 0: the browser does not count.
+    /// The number of the visit, as counted by the visitor's browser, or 0 if the browser does not count visits.
     pub visit: u64,
     /// The team that gets the conversation when the visitor answers, unless the visitor chose one.
     pub team: Option<TeamId>,
@@ -89,7 +92,7 @@ pub enum Whose {
 }
 
 impl Act {
-    /// True for what only agents may see. Visitors learn that an event has this seq, but not its content.
+    /// Whether only agents may see this. Visitors learn that an event has this seq, but not its content.
     pub fn is_internal(&self) -> bool {
         match self {
             Act::Note { .. } | Act::Label { .. } | Act::Snooze { .. } | Act::Attribute { .. } => true,

@@ -8,16 +8,18 @@ use bincode::{Decode, Encode};
 /// A change that the shard of the agent logs.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AgentChange {
-    /// Logs an agent in: creates the agent's row if there is none, and adds the token. `device`: the browser or app, shown in the list of logins.
+    /// Logs an agent in: creates the agent's row if there is none, and adds the token.
+    /// `device`: the browser or app, shown in the list of logins.
     LogIn { site: SiteId, name: String, token: TokenHash, device: String },
     /// Ends the login with that name; see [`login_name`]. Idempotent.
     LogOut { login: u64 },
     /// The login was used: updates when it was last seen.
     Seen { token: TokenHash },
-    /// Whether the agent is barred from having conversations, as suspended and removed agents and viewers are. Their open conversations return to the
-    /// queue. Idempotent.
+    /// Whether the agent is barred from having conversations, as suspended and removed agents and viewers are.
+    /// Their open conversations return to the queue. Idempotent.
     Barred { barred: bool },
-    /// The agent's last socket closed a moment ago. The agent keeps open conversations, but gets no new ones until a socket is back.
+    /// The agent's last socket closed a moment ago.
+    /// The agent keeps open conversations, but gets no new ones until a socket is back.
     Unreachable,
 }
 
@@ -32,7 +34,7 @@ pub struct Login {
     pub token: TokenHash,
     /// Milliseconds since 1970.
     pub made_ms: u64,
-    /// When it was last used, to the hour.
+    /// When it was last used, with a precision of one hour.
     pub seen_ms: u64,
     /// The browser or app that logged in; may be empty.
     pub device: String,

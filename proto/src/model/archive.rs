@@ -1,5 +1,5 @@
-//! What logs and rows say of events and files that were moved to the archive.
-//! Invariant: what is known here of a range or a file is enough to erase it without reading its object.
+//! References to events and files that were moved to the archive.
+//! Invariant: a reference is enough to erase a range or a file without reading its object.
 
 use crate::ids::{AttachmentId, SessionId};
 use crate::log::command::Event;
@@ -10,7 +10,7 @@ use bincode::{Decode, Encode};
 pub struct ArchivedObject {
     /// Its path below the root of the archive.
     pub name: String,
-    /// Of the object's bytes.
+    /// The hash of the object's bytes.
     pub sha256: [u8; 32],
     /// Size of the object.
     pub bytes: u32,
@@ -38,8 +38,8 @@ pub struct ArchivedRange {
     pub last: u64,
     /// `None`: the events were erased.
     pub object: Option<ArchivedObject>,
-    /// One number per event. The lowest bit says whether the event is a message that can be answered. The other bits hold the milliseconds since the
-    /// event before; for the first event, since 1970.
+    /// One number per event. The lowest bit says whether the event is a message that can be replied to.
+    /// The other bits hold the milliseconds since the previous event; for the first event, since 1970.
     pub marks: Vec<u64>,
     /// The files of the messages in this range: seq and file, ascending.
     pub files: Vec<(u64, AttachmentId)>,
@@ -57,8 +57,8 @@ pub struct ArchivedEvents {
 pub enum ArchiveChange {
     /// These objects are about to be written: from now on they may exist.
     Begin { objects: Vec<String> },
-    /// These objects hold all events that were not archived yet, and were read back successfully. The shard deletes its own copy. Refused if anything
-    /// has happened in the session after the last of these events.
+    /// These objects hold all events that were not archived yet, and were read back successfully.
+    /// The shard deletes its own copy. Refused if anything has happened in the session after the last of these events.
     Moved { ranges: Vec<ArchivedRange> },
     /// Erases the events up to `range.first - 1` of the range with the same end. `range` is what remains of it.
     Cut { range: ArchivedRange },
@@ -66,10 +66,10 @@ pub enum ArchiveChange {
     Dropped { object: String },
     /// The object was deleted from the archive. Idempotent.
     Deleted { object: String },
-    /// As `Begin`, for the bytes of a file that a message names.
+    /// Like `Begin`, for the bytes of a file that is attached to a message.
     BeginFile { file: AttachmentId, objects: Vec<String> },
-    /// These objects hold the file and, if it has one, its thumbnail, and were read back successfully. The shard deletes its own copy. Refused if the
-    /// file was erased or already moved.
+    /// These objects hold the file and, if it has one, its thumbnail, and were read back successfully.
+    /// The shard deletes its own copy. Refused if the file was erased or already moved.
     FileMoved { file: AttachmentId, objects: Vec<FileObject> },
 }
 

@@ -1,4 +1,4 @@
-//! What is known of an attachment, without its bytes.
+//! The metadata of an attachment.
 //! Invariant: from the first release on enums grow only at their end, and structs never change.
 
 use crate::ids::{AttachmentId, SiteId};
@@ -6,10 +6,11 @@ use crate::log::command::{Party, TokenHash};
 use crate::model::archive::FileObject;
 use bincode::{Decode, Encode};
 
-/// Size of the largest piece of a file, in bytes. Each piece is one command.
+/// Size of the largest chunk of a file, in bytes. Each chunk is one command.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
 
-/// The secret of one attachment. It signs URLs that work without a token. `Debug` hides it, so that it never shows up in logs.
+/// The secret of one attachment. It signs URLs that work without a token.
+/// `Debug` hides it, so that it never shows up in logs.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct UrlSecret(pub [u8; 16]);
 
@@ -27,42 +28,42 @@ pub enum Variant {
     Thumbnail,
 }
 
-/// A file that goes with a message, as everybody who gets the message sees it.
+/// A file that is attached to a message, as everybody who gets the message sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Attachment {
     pub id: AttachmentId,
     /// The name that the uploader gave it: no path, no control characters.
     pub name: String,
-    /// The media type, found from the bytes. It is that of an image only if the node has encoded the image anew.
+    /// The media type, detected from the content. It is an image type only if the node has re-encoded the image.
     pub media: String,
     pub bytes: u64,
-    /// In pixels; 0: the file is no image.
+    /// In pixels, or 0 if the file is not an image.
     pub width: u32,
     pub height: u32,
-    /// Bytes of the thumbnail; 0: there is none.
+    /// The size of the thumbnail in bytes, or 0 if there is none.
     pub thumbnail: u32,
     pub secret: UrlSecret,
 }
 
 impl Attachment {
-    /// True if browsers may show the file; they only save all others.
+    /// Whether browsers may display the file. All other files can only be downloaded.
     pub fn is_image(&self) -> bool {
         self.width > 0
     }
 }
 
-/// What the leader of a session knows of a finished attachment.
+/// The state of a finished attachment, as the session's leader reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AttachmentState {
     pub attachment: Attachment,
     pub site: SiteId,
     pub by: Party,
-    /// The message that names it; `None`: none does yet.
+    /// The seq of the message that it is attached to, or `None` if it was not sent yet.
     pub seq: Option<u64>,
     /// SHA-256 of the uploaded bytes.
     pub source: TokenHash,
     /// SHA-256 of the stored bytes.
     pub sha256: TokenHash,
-    /// The archive objects that hold its bytes, by `Variant`; empty: the bytes are in the shard.
+    /// The archive objects that hold its bytes, by `Variant`. Empty if the bytes are in the shard.
     pub objects: Vec<FileObject>,
 }

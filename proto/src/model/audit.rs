@@ -1,5 +1,6 @@
 //! Entries of audit chains, and the texts that their hashes cover. The hashing itself is in `chat`.
-//! Invariant: enums grow only at their end, structs never change; the texts of an entry are frozen with its hash (docs/operate/audit.md).
+//! Invariant: enums grow only at their end, structs never change; the texts of an entry are frozen with its hash
+//! (docs/operate/audit.md).
 
 use crate::ids::SiteId;
 use bincode::{Decode, Encode};
@@ -33,7 +34,7 @@ impl AuditPhase {
         }
     }
 
-    /// The seq of the entry that announced the act; 0: none did.
+    /// The seq of the entry that announced the act, or 0 if none did.
     pub fn begun(self) -> u64 {
         match self {
             AuditPhase::Done { begun, .. } => begun,
@@ -41,7 +42,7 @@ impl AuditPhase {
         }
     }
 
-    /// The HTTP status; 0: there is none yet.
+    /// The HTTP status, or 0 if there is none yet.
     pub fn status(self) -> u16 {
         match self {
             AuditPhase::Begun => 0,
@@ -72,12 +73,12 @@ pub struct AuditAct {
     pub body: Option<AuditHash>,
 }
 
-/// An act at its place in the chain.
+/// An act at its position in the chain.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AuditEntry {
     /// Gapless from 1 within the chain.
     pub seq: u64,
-    /// The leader's clock in milliseconds since 1970; never less than that of the entry before.
+    /// The leader's clock in milliseconds since 1970; never less than that of the previous entry.
     pub ts_ms: u64,
     pub act: AuditAct,
 }
@@ -89,7 +90,7 @@ pub struct AuditLine {
     pub hash: AuditHash,
 }
 
-/// A place in a chain, and the hash of the chain up to it.
+/// A position in a chain, and the hash of the chain up to it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub struct ChainPoint {
     pub seq: u64,
@@ -101,7 +102,7 @@ pub struct ChainPoint {
 pub struct AuditPage {
     pub lines: Vec<AuditLine>,
     pub head: ChainPoint,
-    /// The last entry that was deleted; seq 0: none was.
+    /// The last entry that was deleted. Its seq is 0 if none was.
     pub cut: ChainPoint,
 }
 
@@ -123,7 +124,7 @@ pub fn netstrings<'a>(texts: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
 }
 
 impl AuditEntry {
-    /// All texts that the entry's hash covers, in this order, after the hash of the entry before.
+    /// All texts that the entry's hash covers, in this order, after the hash of the previous entry.
     pub fn texts(&self, site: SiteId) -> [String; 15] {
         let act = &self.act;
         [

@@ -1,4 +1,4 @@
-//! What the replicated rules know about bots: which one takes a conversation, what it answers, and why it hands off.
+//! The replicated types for bots: which one takes a conversation, what it answers, and why it hands off.
 //! Invariant: enums grow only at their end, structs never change. All of this is format version 4.
 
 use crate::ids::{BotId, TeamId};
@@ -20,7 +20,7 @@ pub struct Candidate {
     pub terms: BotTerms,
 }
 
-/// The settings of a bot that hold for the whole of a conversation.
+/// The settings of a bot that apply to an entire conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BotTerms {
     pub bot: BotId,
@@ -153,7 +153,7 @@ impl BotRecord {
     }
 }
 
-/// What bots need to know of a site's desk.
+/// The part of a site's desk state that bots need.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct BotDesk {
     /// Changes whenever the knowledge base does.

@@ -153,7 +153,7 @@ pub enum FailureReason {
     Unsupported,
     /// The account was turned off or deleted.
     AccountOff,
-    /// Every try for a day failed.
+    /// Every attempt within a day failed.
     Expired,
     Other,
 }

@@ -1,4 +1,5 @@
-//! Connectors: the bots and outside services of a site. The meta group stores them, and other parts interpret their settings.
+//! Connectors: the bots and outside services of a site.
+//! The meta group stores them, and other parts interpret their settings.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::SiteId;

@@ -7,7 +7,8 @@ use bincode::{Decode, Encode};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum CustomerChange {
-    /// Sets the visitor's attributes; `None` removes one. `create`: the visitor for whom the session is created if it does not exist.
+    /// Sets the visitor's attributes; `None` removes one.
+    /// `create`: the visitor for whom the session is created if it does not exist.
     Set { by: Party, create: Option<VisitorId>, values: Vec<(String, Option<String>)> },
     /// Merges the customer into another one. Refused if they are verified or have an open conversation.
     Merge { into: SessionId },

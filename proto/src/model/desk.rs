@@ -1,5 +1,5 @@
-//! What routing works with: what a conversation asks for, and the rules of teams, seats and sites.
-//! Invariant: lists of names ascend without duplicates; structs never change, enums grow at their end.
+//! The inputs of routing: a conversation's requirements, and the rules of teams, seats and sites.
+//! Invariant: lists of names are sorted and have no duplicates; structs never change, enums grow at their end.
 
 use crate::ids::{AgentId, TeamId};
 use bincode::{Decode, Encode};
@@ -49,17 +49,17 @@ impl Serialize for Channel {
     }
 }
 
-/// What is known of a visitor when a conversation begins.
+/// The information about a visitor when a conversation begins.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct About {
     /// The team that the visitor chose.
     pub team: Option<TeamId>,
-    /// Name and value, ascending by name, no name twice.
+    /// Names and values, sorted by name. Names are unique.
     pub facts: Vec<(String, String)>,
     pub channel: Channel,
 }
 
-/// What a conversation needs from the agent who gets it.
+/// A conversation's requirements for its agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Ask {
     /// The team that was chosen; without one the site's routes decide.
@@ -80,7 +80,7 @@ pub struct Ask {
 }
 
 impl Ask {
-    /// What a conversation needs whose visitor is known as `about`.
+    /// Builds the requirements from the information about the visitor.
     pub fn of(about: &About, last: Option<(AgentId, u64)>) -> Ask {
         Ask { team: about.team, facts: about.facts.clone(), channel: about.channel, last, ..Ask::default() }
     }
@@ -90,7 +90,8 @@ impl Ask {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct TeamRules {
     pub name: String,
-    /// An agent must accept an offer within this time, in milliseconds; 0: conversations are assigned without an offer.
+    /// An agent must accept an offer within this time, in milliseconds.
+    /// With 0, conversations are assigned without an offer.
     pub accept_ms: u32,
     /// The team's agents also take conversations of other teams that have nobody free.
     pub helps: bool,
@@ -101,9 +102,10 @@ pub struct TeamRules {
 /// The rules of a seat.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SeatRules {
-    /// The most conversations that the agent has at once, over all channels.
+    /// The maximum number of concurrent conversations across all channels.
     pub capacity: u32,
-    /// The most conversations at once of these channels; other channels are limited by `capacity` alone. Ascending.
+    /// The maximum number of concurrent conversations for each of these channels.
+    /// Other channels are limited by `capacity` alone. Ascending.
     pub channels: Vec<(Channel, u32)>,
     /// Ascending.
     pub teams: Vec<TeamId>,
@@ -116,11 +118,13 @@ pub struct SeatRules {
 pub struct SiteRules {
     /// The first route whose conditions all hold applies.
     pub routes: Vec<Route>,
-    /// For this time after a conversation, in milliseconds, its agent comes first for the visitor's next one; 0: never.
+    /// For this long after a conversation, in milliseconds, its agent comes first for the visitor's next one. 0 means
+    /// never.
     pub sticky_ms: u64,
-    /// When an agent has had no socket for this time, in milliseconds, their open conversations return to the queue; 0: never.
+    /// When an agent has had no socket for this long, in milliseconds, their open conversations return to the queue. 0
+    /// means never.
     pub requeue_ms: u64,
-    /// When the site gives conversations to agents; `None`: always.
+    /// When the site assigns conversations to agents. `None` means always.
     pub hours: Option<Hours>,
 }
 
@@ -129,7 +133,8 @@ pub struct SiteRules {
 pub struct Hours {
     /// A name of the IANA time zone database, e.g. `Asia/Shanghai`.
     pub zone: String,
-    /// The opening hours of a usual week, ascending, none touching another. Hours over midnight are split in two.
+    /// The opening hours of a regular week. They are sorted, and never overlap or adjoin.
+    /// Hours that span midnight are split in two.
     pub week: Vec<(Weekday, Stretch)>,
     /// Days with opening hours of their own, ascending. A holiday has none.
     pub days: Vec<Day>,
@@ -139,7 +144,7 @@ pub struct Hours {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Weekday(pub u8);
 
-/// Minutes of a day: from `from` up to, but without, `to`; `from < to <= 1440`.
+/// The minutes `from..to` of a day, where `from < to <= 1440`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Stretch {
     pub from: u16,
@@ -151,22 +156,23 @@ pub struct Stretch {
 pub struct Day {
     /// `YYYYMMDD` as a number, e.g. 20261225.
     pub date: u32,
-    /// Ascending, none touching another.
+    /// The periods are sorted, and never overlap or adjoin.
     pub open: Vec<Stretch>,
 }
 
-/// Where conversations go that meet some conditions.
+/// The destination of conversations that meet some conditions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Route {
     pub when: Vec<Condition>,
-    /// The team, unless the visitor chose one; `None`: one of the teams with `hashed`. A route to a team that was removed is skipped.
+    /// The team, unless the visitor chose one. `None` selects one of the teams with `hashed`.
+    /// A route to a team that was removed is skipped.
     pub team: Option<TeamId>,
     /// Ascending.
     pub skills: Vec<String>,
     pub priority: u8,
 }
 
-/// What the value of a fact must be.
+/// A condition on the value of a fact.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Condition {
     pub fact: String,
@@ -181,7 +187,7 @@ pub enum Test {
     Contains(String),
 }
 
-/// Whether an agent gets new conversations. Clients know the states by the same words, in lower case.
+/// Whether an agent gets new conversations. Clients use the same names, in lower case.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SeatState {
@@ -193,6 +199,7 @@ pub enum SeatState {
     Busy,
     /// The agent left the desk, or missed an offer.
     Away,
-    /// The agent's last socket closed a moment ago. The agent keeps open conversations and offers, but gets no new ones. Since version 2.
+    /// The agent's last socket closed a moment ago.
+    /// The agent keeps open conversations and offers, but gets no new ones. Since version 2.
     Unreachable,
 }

@@ -1,4 +1,4 @@
-//! A site's rules for e-mails, and the e-mails that wait in a shard. A "mail" is something else here: see the glossary.
+//! A site's rules for e-mails, and a shard's pending e-mails. A "mail" is something else here: see the glossary.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::{SessionId, SiteId};
@@ -12,13 +12,14 @@ pub struct EmailRules {
     pub on: bool,
     /// Only messages after this time are e-mailed, in milliseconds since 1970.
     pub since_ms: u64,
-    /// A message that the visitor has not read for this time, in seconds, is e-mailed to them; 0: never.
+    /// A message that the visitor has not read for this long, in seconds, is e-mailed to them. 0 means never.
     pub missed_after_s: u32,
-    /// The address that gets the messages that visitors leave while the site is closed; empty: they are not e-mailed.
+    /// The address that gets the messages that visitors leave while the site is closed.
+    /// If it is empty, they are not e-mailed.
     pub forms_to: String,
-    /// Such messages are collected for this time, in seconds.
+    /// Such messages are collected for this long, in seconds.
     pub form_after_s: u32,
-    /// The sender's name in e-mails; empty: the site's name.
+    /// The sender's name in e-mails. If it is empty, the site's name is used.
     pub sender: String,
     /// The public URL of the clients' listener, e.g. `https://chat.example.com`.
     pub base_url: String,
@@ -55,7 +56,7 @@ pub enum EmailStage {
     Dead,
 }
 
-/// An e-mail that waits in the shard of its session.
+/// A pending e-mail in the shard of its session.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Email {
     pub site: SiteId,
@@ -66,11 +67,11 @@ pub struct Email {
     /// The range of events that it is about.
     pub first: u64,
     pub upto: u64,
-    /// Empty: the address that is known when it is sent.
+    /// The recipient. If it is empty, the address is looked up when the e-mail is sent.
     pub to: String,
     /// When the next step is due, in milliseconds since 1970. A dead e-mail is deleted then.
     pub due_ms: u64,
-    /// When a delivery first failed, in milliseconds since 1970; 0: none failed.
+    /// When a delivery first failed, in milliseconds since 1970, or 0 if none failed.
     pub since_ms: u64,
     /// Failed deliveries.
     pub tries: u32,
@@ -107,20 +108,21 @@ pub struct EmailResult {
     pub session: SessionId,
     pub kind: EmailKind,
     pub number: u64,
-    /// The failed deliveries when the attempt began. If the e-mail has another number by now, the result is ignored.
+    /// The failed deliveries when the attempt began. If the e-mail's count has changed since, the result is ignored.
     pub tries: u32,
     pub fate: EmailOutcome,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum EmailOutcome {
-    /// The content is fixed. `secret`: proves that a click on a link came from this e-mail. It is ignored if the session has one already.
+    /// The content is fixed. `secret`: proves that a click on a link came from this e-mail.
+    /// It is ignored if the session has one already.
     Sealed {
         secret: SecretBytes,
     },
     /// The server accepted the e-mail, or nobody needs it any more: it is deleted.
     Over,
-    /// The e-mail is postponed, which is no failure.
+    /// The e-mail is postponed, which does not count as a failure.
     Later {
         due_ms: u64,
     },
@@ -128,18 +130,18 @@ pub enum EmailOutcome {
         why: String,
         due_ms: u64,
     },
-    /// The delivery is given up. The e-mail is kept until then, so that somebody can have it sent again.
+    /// The delivery is abandoned. The e-mail is kept until `due_ms`, so that it can be resent.
     Dead {
         why: String,
         due_ms: u64,
     },
-    /// The receiver was first asked to confirm the address. The e-mail waits until they do, or until then.
+    /// The recipient was first asked to confirm the address. The e-mail waits until they do, or until `due_ms`.
     Asked {
         due_ms: u64,
     },
 }
 
-/// The reason shown for an e-mail that waits because its receiver has not confirmed the address.
+/// The reason shown for an e-mail that waits because its recipient has not confirmed the address.
 pub const AWAITING_CONFIRMATION_TEXT: &str = "the receiver has not confirmed the address yet";
 
 /// A change of the e-mails of a shard.
@@ -147,15 +149,16 @@ pub const AWAITING_CONFIRMATION_TEXT: &str = "the receiver has not confirmed the
 pub enum EmailChange {
     Step(Box<EmailStep>),
     Told(Vec<EmailResult>),
-    /// Requests a transcript of the session; with an empty `to` it goes to the visitor's address. Idempotent by `id`. `limited`: a rate limit
-    /// applies.
+    /// Requests a transcript of the session; with an empty `to` it goes to the visitor's address. Idempotent by `id`.
+    /// `limited`: a rate limit applies.
     Ask {
         session: SessionId,
         id: u128,
         to: String,
         limited: bool,
     },
-    /// The visitor unsubscribes from e-mails about missed messages. `secret` is the one from such an e-mail. Idempotent.
+    /// The visitor unsubscribes from e-mails about missed messages. `secret` is the one from such an e-mail.
+    /// Idempotent.
     Unsubscribe {
         session: SessionId,
         secret: SecretBytes,
@@ -170,7 +173,7 @@ pub enum EmailChange {
         session: SessionId,
         number: u64,
     },
-    /// As `Ask`, for the events from `first` to `upto`: a single conversation.
+    /// Like `Ask`, for the events from `first` to `upto`: a single conversation.
     AskPart {
         session: SessionId,
         id: u128,
@@ -179,7 +182,8 @@ pub enum EmailChange {
         first: u64,
         upto: u64,
     },
-    /// The receiver confirms the address with the proof from the e-mail: what waits for the address is sent. Idempotent.
+    /// The recipient confirms the address with the proof from the e-mail, which releases the e-mails to that address.
+    /// Idempotent.
     Confirm {
         session: SessionId,
         address: String,
@@ -192,12 +196,12 @@ impl EmailChange {
     pub fn version(&self) -> u16 {
         match self {
             EmailChange::AskPart { .. } | EmailChange::Confirm { .. } => 2,
-            EmailChange::Told(told) if told.iter().any(|one| matches!(one.fate, EmailOutcome::Asked { .. })) => 2,
+            EmailChange::Told(results) if results.iter().any(|one| matches!(one.fate, EmailOutcome::Asked { .. })) => 2,
             _ => VERSION_FIRST,
         }
     }
 
-    /// The session whose shard must apply this; `None`: the change does not name one.
+    /// The session whose shard must apply this, or `None` if the change does not name one.
     pub fn session(&self) -> Option<SessionId> {
         match self {
             EmailChange::Step(_) | EmailChange::Told(_) => None,

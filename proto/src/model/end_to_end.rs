@@ -1,4 +1,5 @@
-//! End-to-end encrypted messages, and the keys that nodes store for clients. See `docs/reference/end-to-end.md`. Since version 4.
+//! End-to-end encrypted messages, and the keys that nodes store for clients. See `docs/reference/end-to-end.md`.
+//! Since version 4.
 //! Invariant: nothing here lets a node decrypt. Enums grow only at their end, structs never change.
 
 use crate::client::limits::MENTIONS_MAX;
@@ -99,7 +100,8 @@ impl Envelope {
 pub struct EncryptedContent {
     pub envelope: Envelope,
     pub attachments: Vec<AttachmentId>,
-    /// Whether the site has encryption on and the key is its newest. The shard's leader sets it, because replicas cannot read the meta group.
+    /// Whether the site has encryption on and the key is its newest.
+    /// The shard's leader sets it, because replicas cannot read the meta group.
     pub is_current: bool,
 }
 

@@ -1,4 +1,4 @@
-//! What the replicated rules know about experiments: a visitor's variant, and its effect on a new conversation.
+//! The replicated types for experiments: a visitor's variant, and its effect on a new conversation.
 //! Invariant: enums grow only at their end, structs never change. All of this is format version 4.
 
 use crate::ids::{AttachmentId, TeamId};
@@ -11,10 +11,11 @@ use bincode::{Decode, Encode};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Assignment {
     pub experiment: u64,
-    /// The id of the variant's figures in reports.
+    /// The id of the variant's statistics in reports.
     pub variant: u64,
     pub when: Vec<Condition>,
-    /// The label of the variant's conversations. `None`: the experiment is off, so the variant applies but nothing is counted.
+    /// The label of the variant's conversations.
+    /// `None`: the experiment is off, so the variant applies but nothing is counted.
     pub label: Option<String>,
     /// Replaces the site's bots.
     pub bots: Option<Box<[Candidate]>>,
@@ -22,7 +23,7 @@ pub struct Assignment {
     pub team: Option<TeamId>,
 }
 
-/// What decides who gets a conversation that a visitor's message opens.
+/// The inputs that decide who gets a conversation that a visitor's message opens.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Opening {
     pub bots: Box<[Candidate]>,
@@ -40,7 +41,7 @@ impl From<Box<[Candidate]>> for Opening {
 pub enum ExperimentStep {
     /// Counts the visitor before any conversation, because they see a greeting. Refused if the conditions do not match.
     Enroll(Assignment),
-    /// As `Command::SendOpening`, for a site with experiments.
+    /// Like `Command::SendOpening`, for a site with experiments.
     Send {
         device: Text,
         n: u64,

@@ -1,4 +1,5 @@
-//! The resources that a site keeps: canned replies, macros, attributes and more. Their contents are JSON that other parts interpret.
+//! The resources that a site keeps: canned replies, macros, attributes and more.
+//! Their contents are JSON that other parts interpret.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::version::VERSION_FIRST;
@@ -19,7 +20,7 @@ pub enum ItemKind {
     View,
     /// A rule that writes to visitors before they ask.
     Trigger,
-    /// How often the trigger with that name has written, and was answered. Written by the rules, as two numbers.
+    /// How often the trigger with that name was shown and was answered. Written by the rules, as two numbers.
     TriggerCount,
     /// How the chat looks to the site's visitors. Version 2.
     Appearance,
@@ -27,13 +28,14 @@ pub enum ItemKind {
     Picture,
     /// A label that the site suggests to its agents, and its colour. Version 2.
     Label,
-    /// Where an agent's browser gets notices while no page is open, named by the agent's id and a hash. Version 3.
+    /// Where an agent's browser gets push notifications while no page is open, named by the agent's id and a hash.
+    /// Version 3.
     PushSubscription,
     /// An entry of the knowledge base. Version 4.
     Knowledge,
     /// The revision of the knowledge base, as a number. Written by the rules. Version 4.
     Revision,
-    /// A piece of a bot's model file, in Base64. Version 4.
+    /// A chunk of a bot's model file, in Base64. Version 4.
     BotModel,
     /// Refers to a question that a bot could not answer and an agent did. Written by the rules. Version 4.
     Review,

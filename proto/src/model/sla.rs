@@ -23,12 +23,14 @@ pub struct SlaSchedule {
     pub teams: Vec<(TeamId, SlaTargets)>,
     /// A conversation is at risk after this share of its target.
     pub warning_percent: u8,
-    /// The start and end of each period in which time counts, ascending, in milliseconds since 1970. `None`: time always counts.
+    /// The start and end of each period in which time counts, ascending, in milliseconds since 1970.
+    /// `None`: time always counts.
     pub open: Option<Vec<(u64, u64)>>,
 }
 
 impl SlaSchedule {
-    /// The deadlines for a message that was sent at `asked_ms`. `None` if no target applies, or if the business hours end before it is due.
+    /// The deadlines for a message that was sent at `asked_ms`.
+    /// `None` if no target applies, or if the business hours end before it is due.
     pub fn clock(&self, target: SlaTarget, team: Option<TeamId>, asked_ms: u64) -> Option<SlaClock> {
         let seconds = |targets: &SlaTargets| match target {
             SlaTarget::FirstResponse => targets.first_response_s,

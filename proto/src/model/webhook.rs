@@ -4,13 +4,14 @@
 use crate::ids::SessionId;
 use bincode::{Decode, Encode};
 
-/// Where a site's events are delivered, and which.
+/// Where a site's events are delivered, and which kinds.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WebhookRules {
     pub url: String,
-    /// The kinds of events to deliver, by their names in the client protocol; ascending. Empty: every kind.
+    /// The kinds of events to deliver, by their names in the client protocol; ascending.
+    /// An empty list means every kind.
     pub kinds: Vec<String>,
-    /// An event that could not be delivered for this time, in seconds, becomes a dead letter.
+    /// An event that could not be delivered for this long, in seconds, becomes a dead letter.
     pub give_up_s: u32,
     pub on: bool,
 }
@@ -22,7 +23,7 @@ pub enum WebhookChange {
     Begin,
     /// Records what was delivered, and what was not.
     Step(Box<WebhookStep>),
-    /// Delivers a dead letter again; `None`: all of them. Idempotent.
+    /// Delivers a dead letter again, or all of them if `letter` is `None`. Idempotent.
     Replay { letter: Option<u64> },
     /// Deletes a dead letter. Idempotent.
     Forget { letter: u64 },
@@ -33,9 +34,9 @@ pub enum WebhookChange {
 /// How far a shard has delivered its events to a webhook.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct WebhookState {
-    /// Counts the steps. A step that was made without knowledge of the last one is ignored.
+    /// Counts the steps. A step that is based on an older version is ignored.
     pub version: u64,
-    /// A number of the feed: every event up to it was delivered, waits in `lags` or is a dead letter.
+    /// A position in the feed: every event up to it was delivered, waits in `lags` or is a dead letter.
     pub after: u64,
     /// Ascending by session.
     pub lags: Vec<Lag>,
@@ -59,19 +60,19 @@ pub struct Lag {
     pub upto: u64,
     /// How often `next` was tried.
     pub tries: u32,
-    /// When `next` first failed, in milliseconds since 1970; 0: it has not failed.
+    /// When `next` first failed, in milliseconds since 1970, or 0 if it has not failed.
     pub since_ms: u64,
     /// Why it last failed.
     pub why: String,
 }
 
-/// An event whose delivery was given up.
+/// An event whose delivery was abandoned.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DeadLetter {
     pub number: u64,
     pub session: SessionId,
     pub seq: u64,
-    /// When it was given up, milliseconds since 1970.
+    /// When it was abandoned, in milliseconds since 1970.
     pub at_ms: u64,
     pub why: String,
     /// Somebody asked to deliver it again.
@@ -87,7 +88,7 @@ pub struct WebhookStep {
     /// All sessions that lag now, ascending by session.
     pub lags: Vec<Lag>,
     pub given_up: Vec<AbandonedDelivery>,
-    /// Dead letters that were tried again, by number, and why they failed; `None`: delivered.
+    /// Dead letters that were tried again, by number, each with its error, or `None` if it was delivered.
     pub again: Vec<(u64, Option<String>)>,
     pub missed: u64,
 }

@@ -8,7 +8,8 @@ use bincode::{Decode, Encode};
 /// A call for the rows of one group at one moment, for a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum CutCall {
-    /// To the group's leader: keeps a view of its rows as they are now, including everything acknowledged before the call.
+    /// To the group's leader: keeps a view of its rows as they are now, including everything acknowledged before the
+    /// call.
     Open { shard: ShardId },
     /// To the same node: returns the chunk with that number, counted from 0. The last chunk may be asked for again.
     Next { cut: u64, number: u32 },

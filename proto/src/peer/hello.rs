@@ -5,15 +5,15 @@ use crate::ids::{NodeId, ReplicaId};
 use crate::log::command::NodeAddress;
 use bincode::{Decode, Encode};
 
-/// What the connecting node sends first. `protocol_min`: the version in force, or the build's oldest one when it joins. `protocol_max`: the newest
-/// version that the build speaks. See [`crate::version`].
+/// The first message from the connecting node. `protocol_min` is the active version, or the build's oldest one when it
+/// joins. `protocol_max` is the newest version that the build supports. See [`crate::version`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Hello {
     /// A node of the cluster opens its link.
     Link { cluster: u128, node: NodeId, to: NodeId, incarnation: u64, protocol_min: u16, protocol_max: u16 },
     /// A new machine asks to become a node. `request` is random, and a retry repeats it.
     Join { token: String, request: u128, address: NodeAddress, protocol_min: u16, protocol_max: u16 },
-    /// As `Join`, with a certificate request (PKCS#10, DER) for the key by which the cluster will know the node.
+    /// Like `Join`, with a certificate request (PKCS#10, DER) for the key by which the cluster will know the node.
     Enroll {
         token: String,
         request: u128,
@@ -54,10 +54,10 @@ pub enum HelloReply {
         certificate: Vec<u8>,
         issuer: Vec<u8>,
         trusted: Vec<Vec<u8>>,
-        /// The version in force in the cluster.
+        /// The cluster's active version.
         version: u16,
     },
-    /// The caller does not speak the version in force in the cluster. It needs a build that speaks `version`.
+    /// The caller does not support the cluster's active version. It needs a build that supports `version`.
     WrongVersion {
         version: u16,
     },

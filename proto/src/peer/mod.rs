@@ -1,4 +1,4 @@
-//! What nodes send each other: the handshake, the Raft messages, the calls to a shard's leader and its pushes.
+//! The messages between nodes: the handshake, the Raft messages, the calls to a shard's leader and its pushes.
 //! Invariant: enums grow only at their end, structs never change.
 
 pub mod backup;
@@ -27,7 +27,7 @@ pub use crate::peer::hello::{Hello, HelloReply};
 pub use crate::peer::push::{Push, Pushes};
 pub use crate::peer::refused::Refused;
 
-/// The first bytes of every connection between nodes. They tell a stray HTTP client apart at once.
+/// The first bytes of every connection between nodes. They let a node reject a stray HTTP client immediately.
 pub const MAGIC: [u8; 8] = *b"EVERDESK";
 /// Longest handshake message, in bytes.
 pub const HELLO_BYTES_MAX: usize = 32 << 10;
@@ -145,7 +145,8 @@ pub enum Page {
 pub enum ShardCall {
     /// Logs the command and answers once it is applied.
     Propose(Command),
-    /// Subscribes the calling node to a session and returns the session's state. With a token: only if it is one of the visitor's.
+    /// Subscribes the calling node to a session and returns the session's state.
+    /// With a token: only if it is one of the visitor's.
     Attach {
         session: SessionId,
         token: Option<TokenHash>,
@@ -154,7 +155,8 @@ pub enum ShardCall {
     Detach {
         session: SessionId,
     },
-    /// Subscribes the calling node to an agent and marks the agent as online. With a token: only if it is one of the agent's.
+    /// Subscribes the calling node to an agent and marks the agent as online.
+    /// With a token: only if it is one of the agent's.
     AttachAgent {
         agent: AgentId,
         token: Option<TokenHash>,
@@ -169,7 +171,8 @@ pub enum ShardCall {
         limit: u32,
         site: Option<SiteId>,
     },
-    /// Tells subscribers that somebody is typing; nothing is logged. `draft`: the visitor's text so far, for agents only; may be empty.
+    /// Notifies subscribers that somebody is typing; nothing is logged.
+    /// `draft`: the visitor's text so far, for agents only; may be empty.
     Typing {
         session: SessionId,
         party: Party,
@@ -190,7 +193,8 @@ pub enum ShardCall {
     Hours {
         site: SiteId,
     },
-    /// At most `limit` events of a site from the shard's feed, with numbers above `after`. All are committed; the newest may be missing.
+    /// At most `limit` events of a site from the shard's feed, with numbers above `after`.
+    /// All are committed; the newest may be missing.
     Feed {
         site: SiteId,
         after: u64,
@@ -210,7 +214,8 @@ pub enum ShardCall {
         site: SiteId,
         kind: ItemKind,
     },
-    /// At most `limit` entries of a site's audit chain with a seq above `after`, including everything acknowledged before the call.
+    /// At most `limit` entries of a site's audit chain with a seq above `after`, including everything acknowledged
+    /// before the call.
     Audit {
         site: SiteId,
         after: u64,
@@ -222,7 +227,7 @@ pub enum ShardCall {
         attachment: AttachmentId,
         token: Option<TokenHash>,
     },
-    /// One piece of a finished attachment.
+    /// One chunk of a finished attachment.
     AttachmentChunk {
         session: SessionId,
         attachment: AttachmentId,
@@ -231,14 +236,14 @@ pub enum ShardCall {
     },
     /// Searches the messages of the shard's sessions. All results are committed; the newest messages may be missing.
     Search(Box<SearchRequest>),
-    /// Sums of report figures, including everything acknowledged before the call.
+    /// Aggregated report statistics, including everything acknowledged before the call.
     Report(Box<ReportRequest>),
-    /// A site's e-mails in the shard that wait or could not be delivered; at most `limit`.
+    /// A site's e-mails in the shard that are pending or undeliverable; at most `limit`.
     Emails {
         site: SiteId,
         limit: u32,
     },
-    /// As `Report`, by quarters of an hour. Since version 3.
+    /// Like `Report`, by quarters of an hour. Since version 3.
     ReportByQuarters(Box<ReportRequest>),
     /// A page of the resources of one kind, for kinds that are too large for `Resources`. Since version 4.
     ResourcePage {
@@ -246,14 +251,14 @@ pub enum ShardCall {
         kind: ItemKind,
         from: u128,
     },
-    /// What bots need to know of a site's desk. Since version 4.
+    /// The part of a site's desk state that bots need. Since version 4.
     BotDesk {
         site: SiteId,
     },
 }
 
 impl ShardCall {
-    /// The actor at the shard's leader that puts such calls in order; `None`: the call needs no order.
+    /// The actor that orders such calls at the shard's leader, or `None` if the call needs no order.
     pub fn actor(&self) -> Option<Target> {
         match self {
             ShardCall::Propose(command) => command.target().filter(|target| matches!(target, Target::Session(_))),
@@ -283,11 +288,11 @@ pub struct Waiting {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct QueuedPosition {
     pub session: SessionId,
-    /// 1 is the next of its team. 0: an agent has the offer.
+    /// The position in the team's queue, from 1. 0 means that the conversation is offered to an agent.
     pub position: u64,
-    /// Estimated from the pace at which the team has taken conversations; `None`: not known yet.
+    /// Estimated from the pace at which the team has taken conversations. `None` if not known yet.
     pub wait_ms: Option<u64>,
-    /// When the site opens, in milliseconds since 1970; 0: unknown. `None`: it is open now.
+    /// When the site opens, in milliseconds since 1970, or 0 if unknown. `None` if it is open now.
     pub opens_ms: Option<u64>,
 }
 
@@ -300,14 +305,14 @@ pub struct SessionState {
     /// The first event of the open conversation, where its agent's subscription begins; `head + 1` if none is open.
     pub open_from: u64,
     pub agent: Option<AgentId>,
-    /// The number of the open conversation, or of the last one; 0: there was none.
+    /// The number of the open conversation, or of the last one, or 0 if there was none.
     pub conversation: u64,
     /// How often the open conversation went to another agent or back to the desk.
     pub part: u64,
     /// (received, read) of the visitor and of the agents.
     pub visitor_cursor: (u64, u64),
     pub agent_cursor: (u64, u64),
-    /// True when the visitor proved who they are.
+    /// True when the visitor's identity is verified.
     pub is_identified: bool,
     /// The visitor's valid tokens.
     pub tokens: Vec<TokenHash>,
@@ -338,13 +343,13 @@ pub enum ShardReply {
     NotLeader {
         hint: Option<NodeId>,
     },
-    /// Too many calls are under way. Nothing was logged.
+    /// Too many calls are in progress. Nothing was logged.
     Overloaded {
         retry_after_ms: u32,
     },
     /// The outcome is not known: repeat the same call.
     Unknown,
-    /// Where the party's cursor stands now.
+    /// The party's current cursor.
     Cursor {
         received: u64,
         read: u64,
@@ -356,7 +361,7 @@ pub enum ShardReply {
     },
     /// The positions of the sessions that wait or are offered, in the order of the call.
     Places(Vec<QueuedPosition>),
-    /// When the site opens, in milliseconds since 1970; 0: unknown. `None`: it is open now.
+    /// When the site opens, in milliseconds since 1970, or 0 if unknown. `None` if it is open now.
     Hours {
         closed: Option<u64>,
     },
@@ -384,7 +389,7 @@ pub enum ShardReply {
     },
     ResourcePage(ResourcePage),
     BotDesk(BotDesk),
-    /// As `Sent`, if a message filter stored this text instead of the one that was sent. Version 4.
+    /// Like `Sent`, if a message filter stored this text instead of the one that was sent. Version 4.
     Rewritten {
         seq: u64,
         ts_ms: u64,
@@ -408,7 +413,7 @@ impl ShardReply {
 pub struct AgentState {
     pub site: SiteId,
     pub name: String,
-    /// Grows with every change of what follows.
+    /// Increases with every change to the fields below.
     pub version: u64,
     /// Session and conversation, ascending by session.
     pub open: Vec<(SessionId, u64)>,
@@ -424,7 +429,8 @@ pub struct AgentState {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum MetaCall {
     Propose(crate::log::command::MetaCommand),
-    /// Returns the index of the log that a quorum confirms. A replica that has applied it has seen everything acknowledged before the call.
+    /// Returns the index of the log that a quorum confirms.
+    /// A replica that has applied it has seen everything acknowledged before the call.
     Barrier,
 }
 

@@ -1,5 +1,5 @@
-//! What a shard's leader pushes to the nodes that subscribed to its sessions and agents.
-//! Invariant: a lost push is made good by a later read.
+//! The pushes from a shard's leader to the nodes that subscribed to its sessions and agents.
+//! Invariant: a later read recovers a lost push.
 
 use crate::ids::{AgentId, BotId, SessionId, ShardId};
 use crate::log::command::{Event, Party, TokenHash};
@@ -29,7 +29,7 @@ pub enum Push {
         agent: AgentId,
         state: AgentState,
     },
-    /// An agent came online or went offline. Nodes tell the visitors of the agent's open conversations.
+    /// An agent came online or went offline. Nodes notify the visitors of the agent's open conversations.
     Presence {
         agent: AgentId,
         online: bool,

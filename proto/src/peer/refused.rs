@@ -44,11 +44,11 @@ pub enum Refused {
     DayFull,
     /// The site has reached its limit of attachments.
     SiteFull,
-    /// Somebody already talks with the visitor, or is about to.
+    /// Somebody is already talking with the visitor, or is about to.
     Talking,
     /// An invitation to the visitor is open.
     Invited,
-    /// Triggers or agents wrote first too often, or the visitor has just declined an invitation.
+    /// The visitor got too many prompts or invitations, or the visitor has just declined an invitation.
     TooOften,
     /// The data is in the archive, which cannot be reached now.
     ArchiveAway,
@@ -59,7 +59,7 @@ pub enum Refused {
 }
 
 impl Refused {
-    /// The code for sockets, the status for HTTP, and a text that says what happened.
+    /// The code for sockets, the status for HTTP, and the error message.
     pub fn told(&self) -> (ErrorCode, u16, &'static str) {
         use ErrorCode as C;
         match self {

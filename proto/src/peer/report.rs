@@ -1,4 +1,4 @@
-//! The figures that reports consist of, how they are added up, and the calls that ask a shard's leader for them.
+//! The statistics in reports, their aggregation, and the calls that request them from a shard's leader.
 //! Invariant: adding figures up in any order gives the same sum; enums grow only at their end, structs never change.
 
 use crate::client::SlaTarget;
@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 /// One hour, in milliseconds.
 pub const HOUR_MS: u64 = 3_600_000;
-/// Quarters of an hour are the finest parts that figures are kept for, since version 3. Midnight of every time zone is between two of them.
+/// Since version 3, statistics are kept per quarter of an hour. Midnight in every time zone falls on such a boundary.
 pub const QUARTERS: u32 = 4;
-/// One of them, in milliseconds.
+/// A quarter of an hour, in milliseconds.
 pub const QUARTER_MS: u64 = HOUR_MS / QUARTERS as u64;
 
 /// The number of the hour since 1970 (UTC) that contains this time.
@@ -18,14 +18,14 @@ pub fn hour_of(ms: u64) -> u32 {
     u32::try_from(ms / HOUR_MS).unwrap_or(u32::MAX)
 }
 
-/// When that hour begins, milliseconds since 1970.
+/// When that hour begins, in milliseconds since 1970.
 pub fn hour_ms(hour: u32) -> u64 {
     u64::from(hour) * HOUR_MS
 }
 
-/// The finest step of a spread, in milliseconds.
+/// The width of the smallest histogram bucket, in milliseconds.
 pub const SPREAD_UNIT_MS: u64 = 250;
-/// The last bucket of a spread: everything that took longer than 17 years.
+/// The last histogram bucket: everything that took longer than 17 years.
 pub const SPREAD_PLACE_MAX: u8 = 127;
 
 /// No real count gets this high: counting every nanosecond would take 36 years.
@@ -37,13 +37,13 @@ pub struct Times {
     pub count: u64,
     pub sum_ms: u64,
     pub max_ms: u64,
-    /// A histogram: buckets of a logarithmic scale, four to each doubling, and their counts; ascending, none with 0. If it holds fewer durations than
-    /// `count`, no percentiles are known.
+    /// A histogram: buckets of a logarithmic scale, four per doubling, with their counts.
+    /// They are sorted, and empty ones are omitted. If it holds fewer durations than `count`, no percentiles are known.
     pub spread: Vec<(u8, u64)>,
 }
 
 /// The bucket of a duration.
-fn place_of(ms: u64) -> u8 {
+fn bucket_of(ms: u64) -> u8 {
     let units = ms / SPREAD_UNIT_MS;
     if units < 4 {
         return units as u8;
@@ -54,27 +54,27 @@ fn place_of(ms: u64) -> u8 {
 }
 
 /// Where a bucket begins, in milliseconds.
-fn place_ms(place: u8) -> u64 {
-    let place = u64::from(place);
-    if place < 4 {
-        return place * SPREAD_UNIT_MS;
+fn bucket_start_ms(bucket: u8) -> u64 {
+    let bucket = u64::from(bucket);
+    if bucket < 4 {
+        return bucket * SPREAD_UNIT_MS;
     }
-    let (doublings, quarter) = (place / 4 + 1, place % 4);
+    let (doublings, quarter) = (bucket / 4 + 1, bucket % 4);
     ((4 + quarter) << (doublings - 2)) * SPREAD_UNIT_MS
 }
 
 impl Times {
     fn is_well_formed(&self) -> bool {
-        let is_place = |(place, count): &(u8, u64)| *place <= SPREAD_PLACE_MAX && *count <= COUNT_MAX;
+        let is_valid_bucket = |(bucket, count): &(u8, u64)| *bucket <= SPREAD_PLACE_MAX && *count <= COUNT_MAX;
         self.count <= COUNT_MAX
-            && self.spread.iter().all(is_place)
+            && self.spread.iter().all(is_valid_bucket)
             && self.spread.is_sorted_by(|one, other| one.0 < other.0)
     }
 
     /// Adds one duration.
     pub fn add(&mut self, ms: u64) {
         self.add_sum(1, ms, ms);
-        self.add_at(place_of(ms), 1);
+        self.add_at(bucket_of(ms), 1);
     }
 
     /// Adds several durations of which only the sum and the longest are known.
@@ -84,29 +84,29 @@ impl Times {
         self.max_ms = self.max_ms.max(max_ms);
     }
 
-    fn add_at(&mut self, place: u8, count: u64) {
-        match self.spread.binary_search_by_key(&place, |known| known.0) {
+    fn add_at(&mut self, bucket: u8, count: u64) {
+        match self.spread.binary_search_by_key(&bucket, |known| known.0) {
             Ok(at) => self.spread[at].1 += count,
-            Err(at) => self.spread.insert(at, (place, count)),
+            Err(at) => self.spread.insert(at, (bucket, count)),
         }
     }
 
     pub fn merge(&mut self, other: &Times) {
         self.add_sum(other.count, other.sum_ms, other.max_ms);
-        other.spread.iter().for_each(|(place, count)| self.add_at(*place, *count));
+        other.spread.iter().for_each(|(bucket, count)| self.add_at(*bucket, *count));
     }
 
-    /// Takes back durations that were added. If the longest is among them, the new maximum is an upper bound.
+    /// Removes durations that were added. If the longest is among them, the new maximum is an upper bound.
     fn subtract(&mut self, other: &Times) {
         self.count = self.count.saturating_sub(other.count);
         self.sum_ms = self.sum_ms.saturating_sub(other.sum_ms);
-        for (place, count) in &other.spread {
-            if let Ok(at) = self.spread.binary_search_by_key(place, |known| known.0) {
+        for (bucket, count) in &other.spread {
+            if let Ok(at) = self.spread.binary_search_by_key(bucket, |known| known.0) {
                 self.spread[at].1 = self.spread[at].1.saturating_sub(*count);
             }
         }
         self.spread.retain(|(_, count)| *count > 0);
-        let bound_ms = self.spread.last().map_or(u64::MAX, |(place, _)| place_ms(place + 1));
+        let bound_ms = self.spread.last().map_or(u64::MAX, |(bucket, _)| bucket_start_ms(bucket + 1));
         self.max_ms = self.max_ms.min(self.sum_ms).min(bound_ms);
     }
 
@@ -114,8 +114,9 @@ impl Times {
         (self.count > 0).then(|| self.sum_ms / self.count)
     }
 
-    /// The duration that `percent` of all durations do not exceed, by the nearest-rank method. It is the middle of a bucket, so at most an eighth
-    /// off, or 125 ms. `None`: nothing was counted, or some durations are only known as a sum.
+    /// The duration that `percent` of all durations do not exceed, by the nearest-rank method.
+    /// It is the middle of a bucket, so at most an eighth off, or 125 ms.
+    /// `None`: nothing was counted, or some durations are only known as a sum.
     pub fn percentile_ms(&self, percent: u64) -> Option<u64> {
         let known: u64 = self.spread.iter().map(|(_, count)| count).sum();
         if self.count == 0 || known != self.count {
@@ -128,18 +129,18 @@ impl Times {
     /// The bounds of the bucket that has the duration of this rank, counted from 1 for the shortest.
     pub fn bucket_ms(&self, rank: u64) -> Option<(u64, u64)> {
         let mut below = 0;
-        let (place, _) = self.spread.iter().find(|(_, count)| {
+        let (bucket, _) = self.spread.iter().find(|(_, count)| {
             below += count;
             below >= rank
         })?;
-        Some((place_ms(*place), place_ms(place + 1)))
+        Some((bucket_start_ms(*bucket), bucket_start_ms(bucket + 1)))
     }
 }
 
 /// The number of scores that a visitor can give, from 1 on.
 pub const SCORES: usize = 5;
 
-/// What was counted for a site, a team, an agent or a label in some time.
+/// The statistics of a site, a team, an agent or a label for one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Figures {
     /// Conversations that began.
@@ -162,13 +163,14 @@ pub struct Figures {
     pub from_visitors: u64,
     pub from_agents: u64,
     pub from_system: u64,
-    /// Ratings by score, from 1 on. A changed rating is subtracted in the hour of the change, so a number can be negative.
+    /// Ratings by score, from 1 on.
+    /// A changed rating is subtracted in the hour of the change, so a number can be negative.
     pub scores: [i64; SCORES],
     /// Time that agents were connected and took conversations.
     pub online_ms: u64,
     pub busy_ms: u64,
     pub away_ms: u64,
-    /// Time that agents had conversations; conversations at the same time each count.
+    /// Time that agents had conversations. Concurrent conversations each count.
     pub held_ms: u64,
     /// The most conversations that one agent had at once.
     pub held_max: u64,
@@ -233,7 +235,7 @@ impl Figures {
         self.abandonment.merge(&other.abandonment);
     }
 
-    /// Takes back figures that a close or a departure has added.
+    /// Removes figures that a close or a departure has added.
     pub fn subtract(&mut self, other: &Figures) {
         for (count, less) in [
             (&mut self.closed, other.closed),
@@ -266,22 +268,24 @@ pub enum ReportKind {
     Team,
     Agent,
     Label,
-    /// A bot: `opened` conversations, answers in `from_system`, resolved conversations in `closed`, and handoffs in `requeued`. Version 4.
+    /// A bot: `opened` conversations, answers in `from_system`, resolved conversations in `closed`, and handoffs in
+    /// `requeued`. Version 4.
     Bot,
-    /// A knowledge base entry, by the hash of its name: answers in `from_system`, and handoffs after them in `requeued`. A whole day (UTC) is
-    /// counted in its first hour. Version 4.
+    /// A knowledge base entry, by the hash of its name: answers in `from_system`, and handoffs after them in
+    /// `requeued`. A whole day (UTC) is counted in its first hour. Version 4.
     Entry,
     /// A channel, by its number. Version 4.
     Channel,
-    /// The SLA figures of a site (see [`Figures::sla_mut`]), with the visitors who left while waiting in `abandoned`. Version 4.
+    /// The SLA figures of a site (see [`Figures::sla_mut`]), with the visitors who left while waiting in `abandoned`.
+    /// Version 4.
     SiteSla,
     /// The same for a team. Version 4.
     TeamSla,
     /// The same for an agent. Version 4.
     AgentSla,
-    /// A variant of an experiment, by the day like `Entry`. It counts visitors: all in `opened`, those who chatted in `assigned`, and those who
-    /// converted in `labelled`. Their first conversations count when they are `closed`: resolved by a bot in `from_system`, and handed off in
-    /// `requeued`. Version 4.
+    /// A variant of an experiment, by the day like `Entry`. It counts visitors: all in `opened`, those who chatted in
+    /// `assigned`, and those who converted in `labelled`. Their first conversations count when they are `closed`:
+    /// resolved by a bot in `from_system`, and handed off in `requeued`. Version 4.
     Variant,
 }
 
@@ -317,7 +321,8 @@ pub struct ConversationTimes {
     pub score: Option<u8>,
 }
 
-/// Asks a shard for sums of figures. In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 stand in place of hours.
+/// Asks a shard for sums of figures.
+/// In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 replace hours.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReportRequest {
     pub site: SiteId,
@@ -330,9 +335,9 @@ pub struct ReportRequest {
     pub starts: Vec<u32>,
     /// The hour after the last period.
     pub end: u32,
-    /// The hour to start from: the first of `starts`, or the `next` of the page before.
+    /// The hour to start from: the first of `starts`, or the `next` of the previous page.
     pub from: u32,
-    /// Agents' time that is still running counts up to then, in milliseconds since 1970.
+    /// Agent time that is still running is counted up to this time, in milliseconds since 1970.
     pub now_ms: u64,
 }
 
@@ -353,7 +358,7 @@ pub struct ReportSum {
 pub struct ReportPage {
     /// Ascending by period and id.
     pub sums: Vec<ReportSum>,
-    /// There are more figures from this hour on; `None`: this is the last page.
+    /// There are more figures from this hour on. `None` on the last page.
     pub next: Option<u32>,
 }
 
@@ -362,24 +367,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_places_of_the_scale_follow_each_other_and_are_an_eighth_off_at_most() {
-        for place in 0..SPREAD_PLACE_MAX {
-            let (from, to) = (place_ms(place), place_ms(place + 1));
+    fn buckets_are_contiguous_and_within_an_eighth() {
+        for bucket in 0..SPREAD_PLACE_MAX {
+            let (from, to) = (bucket_start_ms(bucket), bucket_start_ms(bucket + 1));
             assert!(from < to);
-            assert_eq!((place_of(from), place_of(to - 1)), (place, place));
-            assert!(place < 4 || (to - from) * 4 <= from, "{place}: {from} to {to}");
+            assert_eq!((bucket_of(from), bucket_of(to - 1)), (bucket, bucket));
+            assert!(bucket < 4 || (to - from) * 4 <= from, "{bucket}: {from} to {to}");
         }
-        assert_eq!(place_of(u64::MAX), SPREAD_PLACE_MAX);
+        assert_eq!(bucket_of(u64::MAX), SPREAD_PLACE_MAX);
     }
 
     #[test]
-    fn percentiles_are_those_of_the_scale_and_of_nothing_there_are_none() {
+    fn percentiles_are_close_and_need_a_complete_histogram() {
         let mut times = Times::default();
         assert_eq!((times.mean_ms(), times.percentile_ms(50)), (None, None));
         (1..=100).for_each(|second| times.add(second * 1_000));
         assert_eq!(times.mean_ms(), Some(50_500));
-        let off = |percent: u64, right: u64| times.percentile_ms(percent).unwrap().abs_diff(right) * 8 <= right;
-        assert!(off(50, 50_000) && off(90, 90_000) && off(99, 99_000));
+        let is_close = |percent: u64, exact: u64| times.percentile_ms(percent).unwrap().abs_diff(exact) * 8 <= exact;
+        assert!(is_close(50, 50_000) && is_close(90, 90_000) && is_close(99, 99_000));
         assert!(times.percentile_ms(100).unwrap() <= times.max_ms);
         times.add_sum(1, 7, 7);
         assert_eq!((times.count, times.percentile_ms(50)), (101, None));

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SearchRequest {
     pub site: SiteId,
-    /// Words and quoted phrases that a message must all contain. Empty: every message matches.
+    /// Words and quoted phrases that a message must all contain. If it is empty, every message matches.
     pub text: String,
     pub by: Option<SaidBy>,
     /// Written at this time or later, in milliseconds since 1970.
@@ -23,11 +23,11 @@ pub struct SearchRequest {
     pub team: Option<TeamId>,
     pub label: Option<String>,
     pub standing: Option<Standing>,
-    /// The visitor's last rating is one of these: the lowest and the highest.
+    /// The range of the visitor's last rating, as the lowest and the highest score.
     pub rating: Option<(u8, u8)>,
     /// The channel through which the session's visitor writes.
     pub channel: Option<Channel>,
-    /// Only results after this place; results go from the newest to the oldest.
+    /// Only results after this position; results go from the newest to the oldest.
     pub after: Option<SearchPosition>,
     pub limit: u32,
 }
@@ -87,7 +87,7 @@ pub struct SearchHit {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SearchPage {
     pub hits: Vec<SearchHit>,
-    /// More results follow after this place. A page may be short or even empty although more follow.
+    /// More results follow after this position. A page may be short or even empty although more follow.
     pub next: Option<SearchPosition>,
     /// Events of the shard that are not indexed yet.
     pub behind: u64,

@@ -1,18 +1,18 @@
-//! Names the places in the code where tests can end the process or run something else. Without the feature `failpoints`, nothing of them is compiled
-//! in.
-//! Invariant: the code passes each name in one place only.
+//! Defines the fail points, where tests can abort the process or run a callback.
+//! They are compiled in only with the feature `failpoints`.
+//! Invariant: each fail point occurs in only one place in the code.
 
 macro_rules! points {
     ($($(#[$doc:meta])* $point:ident = $name:literal,)*) => {
-        /// A place where a crash is dangerous. Tests let the process end here, or run something else. The code passes it once for each piece of work
-        /// that it names.
+        /// A place where a crash is dangerous. Tests abort the process here, or run a callback.
+        /// The code passes it once for each unit of work that it describes.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum FailPoint {
             $($(#[$doc])* $point,)*
         }
 
         impl FailPoint {
-            /// All places, in the order in which a client's send passes them.
+            /// All fail points, in the order in which a client's send passes them.
             pub const ALL: &[FailPoint] = &[$(FailPoint::$point,)*];
 
             /// The name on the command line and in reports.
@@ -32,9 +32,9 @@ points! {
     BeforePropose = "before-propose",
     /// The leader has applied the entry, but not answered the callers.
     BeforeReplies = "before-replies",
-    /// The callers have their answers, but no subscriber was told.
+    /// The callers have their answers, but no subscriber was notified.
     BeforePushes = "before-pushes",
-    /// Subscribers on other nodes were told.
+    /// Subscribers on other nodes were notified.
     AfterPushes = "after-pushes",
     /// The answer to a send has arrived, but the client's ack is not written yet.
     BeforeAck = "before-ack",
@@ -56,9 +56,9 @@ points! {
     AfterFsync = "after-fsync",
     /// A vote is on the disk, but its watermark is not.
     BeforeVoteMark = "before-vote-mark",
-    /// The round is on the disk, but Raft was not told.
+    /// The round is on the disk, but Raft was not notified.
     BeforeStoredTold = "before-stored-told",
-    /// Raft was told that the round is on the disk.
+    /// Raft was notified that the round is on the disk.
     AfterStoredTold = "after-stored-told",
     /// Before the watermark file is written.
     BeforeMarksWritten = "before-marks-written",
@@ -66,7 +66,7 @@ points! {
     AfterMarksWritten = "after-marks-written",
     /// An entry is committed, but not applied.
     BeforeApply = "before-apply",
-    /// The entry is applied, but its proposer was not told.
+    /// The entry is applied, but its proposer was not notified.
     AfterApply = "after-apply",
     /// A checkpoint's rows are collected, but not written.
     BeforeCheckpoint = "before-checkpoint",
@@ -102,7 +102,7 @@ points! {
     BeforeVoteAnswer = "before-vote-answer",
     /// A leader is about to serve its shard.
     BeforeServing = "before-serving",
-    /// A leader has learnt that it no longer leads.
+    /// A leader has learned that it no longer leads.
     AfterServing = "after-serving",
     /// A leader is about to transfer its shard.
     BeforeTransfer = "before-transfer",
@@ -129,34 +129,34 @@ points! {
 }
 
 impl FailPoint {
-    /// The place with that name.
+    /// The fail point with that name.
     #[must_use]
     pub fn named(name: &str) -> Option<FailPoint> {
         FailPoint::ALL.iter().copied().find(|point| point.name() == name)
     }
 
-    /// Called where the code passes this place. Does nothing without the feature `failpoints`.
+    /// Called where the code passes this fail point. Does nothing without the feature `failpoints`.
     #[cfg(not(feature = "failpoints"))]
     #[inline(always)]
     pub const fn pass(self) {}
 
-    /// Called where the code passes this place: runs the action that a test set for it.
+    /// Called where the code passes this fail point: runs the action that a test set for it.
     #[cfg(feature = "failpoints")]
     pub fn pass(self) {
         if !IS_ARMED.load(std::sync::atomic::Ordering::Relaxed) {
             return;
         }
-        // The action returns nothing: either the code goes on, or the process ends here.
+        // The action returns nothing: either the code continues, or the process ends here.
         let _: Option<()> = fail::eval(self.name(), |_| ());
     }
 }
 
-/// True once a test has set an action for any place.
+/// True once a test has set an action for any fail point.
 #[cfg(feature = "failpoints")]
 static IS_ARMED: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
 
-/// An environment variable for nodes that are built with the feature. `POINT` or `POINT=N` ends the process, as `kill -9` would, when the code passes
-/// the place for the `N`th time.
+/// An environment variable for nodes that are built with the feature.
+/// `POINT` or `POINT=N` ends the process, as `kill -9` would, when the code passes the fail point for the `N`th time.
 pub const CRASH_AT: &str = "EVERDESK_CRASH_AT";
 
 /// Sets the crash that the environment variable asks for.
@@ -168,10 +168,10 @@ pub fn arm_from_environment() -> Result<(), String> {
     let Ok(wanted) = std::env::var(CRASH_AT) else { return Ok(()) };
     let (name, times) = wanted.split_once('=').unwrap_or((&wanted, "1"));
     let point = FailPoint::named(name).ok_or_else(|| format!("{CRASH_AT}: there is no point {name}"))?;
-    let left: u64 = times.parse().map_err(|error| format!("{CRASH_AT}: {times}: {error}"))?;
-    let left = AtomicU64::new(left.max(1));
+    let remaining: u64 = times.parse().map_err(|error| format!("{CRASH_AT}: {times}: {error}"))?;
+    let remaining = AtomicU64::new(remaining.max(1));
     let crash = move || {
-        if left.fetch_sub(1, Ordering::Relaxed) == 1 {
+        if remaining.fetch_sub(1, Ordering::Relaxed) == 1 {
             std::process::abort();
         }
     };
@@ -179,13 +179,13 @@ pub fn arm_from_environment() -> Result<(), String> {
     Ok(())
 }
 
-/// Runs `happen` whenever a task passes the place, within that task; `None` removes the action.
+/// Runs `action` whenever a task passes the fail point, within that task; `None` removes the action.
 #[cfg(feature = "failpoints")]
-pub fn put(point: FailPoint, happen: Option<Box<dyn Fn() + Send + Sync>>) {
+pub fn put(point: FailPoint, action: Option<Box<dyn Fn() + Send + Sync>>) {
     IS_ARMED.store(true, std::sync::atomic::Ordering::Relaxed);
-    match happen {
+    match action {
         // This fails only for a name with an unknown action.
-        Some(happen) => fail::cfg_callback(point.name(), happen).unwrap_or_default(),
+        Some(action) => fail::cfg_callback(point.name(), action).unwrap_or_default(),
         None => fail::remove(point.name()),
     }
 }

@@ -1,4 +1,4 @@
-//! What the fuzz targets check for every frozen type.
+//! The fuzz targets' round-trip check for every frozen type.
 //! Invariant: a value that can be decoded stays the same when it is encoded and decoded again.
 
 use crate::codec::{CodecError, Frozen, decode, encode};
@@ -11,7 +11,7 @@ use crate::codec::{CodecError, Frozen, decode, encode};
 pub fn same<T: Frozen + PartialEq>(bytes: &[u8]) -> Result<T, CodecError> {
     let value: T = decode(bytes)?;
     let written = encode(&value);
-    assert!(decode::<T>(&written).is_ok_and(|again| again == value), "tag {} is not read as it was written", T::TAG);
+    assert!(decode::<T>(&written).is_ok_and(|again| again == value), "tag {} does not survive a round trip", T::TAG);
     Ok(value)
 }
 

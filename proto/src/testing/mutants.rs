@@ -1,7 +1,9 @@
-//! Bugs that can be switched on to check that the chaos tests find them. Without the feature `mutants` none is compiled in.
+//! Bugs that can be switched on to check that the chaos tests find them.
+//! Without the feature `mutants` none is compiled in.
 //! Invariant: with all of them off, the build behaves like one without the feature.
 
-/// A realistic bug. The simulation or a run with real processes finds each of them; docs/RELIABILITY.md says which.
+/// A realistic bug.
+/// The simulation or a run with real processes finds each of them; docs/internals/testing.md says which.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Mutant {
@@ -13,9 +15,9 @@ pub enum Mutant {
     VoteNotSynced,
     /// A vote is written after the entries that followed it.
     VoteBehindLog,
-    /// A snapshot leaves out the sends by which repetitions are recognised.
+    /// A snapshot omits the deduplication state.
     DedupeNotInSnapshot,
-    /// A new leader, or a node that starts, has forgotten the sends by which repetitions are recognised.
+    /// A new leader, or a node that starts, has lost the deduplication state.
     DedupeForgotten,
     /// A leader pushes a message when it arrives, not when it is applied.
     PushBeforeApply,
@@ -23,7 +25,7 @@ pub enum Mutant {
     ReadWithoutBarrier,
     /// Commands that were queued in one epoch are logged in the next.
     NoEpochFence,
-    /// A new leader treats the mail that waits as delivered.
+    /// A new leader treats pending mail as delivered.
     OutboxLostAtTransfer,
     /// Mails are delivered again after a while, and applied again.
     OutboxTwice,

@@ -1,4 +1,4 @@
-//! What the byte tests need of people's accounts and logins. Invariant: every variant and every field can come.
+//! Samples and strategies for accounts and logins. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{AGENT, HASH, NOW_MS, SESSION, SITE};

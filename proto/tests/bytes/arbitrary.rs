@@ -1,9 +1,9 @@
-//! Any value of every type: strategies, from the smallest part up.
+//! Proptest strategies for every frozen type, from the smallest parts up.
 
 pub use super::cuts::{cut_call, cut_reply};
 pub use super::meta::meta_batch;
 use super::meta::{meta_command, once_state};
-use super::{accounts, attachments, audit, bots, desk, emails, report, search, shelf, visitors, webhooks};
+use super::{accounts, attachments, audit, bots, desk, emails, report, resources, search, visitors, webhooks};
 pub use crate::archive::archived_events;
 use proptest::collection::vec;
 use proptest::option;
@@ -60,8 +60,8 @@ pub fn party() -> impl Strategy<Value = Party> {
 
 pub fn command() -> impl Strategy<Value = Command> {
     let open = (session(), site(), any::<u128>(), token());
-    let said = (text(), option::of(any::<u64>()), attachments::ids());
-    let send = (session(), party(), word(), any::<u64>(), word(), said);
+    let content = (text(), option::of(any::<u64>()), attachments::ids());
+    let send = (session(), party(), word(), any::<u64>(), word(), content);
     let cursor = (session(), party(), any::<(u64, u64)>());
     prop_oneof![
         open.prop_map(|(session, site, visitor, token)| {
@@ -103,7 +103,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         }),
         desk::command(),
         webhooks::command(),
-        shelf::command(),
+        resources::command(),
         audit::command(),
         visitors::command(),
         attachments::command(),
@@ -354,7 +354,7 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
         site().prop_map(|site| ShardCall::Hours { site }),
         (site(), any::<u64>(), any::<u32>()).prop_map(|(site, after, limit)| ShardCall::Feed { site, after, limit }),
         webhooks::shard_call(),
-        shelf::shard_call(),
+        resources::shard_call(),
         audit::shard_call(),
         attachments::shard_call(),
         search::shard_call(),
@@ -438,7 +438,7 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
         (vec(feed_item(), 0..4), any::<(u64, u64, u64)>())
             .prop_map(|(items, (next, head, first))| ShardReply::Feed(FeedPage { items, next, head, first })),
         webhooks::shard_reply(),
-        shelf::shard_reply(),
+        resources::shard_reply(),
         audit::shard_reply(),
         attachments::shard_reply(),
         search::shard_reply(),

@@ -1,4 +1,4 @@
-//! Owns the samples and the arbitrary values of the archive. See `samples` and `arbitrary`.
+//! Samples and strategies for the archive. See `samples` and `arbitrary`.
 
 use super::arbitrary::{event, session, word};
 use super::samples::{HASH, NOW_MS, SESSION};

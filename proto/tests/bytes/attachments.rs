@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of files that go with messages. Invariant: every variant and every field can come.
+//! Samples and strategies for attachments. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{AGENT, HASH, SESSION, SITE};

@@ -1,8 +1,9 @@
-//! Samples and strategies for the types of bots, which came with version 4. Invariant: every variant and every field can occur.
+//! Samples and strategies for the types of bots, which came with version 4.
+//! Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{NOW_MS, SESSION, SITE};
-use super::{desk, report, search, shelf};
+use super::{desk, report, resources, search};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -150,8 +151,8 @@ fn record() -> impl Strategy<Value = BotRecord> {
 }
 
 fn answer() -> impl Strategy<Value = BotAnswer> {
-    let said = (text(), vec(word(), 0..4), vec(desk::act(), 0..3));
-    (said, record(), team(), option::of(word()), any::<bool>()).prop_map(
+    let content = (text(), vec(word(), 0..4), vec(desk::act(), 0..3));
+    (content, record(), team(), option::of(word()), any::<bool>()).prop_map(
         |((text, choices, acts), record, team, close, is_clarification)| BotAnswer {
             text,
             choices,
@@ -186,7 +187,7 @@ pub fn command() -> BoxedStrategy<Command> {
             seen,
             reason
         }),
-        (site(), shelf::kind(), items).prop_map(|(site, kind, items)| Command::PutResources { site, kind, items }),
+        (site(), resources::kind(), items).prop_map(|(site, kind, items)| Command::PutResources { site, kind, items }),
         (site(), word(), any::<u64>()).prop_map(|(site, connector, tokens)| Command::CountTokens {
             site,
             connector,
@@ -240,7 +241,7 @@ pub fn push() -> impl Strategy<Value = Push> {
 
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {
     prop_oneof![
-        (site(), shelf::kind(), any::<u128>()).prop_map(|(site, kind, from)| ShardCall::ResourcePage {
+        (site(), resources::kind(), any::<u128>()).prop_map(|(site, kind, from)| ShardCall::ResourcePage {
             site,
             kind,
             from

@@ -1,4 +1,5 @@
-//! Samples and strategies for messaging channels, which came with version 4. Invariant: every variant and every field can occur.
+//! Samples and strategies for messaging channels, which came with version 4.
+//! Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{SESSION, SITE};

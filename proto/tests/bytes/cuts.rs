@@ -1,4 +1,4 @@
-//! Samples and strategies of the calls for backups. Invariant: every variant is there.
+//! Samples and strategies for backup calls. Invariant: every variant can occur.
 
 use super::arbitrary::{self, node, text};
 use super::samples::{NODE, applied};

@@ -1,4 +1,4 @@
-//! Owns arbitrary commands of the desk, and what they carry. Invariant: every variant and every field can come.
+//! Strategies for desk commands and their contents. Invariant: every variant and every field can occur.
 
 use super::arbitrary::{agent, party, session, site, text, word};
 use proptest::collection::vec;

@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of e-mails. Invariant: every variant and every field can come.
+//! Samples and strategies for e-mails. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{NOW_MS, SESSION, SITE};
@@ -29,14 +29,15 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
     let kind = EmailKind::Form;
     let found = vec![EmailFound { site: SITE, session: SESSION, kind, seq: 250, due_ms: NOW_MS }];
     let step = EmailStep { version: 8, after: 70_000, missed: 250, found };
-    let told = |fate| EmailResult { session: SESSION, kind: EmailKind::Transcript, number: 300, tries: 2, fate };
+    let email_result =
+        |fate| EmailResult { session: SESSION, kind: EmailKind::Transcript, number: 300, tries: 2, fate };
     let why = || "550 no such mailbox".to_owned();
-    let fates = vec![
-        told(EmailOutcome::Sealed { secret: SecretBytes(vec![7; 3]) }),
-        told(EmailOutcome::Over),
-        told(EmailOutcome::Later { due_ms: NOW_MS }),
-        told(EmailOutcome::Failed { why: why(), due_ms: NOW_MS }),
-        told(EmailOutcome::Dead { why: why(), due_ms: NOW_MS }),
+    let results = vec![
+        email_result(EmailOutcome::Sealed { secret: SecretBytes(vec![7; 3]) }),
+        email_result(EmailOutcome::Over),
+        email_result(EmailOutcome::Later { due_ms: NOW_MS }),
+        email_result(EmailOutcome::Failed { why: why(), due_ms: NOW_MS }),
+        email_result(EmailOutcome::Dead { why: why(), due_ms: NOW_MS }),
     ];
     let proof = SecretBytes(vec![7; 3]);
     let confirm = EmailChange::Confirm { session: SESSION, address: "ada@example.com".into(), proof };
@@ -46,7 +47,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
     let of = |change| Command::Email { change };
     vec![
         ("email step", of(EmailChange::Step(Box::new(step)))),
-        ("email told", of(EmailChange::Told(fates))),
+        ("email told", of(EmailChange::Told(results))),
         ("email ask", of(ask)),
         ("email unsubscribe", of(EmailChange::Unsubscribe { session: SESSION, secret: SecretBytes(vec![7; 3]) })),
         ("email again", of(EmailChange::Again { session: SESSION, number: 300 })),
@@ -92,7 +93,7 @@ fn email() -> impl Strategy<Value = Email> {
     )
 }
 
-fn fate() -> impl Strategy<Value = EmailOutcome> {
+fn outcome() -> impl Strategy<Value = EmailOutcome> {
     prop_oneof![
         vec(any::<u8>(), 0..20).prop_map(|secret| EmailOutcome::Sealed { secret: SecretBytes(secret) }),
         Just(EmailOutcome::Over),
@@ -102,8 +103,8 @@ fn fate() -> impl Strategy<Value = EmailOutcome> {
     ]
 }
 
-fn told() -> impl Strategy<Value = EmailResult> {
-    (session(), kind(), any::<(u64, u32)>(), fate()).prop_map(|(session, kind, (number, tries), fate)| EmailResult {
+fn email_result() -> impl Strategy<Value = EmailResult> {
+    (session(), kind(), any::<(u64, u32)>(), outcome()).prop_map(|(session, kind, (number, tries), fate)| EmailResult {
         session,
         kind,
         number,
@@ -126,7 +127,7 @@ fn step() -> impl Strategy<Value = EmailStep> {
 pub fn command() -> impl Strategy<Value = Command> {
     let change = prop_oneof![
         step().prop_map(|step| EmailChange::Step(Box::new(step))),
-        vec(told(), 0..4).prop_map(EmailChange::Told),
+        vec(email_result(), 0..4).prop_map(EmailChange::Told),
         (session(), any::<(u128, bool)>(), word()).prop_map(|(session, (id, limited), to)| EmailChange::Ask {
             session,
             id,

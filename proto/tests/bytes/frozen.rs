@@ -1,4 +1,4 @@
-//! Stored and sent bytes are the golden ones, and every variant has some.
+//! Checks that stored and sent bytes match the golden files, and that every variant has a sample.
 
 use crate::{accounts, archive, audit, emails, golden, samples, webhooks};
 use bincode::Decode;
@@ -24,7 +24,7 @@ fn every_type_is_written_as_its_golden_bytes() {
     }
 }
 
-/// Variants of an enum: the first number that its decoder does not know.
+/// Counts the variants of an enum by finding the first number that its decoder does not know.
 fn variants(is_unknown: impl Fn(u8) -> bool) -> usize {
     (0..250).find(|number| is_unknown(*number)).map(usize::from).unwrap()
 }
@@ -40,7 +40,8 @@ fn variants_of<T: Decode<()>>() -> usize {
 #[test]
 fn every_variant_has_its_golden_bytes() {
     assert_eq!(samples::parties().len(), variants_of::<Party>());
-    // One command for each change of a webhook, of the archive, of e-mails and of an agent, and for each phase of an act.
+    // One command for each change of a webhook, of the archive, of e-mails and of an agent, and for each phase of an
+    // act.
     let more = webhooks::commands().len()
         + audit::command_samples().len()
         + archive::commands().len()
@@ -76,7 +77,7 @@ fn every_variant_has_its_golden_bytes() {
             let bytes = [&[kind.tag, number][..], &[0; 400]].concat();
             matches!((kind.decode)(&bytes), Err(CodecError::Invalid(error)) if error.starts_with("UnexpectedVariant"))
         };
-        // A struct takes any first byte, or refuses it for another reason.
+        // A struct accepts any first byte, or refuses it for another reason.
         if (0..250).any(unknown) {
             let seen: BTreeSet<u8> = kind.samples.iter().map(|(_, bytes)| bytes[1]).collect();
             assert_eq!(

@@ -1,15 +1,15 @@
-//! Compares bytes with the files of `proto/golden/bytes`, one per tag. Never changes a line that is there.
+//! Compares bytes with the files of `proto/golden/bytes`, one per tag. It never changes an existing line.
 
 use std::path::PathBuf;
 
-/// Set to `new`, it makes the tests write the lines that no file has yet.
+/// If this variable is `new`, the tests append missing lines to the golden files.
 const SWITCH: &str = "EVERDESK_GOLDEN";
 
 pub fn folder() -> PathBuf {
     PathBuf::from("../proto/golden/bytes")
 }
 
-/// Fails when a line of the file is not what this build writes, or when one is missing.
+/// Fails when a line of the file differs from this build's output, or when one is missing.
 pub fn check(file: &str, samples: &[(&'static str, Vec<u8>)]) {
     let path = folder().join(file);
     let stored = std::fs::read_to_string(&path).unwrap_or_default();

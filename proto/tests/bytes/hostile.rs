@@ -1,11 +1,11 @@
-//! Bytes that no honest peer writes are an error: never a panic, never an allocation beyond the limit.
+//! Checks that corrupt bytes cause an error, never a panic or an allocation beyond the limit.
 
 use crate::samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proto::codec::{CodecError, DECODED_BYTES_MAX};
 
-/// Lengths that lie, as bincode writes them: 2^64 - 1, 2^63, 2^32 - 1 and one more than the limit.
+/// Oversized lengths, as bincode writes them: 2^64 - 1, 2^63, 2^32 - 1 and one more than the limit.
 const LENGTHS: [&[u8]; 4] = [
     &[253, 255, 255, 255, 255, 255, 255, 255, 255],
     &[253, 0, 0, 0, 0, 0, 0, 0, 128],
@@ -13,7 +13,7 @@ const LENGTHS: [&[u8]; 4] = [
     &[252, 1, 0, 0, 1],
 ];
 
-/// The most address space that this process ever had, in bytes.
+/// The peak virtual memory of this process, in bytes.
 fn memory_peak() -> usize {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with("VmPeak:")).unwrap();
@@ -21,7 +21,7 @@ fn memory_peak() -> usize {
 }
 
 #[test]
-fn a_length_that_lies_allocates_no_more_than_the_limit() {
+fn oversized_length_allocates_no_more_than_the_limit() {
     let kinds = samples::kinds();
     let before = memory_peak();
     for kind in &kinds {
@@ -29,22 +29,23 @@ fn a_length_that_lies_allocates_no_more_than_the_limit() {
             for at in 1..bytes.len() {
                 for length in LENGTHS {
                     for rest in [at, at + 1] {
-                        let lie = [&bytes[..at], length, &bytes[rest..]].concat();
-                        let read = (kind.decode)(&lie);
-                        // In the place of a number or a text it may be one; in the place of a length it is an error.
+                        let corrupt = [&bytes[..at], length, &bytes[rest..]].concat();
+                        let read = (kind.decode)(&corrupt);
+                        // These bytes may be valid where they replace a number or a text.
+                        // As a length they are an error.
                         assert!(!matches!(read, Err(CodecError::Tag { .. } | CodecError::Empty)), "{name}");
                     }
                 }
             }
         }
     }
-    // Threads of other tests in this process have heaps of 64 MiB each; the smallest lie of 2^32 would be 4 GiB.
+    // Threads of other tests in this process have heaps of 64 MiB each; a length of 2^32 would allocate 4 GiB.
     let grown = memory_peak() - before;
     assert!(grown < 64 * DECODED_BYTES_MAX, "{grown} bytes");
 }
 
 #[test]
-fn what_is_cut_short_or_too_long_is_refused() {
+fn truncated_input_and_trailing_bytes_are_refused() {
     for kind in samples::kinds() {
         for (name, bytes) in &kind.samples {
             for end in 0..bytes.len() {
@@ -74,7 +75,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_bytes_make_a_decoder_panic(garbage in vec(any::<u8>(), 0..300), small in vec(0u8..12, 0..300)) {
+    fn decoders_never_panic_on_arbitrary_bytes(garbage in vec(any::<u8>(), 0..300), small in vec(0u8..12, 0..300)) {
         for kind in samples::kinds() {
             for body in [&garbage, &small] {
                 let _ = (kind.decode)(body);

@@ -1,5 +1,5 @@
-//! Owns the proof that stored and sent bytes stay as they are and that hostile ones do no harm, for every type of this
-//! crate. Rows of other crates are tested there; that none is forgotten is tested here, in `tags.rs`.
+//! Tests that the encoding of every type in this crate never changes, and that corrupt bytes do no harm.
+//! Other crates test their own rows, and `tags.rs` checks that none of them is missed.
 
 #![allow(clippy::unwrap_used)]
 
@@ -25,8 +25,8 @@ mod end_to_end;
 mod extensions;
 mod meta;
 mod report;
+mod resources;
 mod round_trips;
 mod search;
-mod shelf;
 mod visitors;
 mod webhooks;

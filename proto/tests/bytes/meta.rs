@@ -1,4 +1,4 @@
-//! Samples and arbitrary commands of the meta group. Invariant: every variant and every field can come.
+//! Samples and arbitrary commands of the meta group. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{self, AGENT, HASH, NODE, NOW_MS, SESSION, SITE};

@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of reports. Invariant: every variant and every field can come.
+//! Samples and strategies for reports. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{NOW_MS, SESSION, SITE};

@@ -1,4 +1,4 @@
-//! Any value of every type is read back as it was written; no part of its bytes is another value.
+//! Checks that arbitrary values of every type survive a round trip, and that truncated bytes are refused.
 
 use crate::arbitrary as any_of;
 use proptest::prelude::*;
@@ -17,7 +17,7 @@ fn round_trips<T: Frozen + PartialEq + Debug>(value: &T, cut: usize) {
     let at = 1 + cut % (flipped.len() - 1).max(1);
     if let Some(byte) = flipped.get_mut(at) {
         *byte ^= 1 << (cut % 8);
-        // Another value or an error; a panic would fail the test.
+        // The result may be another value or an error. Only a panic fails the test.
         let _ = decode::<T>(&flipped);
     }
 }

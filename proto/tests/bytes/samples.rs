@@ -1,7 +1,7 @@
 //! One value per variant of every frozen type of this crate. New variants are added at the end of their list.
 
 pub use super::visitors::refusals;
-use super::{accounts, attachments, audit, bots, cuts, emails, meta, report, search, shelf, visitors, webhooks};
+use super::{accounts, attachments, audit, bots, cuts, emails, meta, report, resources, search, visitors, webhooks};
 use proto::codec::{CodecError, Frozen, decode, encode};
 use proto::ids::*;
 use proto::log::command::*;
@@ -23,7 +23,7 @@ const VOTE: VoteRow = VoteRow { term: 5, replica: 9, committed: true };
 
 /// A frozen type with its samples.
 pub struct Kind {
-    /// Of the golden file, after the tag.
+    /// The name of the golden file, after the tag.
     pub name: &'static str,
     pub tag: u8,
     pub samples: Vec<(&'static str, Vec<u8>)>,
@@ -46,7 +46,7 @@ pub fn kinds() -> Vec<Kind> {
     let meta_batch = |command| MetaBatch { now_ms: NOW_MS, commands: vec![command] };
     let event = |body| Event { seq: 70_000, ts_ms: NOW_MS, body };
     let mut batches = each(commands(), batch);
-    // It stood at the end when there were eight commands; what was added since stands after it.
+    // This was the last sample when there were eight commands. Newer samples follow it.
     batches.insert(8, ("none", Batch { now_ms: 0, commands: Vec::new() }));
     let mut kinds = vec![
         kind("batch", batches),
@@ -81,7 +81,7 @@ pub fn parties() -> Vec<(&'static str, Party)> {
 pub fn commands() -> Vec<(&'static str, Command)> {
     let mut commands = chat_commands();
     commands.extend(webhooks::commands());
-    commands.push(shelf::command_sample());
+    commands.push(resources::command_sample());
     commands.extend(visitors::commands());
     commands.extend(audit::command_samples());
     commands.extend(attachments::command_samples());
@@ -375,7 +375,7 @@ pub fn pushes() -> Vec<(&'static str, Push)> {
 fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     let mut calls = session_calls();
     calls.extend(webhooks::calls());
-    calls.push(shelf::call());
+    calls.push(resources::call());
     calls.push(audit::call());
     calls.extend(attachments::calls());
     calls.push(search::call());
@@ -414,7 +414,7 @@ fn agent_state() -> AgentState {
 }
 
 fn shard_replies() -> Vec<(&'static str, ShardReply)> {
-    // Those of version 1: the golden bytes hold all of them in one answer.
+    // These are from version 1. The golden bytes hold all of them in one reply.
     let events: Vec<Event> =
         bodies().into_iter().zip(1..=19).map(|((_, body), seq)| Event { seq, ts_ms: NOW_MS, body }).collect();
     let state = SessionState {
@@ -441,7 +441,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
         ("overloaded", ShardReply::Overloaded { retry_after_ms: 200 }),
         ("unknown", ShardReply::Unknown),
     ];
-    // Files of golden bytes only grow: what is younger than `cursor` comes after it.
+    // Golden files are append-only, so samples that are newer than `cursor` come after it.
     let mut refused = each(refusals(), ShardReply::Refused);
     let (youngest, younger) = (refused.split_off(28), refused.split_off(12));
     replies.extend(refused);
@@ -456,7 +456,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     let item = FeedItem { number: 70_000, session: SESSION, visitor: VisitorId(1), event };
     replies.push(("feed", ShardReply::Feed(FeedPage { items: vec![item], next: 70_000, head: 70_001, first: 1 })));
     replies.extend(webhooks::replies());
-    replies.push(shelf::reply());
+    replies.push(resources::reply());
     replies.extend(audit::replies());
     replies.extend(attachments::replies());
     replies.push(search::reply());

@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of searching. Invariant: every variant and every field can come.
+//! Samples and strategies for search. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::{AGENT, NOW_MS, SESSION, SITE};

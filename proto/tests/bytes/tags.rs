@@ -1,4 +1,4 @@
-//! Every tag of the workspace is used once and has its golden bytes.
+//! Checks that every tag in the workspace is used once and has golden bytes.
 
 use crate::golden;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 /// The rows of the chat rules have one file of their own, in their crate.
 const CHAT_ROWS: &str = "chat/golden/rows.txt";
 
-/// From here on, tags of the feature `next`.
+/// The first tag that is reserved for the feature `next`.
 const NEXT_TAGS: u8 = 240;
 
 fn root() -> PathBuf {
@@ -46,7 +46,7 @@ fn tags() -> Vec<(u8, String)> {
             for line in block.split(',').map(str::trim).filter(|line| !line.is_empty()) {
                 let (name, tag) = line.split_once(" = ").unwrap_or_else(|| panic!("{}: {line}", source.display()));
                 let tag = tag.parse().unwrap();
-                // What stands for the next release in tests is never shipped.
+                // Types that simulate the next release are never shipped.
                 if tag < NEXT_TAGS {
                     tags.push((tag, name.to_owned()));
                 }
@@ -57,7 +57,7 @@ fn tags() -> Vec<(u8, String)> {
     tags
 }
 
-/// Golden files by tag; those of frames without a tag begin with a letter.
+/// Golden files by tag. Files of untagged frames begin with a letter and are skipped.
 fn golden_files() -> BTreeMap<u8, String> {
     let names = std::fs::read_dir(golden::folder()).unwrap();
     let names = names.map(|entry| entry.unwrap().file_name().into_string().unwrap());
@@ -69,7 +69,7 @@ fn every_tag_names_one_type() {
     let tags = tags();
     assert!(tags.len() > 30, "{tags:?}");
     for pair in tags.windows(2) {
-        assert_ne!(pair[0].0, pair[1].0, "{} and {} have one tag", pair[0].1, pair[1].1);
+        assert_ne!(pair[0].0, pair[1].0, "{} and {} have the same tag", pair[0].1, pair[1].1);
     }
 }
 
@@ -93,7 +93,7 @@ fn every_tag_has_its_golden_bytes() {
 }
 
 #[test]
-fn no_type_with_golden_bytes_is_gone() {
+fn every_golden_file_still_has_its_type() {
     let tags: BTreeMap<u8, String> = tags().into_iter().collect();
     for (tag, file) in golden_files() {
         assert!(tags.contains_key(&tag), "{file}: running clusters hold such bytes, keep a type that reads them");

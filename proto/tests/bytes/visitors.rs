@@ -1,4 +1,5 @@
-//! Owns the samples and the arbitrary values of what a site does about a visitor as a whole, and of every refusal. See `samples` and `arbitrary`.
+//! Samples and strategies for commands that affect a visitor as a whole, and for every refusal.
+//! See `samples` and `arbitrary`.
 
 use super::arbitrary::{party, session, site, word};
 use super::samples::{AGENT, HASH, NOW_MS, SESSION, SITE};

@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of webhooks and of keys for the API. Invariant: every variant and every field can come.
+//! Samples and strategies for webhooks and API keys. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::emails;

@@ -85,7 +85,7 @@ fn invalid_frames_are_refused_with_their_id() {
 }
 
 #[test]
-fn the_last_of_a_doubled_field_counts_and_unknown_fields_are_skipped() {
+fn last_duplicate_field_wins_and_unknown_fields_are_skipped() {
     let [first, last] = [1, 2].map(|id| ClientFrame { id, verb: send("c", Content::text(id.to_string())) });
     assert_eq!(parse(&[first.to_protobuf(), last.to_protobuf(), b"\xf8\x07\x01".to_vec()].concat()), Ok(last));
 }

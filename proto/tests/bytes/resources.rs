@@ -1,4 +1,4 @@
-//! Owns what the byte tests need of what sites keep. Invariant: every variant and every field can come.
+//! Samples and strategies for site resources. Invariant: every variant and every field can occur.
 
 use super::arbitrary::*;
 use super::samples::SITE;
