@@ -1,5 +1,6 @@
 //! The bytes of an encrypted file: a header, and then pages or records.
-//! Invariant: the header and the file's name determine the file's key, and the nonce is the number of the page or record.
+//! Invariant: the header and the file's name determine the file's key, and the nonce is the number of the page or
+//! record.
 
 use crate::keys::{Cipher, Key, KeyId, random};
 use aeads::{NONCE_BYTES, TAG_BYTES};
@@ -43,7 +44,7 @@ impl Header {
     }
 
     /// `None` unless `bytes` begin with an intact header for this name.
-    /// The name tells an encrypted object from a plain attachment that contains an encrypted file.
+    /// The name distinguishes an encrypted object from a plain attachment that contains an encrypted file.
     pub fn parse(bytes: &[u8], name: &str) -> Option<Header> {
         let bytes = bytes.get(..HEADER_BYTES)?;
         let (fields, stored) = bytes.split_at(CHECKSUM_AT);

@@ -1,7 +1,8 @@
 //! Encryption at rest: the file format, the keys, and access to the files of an encrypted directory.
 //! Invariant: every file has its own key and is never appended to after it was closed, so no nonce is used twice.
 //!
-//! docs/SECURITY.md specifies the format. Data that fails authentication gives an error of kind `InvalidData`.
+//! docs/internals/encrypted-files.md specifies the format.
+//! Data that fails authentication gives an error of kind `InvalidData`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -21,7 +21,7 @@ pub struct PagedFile {
 
 pub(crate) struct Source {
     file: File,
-    /// With the number of its device.
+    /// The inode number, with the number of its device.
     pub inode: (u64, u64),
     key: Option<Decryptor>,
 }

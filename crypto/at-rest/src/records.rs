@@ -1,4 +1,5 @@
-//! Reads a file of records. Invariant: the result is a prefix of what was written, and damage is never mistaken for the end.
+//! Reads a file of records.
+//! Invariant: the result is a prefix of what was written, and damage is never mistaken for the end.
 
 use crate::format::{Decryptor, damaged};
 use aeads::TAG_BYTES;

@@ -47,7 +47,8 @@ fn unless_deleted(result: io::Result<()>) -> io::Result<()> {
 }
 
 impl Keyring {
-    /// Encrypts a file of pages with the current key, unless it is replaced or deleted in the meantime. Call it for one file at a time.
+    /// Encrypts a file of pages with the current key, unless it is replaced or deleted in the meantime.
+    /// Call it for one file at a time.
     /// `pace` gets the number of bytes after each piece.
     /// # Errors
     /// The file is damaged or still being written, or the copy cannot be written. The file is unchanged then.

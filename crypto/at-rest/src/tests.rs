@@ -19,21 +19,21 @@ fn noise(len: usize) -> Vec<u8> {
 
 #[test]
 fn any_range_of_any_length_reads_back() {
-    let mut dice = fastrand::Rng::with_seed(1);
+    let mut rng = fastrand::Rng::with_seed(1);
     for cipher in [Cipher::Aes, Cipher::Sm4] {
         let (dir, keyring) = directory(cipher, false);
         let path = dir.path().join("table");
         for len in [0, 1, 4095, 4096, 4097, 8192, 20_000] {
             let (plain, mut stored) = (noise(len), Vec::new());
             let mut encryptor = keyring.encryptor(&path, Layout::Pages);
-            plain.chunks(dice.usize(1..9_000)).for_each(|piece| encryptor.push(piece, &mut stored));
+            plain.chunks(rng.usize(1..9_000)).for_each(|piece| encryptor.push(piece, &mut stored));
             encryptor.finish(&mut stored);
             std::fs::write(&path, stored).unwrap();
             assert_eq!(read(&path).unwrap(), plain);
             let file = keyring.open_pages(&path).unwrap();
             for _ in 0..100 {
-                let start = dice.usize(..=len);
-                let end = dice.usize(start..len + 10);
+                let start = rng.usize(..=len);
+                let end = rng.usize(start..len + 10);
                 assert_eq!(file.read(start as u64..end as u64).unwrap(), plain[start..end.min(len)]);
             }
         }

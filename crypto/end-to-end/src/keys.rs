@@ -1,4 +1,5 @@
-//! The keys of owners and of agents' devices. Invariant: a site key is encrypted only to a device whose fingerprint the caller supplied.
+//! The keys of owners and of agents' devices.
+//! Invariant: a site key is encrypted only to a device whose fingerprint the caller supplied.
 
 use crate::suite::{self, Secret, derive, fields, hash};
 use crate::{Error, Keyring, PublishedKey, Suite};
@@ -57,7 +58,8 @@ impl SigningKey {
         Ok(NewSiteKey { suite, signing_key: self.public.clone(), key })
     }
 
-    /// Approves the device with this fingerprint for the newest key, and returns its number. Get the fingerprint from the agent, never from a node.
+    /// Approves the device with this fingerprint for the newest key, and returns its number.
+    /// Get the fingerprint from the agent, never from a node.
     pub fn approve(&self, keyring: &Keyring, fingerprint: &str) -> Result<(u64, Approval), Error> {
         let (suite, number, wanted) = (self.suite, keyring.newest(), digits(fingerprint));
         let matches =
@@ -138,7 +140,7 @@ impl DeviceKey {
 pub struct SiteSecrets {
     pub(crate) suite: Suite,
     pub(crate) agent: AgentId,
-    /// From key 1 on.
+    /// In order, starting with key 1.
     keys: Vec<Secret>,
 }
 

@@ -1,4 +1,5 @@
-//! The cryptography of end-to-end encrypted conversations, for clients. `docs/reference/end-to-end.md` defines the formats.
+//! The cryptography of end-to-end encrypted conversations, for clients.
+//! `docs/reference/end-to-end.md` defines the formats.
 //! Invariant: a key from a node is used only after its signature was verified. This crate does no I/O.
 
 mod keys;
@@ -22,7 +23,7 @@ pub enum Error {
     /// Fetch the keys again, or wait for an owner's approval or the visitor's first message.
     #[error("the required key is not available")]
     MissingKey,
-    /// Somebody else may be writing. To go on, call [`AgentSession::accept_key`] and decrypt again.
+    /// Somebody else may be writing. To continue, call [`AgentSession::accept_key`] and decrypt again.
     #[error("the visitor's key has changed")]
     KeyChanged,
     /// Skip the event or file.

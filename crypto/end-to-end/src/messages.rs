@@ -1,4 +1,5 @@
-//! Encrypts and decrypts single messages, notes and files. Invariant: a ciphertext is valid for one session, sender and kind.
+//! Encrypts and decrypts single messages, notes and files.
+//! Invariant: a ciphertext is valid for one session, sender and kind.
 
 use crate::suite::{self, Secret, fields};
 use crate::{Error, Suite};

@@ -99,7 +99,8 @@ impl AgentSession {
         Ok(key.encrypt(Some(secrets.agent), message, Vec::new()))
     }
 
-    /// Trusts this event's key. A new key means a new conversation, another device, or a node that poses as the visitor.
+    /// Trusts this event's key.
+    /// A new key means a new conversation, another device, or a node that poses as the visitor.
     pub fn accept_key(&mut self, event: &Event<'_>) {
         self.accepted.extend(event.encrypted.as_ref().map(|envelope| envelope.wrapped.clone()));
     }

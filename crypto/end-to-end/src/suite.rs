@@ -1,4 +1,5 @@
-//! The primitives of both suites. Invariant: everything that is hashed, signed or authenticated is labeled by [`fields`].
+//! The primitives of both suites.
+//! Invariant: everything that is hashed, signed or authenticated is labeled by [`fields`].
 
 use crate::{Error, Suite};
 use aeads::NONCE_BYTES;

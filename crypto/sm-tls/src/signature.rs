@@ -1,5 +1,6 @@
 //! Signs handshakes with SM2, and verifies handshakes and certificates.
-//! An SM2 signature covers an identifier of the signer, and RFC 8998 prescribes a different one for each of the two uses.
+//! An SM2 signature covers an identifier of the signer, and RFC 8998 prescribes a different one for each of the two
+//! uses.
 
 use crate::SM2SIG_SM3;
 use rustls::crypto::{KeyProvider, WebPkiSupportedAlgorithms};

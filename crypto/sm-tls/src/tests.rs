@@ -1,4 +1,5 @@
-//! Checks the provider against the RFC's vectors and recorded results of OpenSSL. The cluster tests cover whole handshakes.
+//! Checks the provider against the RFC's vectors and recorded results of OpenSSL.
+//! The cluster tests cover whole handshakes.
 
 use crate::hash::Sm3;
 use crate::key_exchange::CurveSm2;
