@@ -1,8 +1,9 @@
-//! Lets programs find the RocksDB that they were linked with, when it was not compiled into them. Every crate whose tests or
-//! programs use `storage` has this build script.
+//! Lets programs find RocksDB at run time when it is linked dynamically. Every crate whose tests or programs use
+//! `storage` has this build script.
 
 pub fn main() {
-    // No path: it would be looked for beside each crate, and a missing one makes cargo build the crate again every time.
+    // Do not watch a file path: cargo would resolve it relative to each crate, and rebuild the crate every time if the
+    // path is missing.
     println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if let Ok(dir) = std::env::var("ROCKSDB_LIB_DIR") {
         println!("cargo:rustc-link-arg=-Wl,-rpath,{dir}");

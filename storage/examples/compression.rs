@@ -1,5 +1,6 @@
-//! Measures how well conversations compress: `compression DIR`. DIR is what `scripts/archive-corpus.py` created. Its file `dictionary` was trained by zstd on
-//! `DIR/samples`, which this program writes. See docs/MEASUREMENTS.md.
+//! Measures how well conversations compress: `compression DIR`. See docs/MEASUREMENTS.md.
+//! `scripts/archive-corpus.py` creates DIR. The file `DIR/dictionary` is trained by zstd on `DIR/samples`, which this
+//! program writes.
 
 use proto::codec;
 use proto::ids::AgentId;
@@ -11,59 +12,66 @@ use std::path::Path;
 const BLOCK_EVENTS: usize = 16;
 /// The block size of the state family, in which rows are compressed.
 const BLOCK_BYTES: usize = 8 << 10;
-/// The level of zstd for conversations that are packed alone.
+/// The zstd level for conversations that are compressed individually.
 const LEVEL: i32 = 9;
 
-type Talk = Vec<(bool, String)>;
+type Conversation = Vec<(bool, String)>;
 
 fn main() {
     let dir = std::env::args().nth(1).expect("the directory of the corpus");
     let dir = Path::new(&dir);
     let samples = dir.join("samples");
     std::fs::create_dir_all(&samples).expect("samples");
-    for (number, talk) in read(&dir.join("train.jsonl")).iter().enumerate() {
-        let bytes = codec::encode_bare(&events(talk, number as u64));
+    for (number, conversation) in read(&dir.join("train.jsonl")).iter().enumerate() {
+        let bytes = codec::encode_bare(&events(conversation, number as u64));
         std::fs::write(samples.join(format!("{number}")), bytes).expect("a sample");
     }
     for name in ["zh", "en", "en-other"] {
-        let talks: Vec<Vec<Event>> =
-            read(&dir.join(format!("{name}.jsonl"))).iter().zip(50_000..).map(|(talk, n)| events(talk, n)).collect();
-        report(name, dir, &talks);
+        let conversations: Vec<Vec<Event>> = read(&dir.join(format!("{name}.jsonl")))
+            .iter()
+            .zip(50_000..)
+            .map(|(conversation, n)| events(conversation, n))
+            .collect();
+        report(name, dir, &conversations);
     }
 }
 
-fn report(name: &str, dir: &Path, talks: &[Vec<Event>]) {
-    let plain: usize = talks.iter().map(|talk| codec::encode_bare(talk).len()).sum();
+fn report(name: &str, dir: &Path, conversations: &[Vec<Event>]) {
+    let plain: usize = conversations.iter().map(|conversation| codec::encode_bare(conversation).len()).sum();
     println!(
         "{name}: {} conversations, {} events, {plain} bytes",
-        talks.len(),
-        talks.iter().map(Vec::len).sum::<usize>()
+        conversations.len(),
+        conversations.iter().map(Vec::len).sum::<usize>()
     );
-    let told = |how: &str, bytes: usize| println!("  {how:<44} {bytes:>9}  {:>5.2}", plain as f64 / bytes as f64);
-    for (how, kind, dict) in [
+    let print_row =
+        |label: &str, bytes: usize| println!("  {label:<44} {bytes:>9}  {:>5.2}", plain as f64 / bytes as f64);
+    for (label, kind, dict) in [
         ("RocksDB, no compression", DBCompressionType::None, 0),
         ("RocksDB, lz4", DBCompressionType::Lz4, 0),
         ("RocksDB, zstd", DBCompressionType::Zstd, 0),
         ("RocksDB, zstd, 16 KiB dictionary a file", DBCompressionType::Zstd, 16 << 10),
         ("RocksDB, zstd, 64 KiB dictionary a file", DBCompressionType::Zstd, 64 << 10),
     ] {
-        told(how, rocks(talks, kind, 3, dict, BLOCK_BYTES));
+        print_row(label, rocksdb_bytes(conversations, kind, 3, dict, BLOCK_BYTES));
     }
-    told("RocksDB, zstd, level 1", rocks(talks, DBCompressionType::Zstd, 1, 0, BLOCK_BYTES));
-    told("RocksDB, zstd, 64 KiB, blocks of 32 KiB", rocks(talks, DBCompressionType::Zstd, 3, 64 << 10, 32 << 10));
-    told("zstd, each conversation alone", packed(talks, &[]));
+    print_row("RocksDB, zstd, level 1", rocksdb_bytes(conversations, DBCompressionType::Zstd, 1, 0, BLOCK_BYTES));
+    print_row(
+        "RocksDB, zstd, 64 KiB, blocks of 32 KiB",
+        rocksdb_bytes(conversations, DBCompressionType::Zstd, 3, 64 << 10, 32 << 10),
+    );
+    print_row("zstd, each conversation alone", compressed_bytes(conversations, &[]));
     let dictionary = std::fs::read(dir.join("dictionary")).unwrap_or_default();
     if !dictionary.is_empty() {
-        told("zstd, each alone, trained dictionary", packed(talks, &dictionary));
+        print_row("zstd, each alone, trained dictionary", compressed_bytes(conversations, &dictionary));
     }
 }
 
-fn read(path: &Path) -> Vec<Talk> {
+fn read(path: &Path) -> Vec<Conversation> {
     let text = std::fs::read_to_string(path).expect("the corpus");
     text.lines().map(|line| serde_json::from_str(line).expect("a conversation")).collect()
 }
 
-/// Numbers that look random, like the ids of devices and messages.
+/// Numbers that look random, like the IDs of devices and messages.
 fn random(seed: u64) -> u64 {
     let mut x = seed.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -71,13 +79,14 @@ fn random(seed: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// The events of a conversation as a session stores them: the visitor's first message, the agent, the other messages, and the end.
-fn events(talk: &Talk, number: u64) -> Vec<Event> {
+/// The events of a conversation as a session stores them: the visitor's first message, the agent, the other messages,
+/// and the end.
+fn events(conversation: &Conversation, number: u64) -> Vec<Event> {
     let agent = AgentId(random(number % 40));
     let devices = [format!("v{:016x}", random(number)), format!("a{:016x}", random(number % 40 + 7))];
     let mut counts = [0; 2];
     let mut bodies: Vec<EventBody> = Vec::new();
-    for (at, (is_visitor, text)) in talk.iter().enumerate() {
+    for (at, (is_visitor, text)) in conversation.iter().enumerate() {
         let side = usize::from(!is_visitor);
         counts[side] += 1;
         let from = if *is_visitor { Party::Visitor } else { Party::Agent(agent) };
@@ -104,17 +113,25 @@ fn events(talk: &Talk, number: u64) -> Vec<Event> {
     bodies.into_iter().zip(1..).map(step).collect()
 }
 
-fn packed(talks: &[Vec<Event>], dictionary: &[u8]) -> usize {
+fn compressed_bytes(conversations: &[Vec<Event>], dictionary: &[u8]) -> usize {
     let mut context = zstd_safe::CCtx::create();
-    let pack = |talk: &Vec<Event>| {
-        let bytes = codec::encode_bare(talk);
+    let pack = |conversation: &Vec<Event>| {
+        let bytes = codec::encode_bare(conversation);
         let mut out = vec![0; zstd_safe::compress_bound(bytes.len())];
-        context.compress_using_dict(&mut out[..], &bytes, dictionary, LEVEL).expect("the bound holds it")
+        context
+            .compress_using_dict(&mut out[..], &bytes, dictionary, LEVEL)
+            .expect("the buffer has the maximum compressed size")
     };
-    talks.iter().map(pack).sum()
+    conversations.iter().map(pack).sum()
 }
 
-fn rocks(talks: &[Vec<Event>], kind: DBCompressionType, zstd_level: i32, dictionary: i32, block: usize) -> usize {
+fn rocksdb_bytes(
+    conversations: &[Vec<Event>],
+    kind: DBCompressionType,
+    zstd_level: i32,
+    dictionary: i32,
+    block: usize,
+) -> usize {
     let dir = tempfile::tempdir().expect("a directory");
     let mut options = Options::default();
     options.create_if_missing(true);
@@ -131,8 +148,8 @@ fn rocks(talks: &[Vec<Event>], kind: DBCompressionType, zstd_level: i32, diction
     table.set_format_version(5);
     options.set_block_based_table_factory(&table);
     let db = DB::open(&options, dir.path()).expect("a database");
-    for (number, talk) in talks.iter().enumerate() {
-        for rows in talk.chunks(BLOCK_EVENTS) {
+    for (number, conversation) in conversations.iter().enumerate() {
+        for rows in conversation.chunks(BLOCK_EVENTS) {
             let mut key = vec![0; 8];
             key.push(b'E');
             key.extend_from_slice(&random(number as u64).to_be_bytes());

@@ -1,5 +1,6 @@
 //! Collects changes that are written to the disk together.
-//! Invariant: one buffer holds all keys and all copied values, so a batch of thousands of rows needs only three allocations.
+//! Invariant: one buffer holds all keys and all copied values, so a batch of thousands of rows needs only three
+//! allocations.
 
 use crate::engine::Family;
 
@@ -55,7 +56,7 @@ impl Batch {
         Batch::default()
     }
 
-    /// An empty batch with room for `changes` with owned values, whose keys have so many bytes.
+    /// An empty batch with capacity for `changes` changes with owned values, and for `key_bytes` bytes of keys.
     #[must_use]
     pub fn with_capacity(changes: usize, key_bytes: usize) -> Batch {
         Batch {
@@ -168,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ops_come_back_as_they_were_added() {
+    fn ops_are_returned_in_insertion_order() {
         let mut batch = Batch::new();
         batch.put(Family::Log, b"k", b"value");
         batch.put_owned(Family::State, b"o", b"first".to_vec());

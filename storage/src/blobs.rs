@@ -1,4 +1,5 @@
-//! Decides when large values go to blob files, which compactions do not rewrite, and when those files are collected (ADR 0049).
+//! Decides when large values go to blob files, which compactions do not rewrite, and when those files are collected
+//! (ADR 0049).
 //! Invariant: RocksDB reads blob files whatever its options are, so any release opens them.
 
 /// Smaller values stay in the tables. With 1 KiB, compactions read seven times as much during a peak.
@@ -55,14 +56,14 @@ mod tests {
     }
 
     #[test]
-    fn a_compaction_collects_a_few_files_however_many_exist() {
+    fn compaction_collects_a_bounded_number_of_files() {
         for count in 1..5_000 {
             assert!((1..=COLLECTED_FILES_MAX).contains(&collected(false, count, 0)), "{count}");
         }
     }
 
     #[test]
-    fn a_peak_collects_only_when_most_is_garbage() {
+    fn peak_collects_only_files_that_are_mostly_garbage() {
         assert_eq!([collected(true, 8, 50), collected(true, 8, 51)], [0, 8]);
     }
 }

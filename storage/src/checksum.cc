@@ -1,5 +1,6 @@
 // Replaces RocksDB's util/crc32c.cc with checksum.rs (ADR 0049).
-// This must define every function of that file. A static link then leaves the original out, and a shared library resolves to these.
+// This must define every function of that file. A static link then leaves the original out, and a shared library
+// resolves to these.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,5 @@
-//! Computes CRC-32C for RocksDB with the instructions that the processor has. RocksDB itself only chooses them at compile time.
+//! Computes CRC-32C for RocksDB with the instructions that the processor has. RocksDB itself only chooses them at
+//! compile time.
 //! Invariant: the results equal RocksDB's own, so files stay compatible. `checksum.cc` is the only caller.
 
 #![allow(unsafe_code)]
@@ -19,8 +20,8 @@ unsafe extern "C" fn everdesk_crc32c_extend(crc: u32, data: *const u8, len: usiz
     extend(crc, unsafe { std::slice::from_raw_parts(data, len) })
 }
 
-/// Returns the checksum of two buffers in a row, by advancing the first checksum over zeros.
-/// RocksDB calls this for each log record of up to 32 KiB, so the library's version, which squares matrices on every call, does not fit.
+/// Returns the checksum of two concatenated buffers, by advancing the first checksum over zeros. RocksDB calls this for
+/// each log record of up to 32 KiB, so the library's version, which squares matrices on every call, is too slow.
 #[unsafe(no_mangle)]
 extern "C" fn everdesk_crc32c_combine(first: u32, second: u32, second_len: usize) -> u32 {
     let whole = (0..second_len / ZEROS.len()).fold(!first, |crc, _| extend(crc, &ZEROS));
@@ -37,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_give_the_checksum_of_the_whole() {
+    fn combined_checksums_equal_the_checksum_of_the_whole() {
         let data: Vec<u8> = (0..40_000u32).map(|at| (at * at % 251) as u8).collect();
         for second_len in [0, 1, 7, 300, ZEROS.len(), ZEROS.len() + 1, 32_761, data.len()] {
             let (first, second) = data.split_at(data.len() - second_len);

@@ -1,5 +1,6 @@
-//! How the last level of the state is compressed: strongly as a rule, and fast while so much is written that compactions would fall behind.
-//! Invariant: each file says how it was compressed, so files of both kinds lie side by side, and any release reads them.
+//! Chooses the compression of the state's bottommost level: strong by default, and fast while the write rate is so high
+//! that compactions would fall behind.
+//! Invariant: each file records its compression, so both kinds can coexist and any release can read them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -10,9 +11,10 @@ use rocksdb::{DBCompressionType, Options};
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
-/// Above this, compactions use the fast compression, in bytes of state a second. It is about 30,000 messages.
+/// Above this write rate, in bytes of state per second, compactions use fast compression. It corresponds to about
+/// 30,000 messages per second.
 const FAST_ABOVE: u64 = 8 << 20;
-/// Below this they use the strong one again. In between nothing changes, because each change writes a file.
+/// Below this rate they use strong compression again. The gap avoids frequent switches, each of which writes a file.
 const STRONG_BELOW: u64 = FAST_ABOVE / 2;
 
 /// Settings of zstd. See docs/MEASUREMENTS.md.
@@ -26,7 +28,8 @@ pub(crate) struct Compression {
 impl Compression {
     pub(crate) const STRONG: Compression = Compression { level: 3, dictionary_bytes: 16 << 10 };
     /// Takes less than half the CPU. Its files are 17 to 28 % larger, until a later compaction rewrites them.
-    /// Over a minute of full load it gave 15% more throughput and a p99 of 96 ms instead of 249 (one run each). LZ4 was no faster.
+    /// Over a minute of full load it gave 15% more throughput and a p99 of 96 ms instead of 249 (one run each). LZ4 was
+    /// no faster.
     const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };
 
     /// Size of the rows on which the dictionary is trained, in bytes. A compaction holds them in memory.
@@ -40,7 +43,7 @@ impl Compression {
         options.set_bottommost_zstd_max_train_bytes(self.sample_bytes(), true);
     }
 
-    /// The same for an open database: the name and the value of RocksDB's option.
+    /// Returns the name and value of the RocksDB option that applies these settings to an open database.
     pub(crate) fn as_option(self) -> (&'static str, String) {
         let (level, dictionary, sample) = (self.level, self.dictionary_bytes, self.sample_bytes());
         let value = format!("{{level={level};max_dict_bytes={dictionary};zstd_max_train_bytes={sample};enabled=true}}");
@@ -48,7 +51,7 @@ impl Compression {
     }
 }
 
-/// Counts what is written to the state, and chooses the compression by it.
+/// Measures the write rate of the state and chooses the compression accordingly.
 pub(crate) struct WriteLoad {
     /// Bytes since the last choice.
     written: AtomicU64,
@@ -68,8 +71,8 @@ impl WriteLoad {
         *self.chosen.lock() == Compression::FAST
     }
 
-    /// The compression to change to, if any. `elapsed`: the time since the last call.
-    /// `is_behind`: senders are being slowed, so a low rate does not mean that the peak is over.
+    /// Returns the compression to switch to, if any. `elapsed` is the time since the last call. `is_behind` means that
+    /// senders are being throttled, so a low rate does not mean that the peak is over.
     pub(crate) fn choose(&self, elapsed: Duration, is_behind: bool) -> Option<Compression> {
         let per_second = self.written.swap(0, Ordering::Relaxed) as f64 / elapsed.as_secs_f64().max(0.001);
         let wanted = match per_second as u64 {

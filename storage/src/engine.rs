@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::batch::Batch;
 use crate::error::StorageError;
 
-/// A key space in a node's one database. All replicas share it: there is never a family per shard.
+/// A key space in the node's database. All replicas share it, so there is no family per shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Family {
     /// Raft log rows.
@@ -23,11 +23,11 @@ impl Family {
     pub(crate) const ALL: [Family; 3] = [Family::Log, Family::State, Family::Meta];
 }
 
-/// What a crash may remove of a batch.
+/// Whether a batch survives a crash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Durability {
-    /// Not in the write-ahead log: lost in a crash unless [`Engine::flush_state`] ran after it. Only for batches of the state family, whose rows can be rebuilt
-    /// from the Raft log.
+    /// Not in the write-ahead log: lost in a crash unless [`Engine::flush_state`] ran after it. Only for batches of the
+    /// state family, whose rows can be rebuilt from the Raft log.
     Buffered,
     /// In the write-ahead log, but not synced: lost in a power cut unless a later batch was synced.
     Logged,
@@ -38,11 +38,11 @@ pub enum Durability {
 /// Called for each row of a scan with its key and value; `Break` ends the scan.
 pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
-/// Memory alone does not tell whether a row exists, or what it holds.
+/// The row cannot be looked up without reading from the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NotCached;
 
-/// A source of rows: the current database, or a fixed point in its past.
+/// A source of rows: the live database or a point-in-time snapshot of it.
 pub trait View: Send + Sync {
     /// The value under `key`.
     /// # Errors
@@ -60,16 +60,18 @@ pub trait View: Send + Sync {
     fn scan_back(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError>;
 }
 
-/// The one database of a node. There are two implementations: RocksDB, and for tests a map in memory that can lose data, fail and fill up.
+/// The database of a node. It is implemented by RocksDB and, for tests, by an in-memory map that can lose data, fail
+/// and fill up.
 pub trait Engine: View + 'static {
     /// The same as [`View::get`], but it never waits for the disk.
     /// # Errors
-    /// `NotCached`: ask [`View::get`], which also reports what else may be wrong.
+    /// `NotCached`: call [`View::get`] instead, which also reports any other error.
     fn get_cached(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached>;
 
     /// Writes the batch. See [`Durability`] for what a crash may remove.
     /// # Errors
-    /// `NoSpace`, `Io`, `Corrupt`: an unknown part of the batch reached the disk. `Invalid` for a `Buffered` batch outside the state family.
+    /// `NoSpace`, `Io`, `Corrupt`: an unknown part of the batch reached the disk. `Invalid` for a `Buffered` batch
+    /// outside the state family.
     fn write_ref(&self, batch: &Batch, durability: Durability) -> Result<(), StorageError>;
 
     /// The same as [`Engine::write_ref`], for a batch that is not needed afterwards.
@@ -79,12 +81,13 @@ pub trait Engine: View + 'static {
         self.write_ref(&batch, durability)
     }
 
-    /// Makes all `Buffered` batches so far survive a crash. Takes as long as writing the buffered bytes (up to a second).
+    /// Makes all `Buffered` batches so far survive a crash. Takes as long as writing the buffered bytes (up to a
+    /// second).
     /// # Errors
     /// `NoSpace`, `Io`.
     fn flush_state(&self) -> Result<(), StorageError>;
 
-    /// Writes all rows that wait in memory to files, so that the current write-ahead logs are deleted.
+    /// Flushes all buffered rows to files, so that the current write-ahead logs are deleted.
     /// # Errors
     /// `NoSpace`, `Io`.
     fn flush_all(&self) -> Result<(), StorageError> {
@@ -101,7 +104,8 @@ pub trait Engine: View + 'static {
         0.0
     }
 
-    /// Writes the rows that wait in memory to files, unless they are few, and returns their memory to the system. Takes up to a few seconds.
+    /// Flushes the buffered rows to files, unless there are only a few, and returns their memory to the system. Takes
+    /// up to a few seconds.
     /// # Errors
     /// `NoSpace`, `Io`.
     fn release_memory(&self) -> Result<(), StorageError>;
@@ -111,7 +115,8 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn extend_wal(&self) -> Result<(), StorageError>;
 
-    /// Reduces the work of compactions during a peak of writes. Call it every few seconds; `elapsed` is the time since the last call.
+    /// Reduces the work of compactions during a peak of writes. Call it every few seconds; `elapsed` is the time since
+    /// the last call.
     /// # Errors
     /// `NoSpace`, `Io`.
     fn adapt_to_load(&self, elapsed: Duration) -> Result<(), StorageError>;
@@ -119,7 +124,8 @@ pub trait Engine: View + 'static {
     /// Returns a view that later writes do not change. It keeps deleted rows on the disk until it is dropped.
     fn view(&self) -> Arc<dyn View>;
 
-    /// The approximate size on the disk of the rows with `from <= key < to`, in bytes. Rows that are still in memory may be left out.
+    /// The approximate size on the disk of the rows with `from <= key < to`, in bytes. Rows that are still in memory
+    /// may be left out.
     fn bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64;
 
     /// Like [`Engine::bytes_of`], before compression. May read the index of every file.

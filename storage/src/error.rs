@@ -1,12 +1,14 @@
-//! The error type of the storage crate. Invariant: each variant tells the caller what to do next.
+//! The error type of the storage crate.
+//! Invariant: each variant tells the caller what to do next.
 
-/// What went wrong on the disk, and what to do about it. The texts never contain data of rows.
+/// A storage failure and how to handle it. The messages never contain row data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StorageError {
-    /// The disk is full, or the configured capacity. Free space and restart the process.
+    /// The disk is full or the configured capacity is reached. Free space and restart the process.
     #[error("no space left: {cause}")]
     NoSpace { cause: String },
-    /// The disk failed a read, a write or a sync. Do not retry: after a failed sync, the content of the disk is unknown.
+    /// The disk failed a read, a write or a sync. Do not retry: after a failed sync, the content of the disk is
+    /// unknown.
     #[error("disk error during {what}: {cause}")]
     Io { what: &'static str, cause: String },
     /// Stored or received bytes are damaged. The replica must be rebuilt from its peers.

@@ -1,4 +1,5 @@
-//! Lets the fuzz targets read stored rows and watermark slots. Invariant: a value that can be read is the same after it was written and read again.
+//! Lets the fuzz targets read stored rows and watermark slots.
+//! Invariant: every value that decodes survives a round trip.
 
 use crate::engine::Family;
 use crate::keys::{Tag, log_key, meta_key, state_prefix};
@@ -9,7 +10,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Reads the bytes as each kind of row in the log and meta families.
 /// # Panics
-/// When a row differs after it was written and read again.
+/// If a row does not survive a round trip.
 pub fn rows(bytes: &[u8]) {
     if let Ok((term, hash, body)) = decode_log_row(bytes) {
         let again = [&log_row_head(term, hash)[..], body].concat();
@@ -32,7 +33,7 @@ pub fn rows(bytes: &[u8]) {
     }
 }
 
-/// Replaces the checksum in a vote row by the correct one.
+/// Replaces the checksum in a vote row with the correct one.
 pub fn with_vote_sum(mut row: Vec<u8>) -> Vec<u8> {
     if let Some((head, vote)) = row.split_first_chunk_mut::<17>() {
         let counter = u64::from_le_bytes(*head[1..].first_chunk().expect("17 bytes hold one and eight"));
@@ -45,7 +46,7 @@ pub fn with_vote_sum(mut row: Vec<u8>) -> Vec<u8> {
 /// # Errors
 /// The bytes are not a valid slot.
 /// # Panics
-/// When the slot differs after it was written and read again.
+/// If the slot does not survive a round trip.
 pub fn slot(bytes: &[u8]) -> Result<(), StorageError> {
     let (sequence, records) = watermark_file::decode(bytes)?;
     let mut again = Vec::new();
@@ -54,7 +55,7 @@ pub fn slot(bytes: &[u8]) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Replaces the checksum of a slot by the correct one for the number of records that it claims.
+/// Replaces the checksum of a slot with the correct one for the number of records that it claims.
 pub fn with_slot_sum(mut slot: Vec<u8>) -> Vec<u8> {
     let count = slot.get(17..19).map_or(0, |count| usize::from(u16::from_le_bytes([count[0], count[1]])));
     if let Some(covered) = slot.get(8..19 + 45 * count) {
@@ -64,7 +65,7 @@ pub fn with_slot_sum(mut slot: Vec<u8>) -> Vec<u8> {
     slot
 }
 
-/// Replaces the last eight bytes by the correct checksum of a snapshot chunk.
+/// Replaces the last eight bytes with the correct checksum of a snapshot chunk.
 pub fn with_chunk_sum(mut chunk: Vec<u8>) -> Vec<u8> {
     if let Some((body, sum)) = chunk.split_last_chunk_mut::<8>() {
         *sum = xxh3_64(body).to_le_bytes();
@@ -72,8 +73,9 @@ pub fn with_chunk_sum(mut chunk: Vec<u8>) -> Vec<u8> {
     chunk
 }
 
-/// The family and key of one row of a replica. `number`: 0 to 4 is a row of the meta family, 5 a log entry, 6 the header of the state.
-pub fn place(replica: ReplicaId, number: u8, index: u64) -> (Family, Vec<u8>) {
+/// Returns the family and key of one row of a replica. A `number` of 0 to 4 selects a row of the meta family, 5 a log
+/// entry, and 6 the state header.
+pub fn row_key(replica: ReplicaId, number: u8, index: u64) -> (Family, Vec<u8>) {
     let tags = [Tag::Birth, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer];
     match (tags.into_iter().nth(usize::from(number)), number) {
         (Some(tag), _) => (Family::Meta, meta_key(replica, tag).to_vec()),
@@ -82,7 +84,7 @@ pub fn place(replica: ReplicaId, number: u8, index: u64) -> (Family, Vec<u8>) {
     }
 }
 
-/// Builds a log row that follows the one with the hash `before`. Also returns its own hash.
+/// Builds a log row that follows the row with the hash `before`. Returns the row and its hash.
 pub fn chained(before: u64, index: u64, term: u64, body: &[u8]) -> (Vec<u8>, u64) {
     let hash = chain_hash(before, index, term, body);
     ([&log_row_head(term, hash)[..], body].concat(), hash)

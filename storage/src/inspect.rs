@@ -1,4 +1,5 @@
-//! Reads the disk of a stopped node: which replicas it has, how far each got, and whether its log is complete. Nothing on the disk is changed.
+//! Reads the disk of a stopped node without changing it: its replicas, their positions, and whether their logs are
+//! complete.
 //! Invariant: a log that lost data is reported, and only the entries before the loss are returned.
 
 use std::collections::BTreeSet;
@@ -27,7 +28,7 @@ pub struct StoppedNode {
     marks: Records,
 }
 
-/// What is left of one replica.
+/// The recoverable data of one replica.
 #[derive(Debug, Clone)]
 pub struct SalvagedReplica {
     pub replica: ReplicaId,
@@ -52,7 +53,8 @@ impl StoppedNode {
         Ok(StoppedNode { view: RocksEngine::open_read_only(&dir.join("db"))?, marks: SlotFile::read(dir)? })
     }
 
-    /// The replicas of this node that were not removed, in ascending order. Includes those of which only the watermark is left.
+    /// The replicas of this node that were not removed, in ascending order. Includes replicas that have only a
+    /// watermark left.
     /// # Errors
     /// `Io`, `Corrupt`.
     pub fn replicas(&self) -> Result<Vec<ReplicaId>, StorageError> {
@@ -68,9 +70,10 @@ impl StoppedNode {
         Ok(found.into_iter().collect())
     }
 
-    /// Reads the whole log of a replica, calls `entry` for each readable entry, and returns what is left of the replica.
+    /// Reads the whole log of a replica, calls `entry` for each readable entry, and returns the recoverable data.
     /// # Errors
-    /// `Io`; `Corrupt` when the rows in the meta family cannot be read. A damaged log is not an error: see [`SalvagedReplica::damage`].
+    /// `Io`; `Corrupt` when the rows in the meta family cannot be read. A damaged log is not an error: see
+    /// [`SalvagedReplica::damage`].
     pub fn survey(
         &self,
         replica: ReplicaId,
@@ -108,10 +111,10 @@ impl StoppedNode {
         inner.last = inner.purged;
         let mut at_mark = inner.purged.filter(|purged| marked.is_some_and(|marked| marked.index == purged.index));
         let mut chain = Chain { next: inner.first, hash: Some(inner.purged.map_or(HASH_SEED, |purged| purged.hash)) };
-        let mut virgin = inner.purged.is_none();
+        let mut may_start_anywhere = inner.purged.is_none();
         let mut broken = None;
         self.view.scan(Family::Log, &log_key(replica, inner.first), &log_end(replica), &mut |key, row| {
-            if std::mem::take(&mut virgin) {
+            if std::mem::take(&mut may_start_anywhere) {
                 chain.next = log_index(key).unwrap_or_default();
             }
             match chain.check(key, row) {

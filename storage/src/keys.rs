@@ -1,5 +1,6 @@
-//! The layout of all keys. Invariant: numbers are big-endian, so that keys sort by number, and the replica comes first, so that all rows of a replica are
-//! together.
+//! Defines the layout of all keys.
+//! Invariant: numbers are big-endian, so that keys sort numerically. The replica comes first, so that its rows are
+//! adjacent.
 //!
 //! | family | key |
 //! |---|---|
@@ -21,7 +22,7 @@ pub(crate) enum Tag {
     Committed = 3,
     PurgePoint = 4,
     StatePointer = 5,
-    /// The replica was removed from this node. This row stays for ever.
+    /// The replica was removed from this node. This row is never deleted.
     Retired = 6,
 }
 
@@ -54,7 +55,7 @@ pub(crate) fn meta_key(replica: ReplicaId, tag: Tag) -> [u8; 5] {
     key
 }
 
-/// The prefix of all rows of one generation. Alone it is the key of the header.
+/// The prefix of all rows of one generation. The bare prefix is the key of the header.
 pub(crate) fn state_prefix(replica: ReplicaId, generation: u32) -> [u8; STATE_PREFIX_LEN] {
     let mut key = [0; STATE_PREFIX_LEN];
     key[..4].copy_from_slice(&replica.0.to_be_bytes());
@@ -112,7 +113,7 @@ mod tests {
         }
 
         #[test]
-        fn prefix_end_is_above_the_prefix_and_all_below_it(prefix: Vec<u8>, rest in prop::collection::vec(any::<u8>(), 0..64)) {
+        fn prefix_end_is_above_every_key_with_the_prefix(prefix: Vec<u8>, rest in prop::collection::vec(any::<u8>(), 0..64)) {
             let key = [&prefix[..], &rest[..]].concat();
             prop_assert!(key < prefix_end(&prefix));
         }

@@ -1,8 +1,10 @@
-//! Stores everything that a node keeps on its disk: Raft logs, votes, state rows, and the watermarks that detect lost data.
-//! Invariant: data survives a power cut once its `Done` was called with `Ok`, and a replica that lost such data is never opened as if it were complete.
+//! Stores everything that a node keeps on its disk: Raft logs, votes, state rows, and the watermarks that detect lost
+//! data.
+//! Invariant: data survives a power cut once its `Done` was called with `Ok`, and a replica that lost such data is
+//! never opened as if it were complete.
 //!
-//! How a write works: a replica's [`RaftLog`] hashes new entries and passes them to the node's one [`LogWriter`]. That one merges the writes of all replicas
-//! into one batch, syncs the [`Engine`] once, and then raises the [`Watermarks`].
+//! To write, a replica's [`RaftLog`] hashes new entries and passes them to the node's [`LogWriter`]. The writer merges
+//! the writes of all replicas into one batch, syncs the [`Engine`] once, and then raises the [`Watermarks`].
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,4 +1,4 @@
-//! A database in memory for tests, on a simulated disk that can lose data, fail and fill up.
+//! An in-memory database for tests, on a simulated disk that can lose data, fail and fill up.
 //! Invariant: `durable` contains exactly what a power cut would leave, as [`Durability`] promises.
 
 use std::collections::BTreeMap;
@@ -31,8 +31,8 @@ impl Families {
                     self.rows[family as usize].remove(key);
                 }
                 Op::DeleteRange { family, from, to } => {
-                    let gone: Vec<Vec<u8>> = self.range(family, from, to).map(|(key, _)| key.clone()).collect();
-                    for key in gone {
+                    let deleted: Vec<Vec<u8>> = self.range(family, from, to).map(|(key, _)| key.clone()).collect();
+                    for key in deleted {
                         self.rows[family as usize].remove(&key);
                     }
                 }
@@ -41,8 +41,8 @@ impl Families {
     }
 
     /// Like [`Families::apply`], but only for rows of some families.
-    fn apply_to(&mut self, batch: &Batch, takes: impl Fn(Family) -> bool) {
-        self.apply(&part_of(batch, takes));
+    fn apply_to(&mut self, batch: &Batch, includes: impl Fn(Family) -> bool) {
+        self.apply(&filter_families(batch, includes));
     }
 
     fn bytes(&self) -> usize {
@@ -74,7 +74,8 @@ impl View for Families {
 #[derive(Debug, Default)]
 struct Inner {
     live: Arc<Families>,
-    /// What is certainly on the disk. Its state rows are those of the last flush; `tail` has the later ones.
+    /// The rows that are known to be on the disk. Its state rows are those of the last flush; `tail` has the later
+    /// ones.
     durable: Families,
     /// Batches since the last flush that change state rows, and all batches that no sync has covered yet.
     tail: Vec<(Batch, Durability)>,
@@ -83,7 +84,7 @@ struct Inner {
 
 impl Inner {
     /// Marks all batches so far as covered by a sync.
-    fn synced(&mut self) {
+    fn mark_synced(&mut self) {
         for (batch, durability) in &mut self.tail {
             if *durability == Durability::Logged {
                 *durability = Durability::Synced;
@@ -93,8 +94,8 @@ impl Inner {
         self.tail.retain(|(batch, _)| touches_state(batch));
     }
 
-    /// What a power cut leaves: everything synced, and the first `logged` batches that were not synced. Of the state rows also what RocksDB's own flush would
-    /// have written after the first `flushed` batches.
+    /// Returns the rows that survive a power cut: all synced batches, the first `logged` unsynced batches, and the
+    /// state rows that a background flush would have written after the first `flushed` batches.
     fn survivors(&self, logged: usize, flushed: usize) -> Families {
         let mut left = self.durable.clone();
         let mut unsynced = 0;
@@ -118,14 +119,14 @@ impl Inner {
     }
 }
 
-/// The operations of a batch on some families.
-fn part_of(batch: &Batch, takes: impl Fn(Family) -> bool) -> Batch {
+/// Returns the operations of a batch that affect the selected families.
+fn filter_families(batch: &Batch, includes: impl Fn(Family) -> bool) -> Batch {
     let mut part = Batch::new();
     for op in batch.ops() {
         match op {
-            Op::Put { family, key, value } if takes(family) => part.put(family, key, value),
-            Op::Delete { family, key } if takes(family) => part.delete(family, key),
-            Op::DeleteRange { family, from, to } if takes(family) => part.delete_range(family, from, to),
+            Op::Put { family, key, value } if includes(family) => part.put(family, key, value),
+            Op::Delete { family, key } if includes(family) => part.delete(family, key),
+            Op::DeleteRange { family, from, to } if includes(family) => part.delete_range(family, from, to),
             _ => {}
         }
     }
@@ -138,7 +139,7 @@ fn touches_state(batch: &Batch) -> bool {
     })
 }
 
-/// The database in memory. Share it in an `Arc`. [`MemEngine::restart`] returns what the next process would find.
+/// The in-memory database. Share it in an `Arc`. [`MemEngine::restart`] returns what the next process would find.
 #[derive(Debug)]
 pub struct MemEngine {
     inner: Mutex<Inner>,
@@ -158,8 +159,8 @@ impl MemEngine {
         Arc::new(MemEngine::default())
     }
 
-    /// Drops every `Logged` batch that was not synced and every `Buffered` one that was not flushed, like a power cut together with kill -9. The handle then
-    /// belongs to the restarted machine, with power and without pending faults.
+    /// Drops every `Logged` batch that was not synced and every `Buffered` one that was not flushed, like a power cut
+    /// together with kill -9. The handle then belongs to the restarted machine, with power and without pending faults.
     pub fn crash(&self) {
         let mut inner = self.inner.lock();
         let left = inner.survivors(0, 0);
@@ -169,15 +170,16 @@ impl MemEngine {
         *self.file.disk.lock() = Disk::default();
     }
 
-    /// Like [`MemEngine::crash`], but returns the restarted machine as a new engine. This handle stays without power, so that threads of the "killed process"
-    /// can no longer change the disk.
+    /// Like [`MemEngine::crash`], but returns the restarted machine as a new engine. This handle stays without power,
+    /// so that threads of the "killed process" can no longer change the disk.
     #[must_use]
     pub fn restart(&self) -> Arc<MemEngine> {
         self.restart_with(&mut |_| 0)
     }
 
-    /// Like [`MemEngine::restart`], but the disk may have kept more than it had to. `choose(n)` returns how many of the next `n` batches were kept, 0 to `n`.
-    /// It is called twice: for batches in the write-ahead log, and for those whose state rows were flushed early.
+    /// Like [`MemEngine::restart`], but some writes that were not durable may survive. `choose(n)` returns how many of
+    /// the next `n` batches survive, from 0 to `n`. It is called twice: for batches in the write-ahead log, and for
+    /// batches whose state rows were flushed early.
     #[must_use]
     pub fn restart_with(&self, choose: &mut dyn FnMut(usize) -> usize) -> Arc<MemEngine> {
         let inner = self.inner.lock();
@@ -186,8 +188,8 @@ impl MemEngine {
         self.restarted_from(&inner, inner.survivors(logged, flushed))
     }
 
-    /// Like [`MemEngine::restart`], but after kill -9 alone. The operating system keeps running and has all writes, except for what the process had only in
-    /// memory. `choose` returns how much of that was flushed early.
+    /// Like [`MemEngine::restart`], but simulates kill -9 without a power cut. All writes survive except those that
+    /// were only in the memory of the process. `choose` returns how many of those were flushed early.
     #[must_use]
     pub fn restart_killed(&self, choose: &mut dyn FnMut(usize) -> usize) -> Arc<MemEngine> {
         let inner = self.inner.lock();
@@ -204,17 +206,20 @@ impl MemEngine {
         Arc::new(MemEngine { inner: Mutex::new(next), file })
     }
 
-    /// Makes the next sync of the database or the watermark file fail. What it should have made durable is lost in a crash.
+    /// Makes the next sync of the database or the watermark file fail. The data that it should have synced is lost in a
+    /// crash.
     pub fn fail_next_sync(&self) {
         self.file.disk.lock().fail_next_sync = true;
     }
 
-    /// After `syncs` more successful syncs of the database or the watermark file, every access fails until the next crash or restart.
+    /// After `syncs` more successful syncs of the database or the watermark file, every access fails until the next
+    /// crash or restart.
     pub fn power_off_after(&self, syncs: u64) {
         self.file.disk.lock().syncs_left = Some(syncs);
     }
 
-    /// The same, but the write during which the power fails is torn: a batch may be stored or not, and a slot of the watermark file is stored partly.
+    /// Like [`MemEngine::power_off_after`], but the interrupted write is torn: a batch may or may not be stored, and a
+    /// slot of the watermark file is stored partially.
     pub fn tear_after(&self, syncs: u64) {
         let mut disk = self.file.disk.lock();
         (disk.syncs_left, disk.tears) = (Some(syncs), true);
@@ -226,7 +231,7 @@ impl MemEngine {
         self.file.disk.lock().syncs
     }
 
-    /// Makes writes fail with `NoSpace` when keys and values would exceed `bytes`; `None`: removes the limit.
+    /// Makes writes fail with `NoSpace` when keys and values would exceed `bytes`. `None` removes the limit.
     pub fn set_capacity(&self, bytes: impl Into<Option<usize>>) {
         self.inner.lock().capacity_bytes = bytes.into();
     }
@@ -237,7 +242,8 @@ impl MemEngine {
         self.inner.lock().live.bytes()
     }
 
-    /// Flips the lowest bit of the last byte of a stored row, live and durable. Returns false when the row does not exist.
+    /// Flips the lowest bit of the last byte of a stored row, live and durable. Returns false when the row does not
+    /// exist.
     pub fn flip_bit(&self, family: Family, key: &[u8]) -> bool {
         let mut inner = self.inner.lock();
         let flip = |families: &mut Families| {
@@ -274,7 +280,7 @@ impl MemEngine {
     }
 
     fn live(&self) -> Result<Arc<Families>, StorageError> {
-        self.file.disk.lock().power()?;
+        self.file.disk.lock().check_power()?;
         Ok(self.inner.lock().live.clone())
     }
 }
@@ -306,7 +312,7 @@ impl Engine for MemEngine {
         {
             return Err(StorageError::NoSpace { cause: format!("capacity of {capacity} bytes") });
         }
-        if let Err(error) = self.file.disk.lock().powered(durability) {
+        if let Err(error) = self.file.disk.lock().check_write(durability) {
             if error.is_torn {
                 inner.tail.push((batch.clone(), Durability::Logged));
             }
@@ -318,7 +324,7 @@ impl Engine for MemEngine {
             Durability::Buffered | Durability::Logged => inner.tail.push((batch.clone(), durability)),
             Durability::Synced => {
                 self.file.disk.lock().sync()?;
-                inner.synced();
+                inner.mark_synced();
                 inner.durable.apply_to(batch, |family| family != Family::State);
                 if touches_state(batch) {
                     inner.tail.push((batch.clone(), Durability::Synced));
@@ -335,7 +341,7 @@ impl Engine for MemEngine {
         inner.durable.rows[Family::State as usize] = rows;
         inner.tail.retain(|(_, durability)| *durability == Durability::Logged);
         for (batch, _) in &mut inner.tail {
-            *batch = part_of(batch, |family| family != Family::State);
+            *batch = filter_families(batch, |family| family != Family::State);
         }
         Ok(())
     }
@@ -393,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_takes_what_was_not_synced() {
+    fn crash_loses_unsynced_writes() {
         let engine = MemEngine::new();
         put(&engine, Family::Log, b"early", Durability::Logged).unwrap();
         put(&engine, Family::Log, b"synced", Durability::Synced).unwrap();
@@ -404,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_takes_state_that_was_not_flushed() {
+    fn crash_loses_unflushed_state() {
         let engine = MemEngine::new();
         put(&engine, Family::State, b"a", Durability::Buffered).unwrap();
         engine.flush_state().unwrap();
@@ -415,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_given_once_and_a_full_disk_stays_full() {
+    fn sync_fault_fires_once_and_a_full_disk_stays_full() {
         let engine = MemEngine::new();
         engine.fail_next_sync();
         assert!(matches!(put(&engine, Family::Log, b"a", Durability::Synced), Err(StorageError::Io { .. })));

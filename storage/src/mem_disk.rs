@@ -1,4 +1,4 @@
-//! Simulates the disk below the database in memory: its power, its faults, and the watermark file.
+//! Simulates the disk of the in-memory database: its power, its faults and the watermark file.
 //! Invariant: without power nothing on it changes, except by the one write that was in progress.
 
 use std::sync::Arc;
@@ -21,7 +21,7 @@ pub(crate) struct Disk {
 
 impl Disk {
     pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
-        self.power()?;
+        self.check_power()?;
         if std::mem::take(&mut self.fail_next_sync) {
             return Err(StorageError::Io { what: "sync", cause: "injected fault".to_owned() });
         }
@@ -32,13 +32,13 @@ impl Disk {
         Ok(())
     }
 
-    /// Called before each write. The error says whether the power fails in the middle of this one.
-    pub(crate) fn powered(&mut self, durability: Durability) -> Result<(), NoPower> {
+    /// Called before each write. The error indicates whether the power fails in the middle of this write.
+    pub(crate) fn check_write(&mut self, durability: Durability) -> Result<(), NoPower> {
         let is_torn = durability == Durability::Synced && self.tears;
-        self.power().map_err(|cause| NoPower { cause, is_torn: is_torn && std::mem::take(&mut self.tears) })
+        self.check_power().map_err(|cause| NoPower { cause, is_torn: is_torn && std::mem::take(&mut self.tears) })
     }
 
-    pub(crate) fn power(&self) -> Result<(), StorageError> {
+    pub(crate) fn check_power(&self) -> Result<(), StorageError> {
         match self.syncs_left {
             Some(0) => Err(StorageError::Io { what: "access", cause: "power is off".to_owned() }),
             _ => Ok(()),
@@ -64,7 +64,7 @@ impl MemFile {
         self.bytes.lock().clone()
     }
 
-    /// Writes and syncs. This counts as one of the syncs that [`MemEngine::power_off_after`] allows.
+    /// Writes and syncs. This counts toward the syncs that [`MemEngine::power_off_after`] allows.
     pub(crate) fn write_synced(&self, offset: usize, data: &[u8]) -> Result<(), StorageError> {
         let (synced, syncs, tears) = {
             let mut disk = self.disk.lock();

@@ -1,6 +1,6 @@
 //! Stores the log, the vote and the committed position of one replica.
-//! Invariant: the log has no gap between its purge point and its last entry. Readers see the log as it will be on the disk once the queue is written, because
-//! memory and queue change under one lock.
+//! Invariant: the log has no gap between its purge point and its last entry. Readers see the log as it will be on the
+//! disk once the queue is written, because memory and queue change under one lock.
 
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
@@ -24,7 +24,8 @@ pub const BODY_BYTES_MAX: usize = 64 << 20;
 /// Settings of one replica's log.
 #[derive(Debug, Clone)]
 pub struct LogOptions {
-    /// Memory for the newest entries, in bytes. Entries that are not on the disk yet are kept even above this limit. Default 4 MiB.
+    /// Memory for the newest entries, in bytes. Entries that are not on the disk yet are kept even above this limit.
+    /// Default 4 MiB.
     pub tail_bytes_max: usize,
 }
 
@@ -36,9 +37,10 @@ impl Default for LogOptions {
 
 /// The result of [`RaftLog::open`].
 pub enum Opened {
-    /// Everything that was ever acknowledged is there.
+    /// All acknowledged data is present.
     Intact(Arc<RaftLog>),
-    /// The replica lost data that it had promised to keep. It must not vote: replace it by a learner with a NEW replica id.
+    /// The replica lost data that it had acknowledged. It must not vote: replace it with a learner that has a new
+    /// replica ID.
     Amnesia { reason: String },
 }
 
@@ -78,13 +80,13 @@ pub(crate) struct Inner {
     pub committed_unsent: Option<Bytes>,
     /// Number of writes sent so far.
     pub jobs: u64,
-    /// Number of truncations and purges so far. A read from disk that overlaps with one starts again.
+    /// Number of truncations and purges so far. A disk read that overlaps with one of them is restarted.
     pub cuts: u64,
 }
 
 impl RaftLog {
-    /// Opens the log of `replica`. Creates it when neither the database nor the watermarks know the replica. Reads all rows (about 1 s per GiB) and checks for
-    /// gaps, the running hash and the watermark.
+    /// Opens the log of `replica`, or creates it if neither the database nor the watermarks contain the replica. Reads
+    /// all rows (about 1 s per GiB) and checks for gaps, the running hash and the watermark.
     /// # Errors
     /// `Io` or `NoSpace` when the disk fails. Lost or damaged rows are not an error: see [`Opened::Amnesia`].
     pub fn open(
@@ -123,10 +125,10 @@ impl RaftLog {
         self.engine.bytes_of(Family::Log, &log_key(self.replica, range.start), &log_key(self.replica, range.end))
     }
 
-    /// Deletes all rows of a replica, except one that marks it as removed. The change is on the disk when the call returns. Then call
-    /// [`crate::Watermarks::retire`].
-    /// No [`RaftLog`] of the replica may be in use, and none can be opened again. The votes and entries of the replica are forgotten, while a node that starts
-    /// with an old state may still try to run it here.
+    /// Deletes all rows of a replica, except one that marks it as removed. The change is on the disk when the call
+    /// returns. Then call [`crate::Watermarks::retire`]. No [`RaftLog`] of the replica may be in use. The marker
+    /// prevents it from being opened again: its votes and entries are gone, but a node that starts with outdated state
+    /// may still try to run it here.
     /// # Errors
     /// `Io`, `NoSpace`: the process must stop.
     pub fn destroy(engine: &dyn Engine, replica: ReplicaId) -> Result<(), StorageError> {
@@ -139,8 +141,8 @@ impl RaftLog {
         engine.write(batch, Durability::Synced)
     }
 
-    /// Adds entries after the last one. They can be read when the call returns; `done` is called when they are durable. Blocks while the writer's queue is
-    /// full. `done` gets `Invalid` when the entries would leave a gap.
+    /// Adds entries after the last one. They can be read when the call returns; `done` is called when they are durable.
+    /// Blocks while the writer's queue is full. `done` gets `Invalid` when the entries would leave a gap.
     pub fn append(&self, entries: Vec<LogEntry>, done: Done) {
         self.submit(done, |inner| {
             inner.check_append(&entries)?;
@@ -160,8 +162,9 @@ impl RaftLog {
         });
     }
 
-    /// Reads the existing entries of `range` in ascending order, until their bodies exceed `bytes_max`, but at least one. Entries that are not cached in memory
-    /// are read from the disk: on an async thread, check [`RaftLog::is_in_tail`] first.
+    /// Reads the existing entries of `range` in ascending order, until their bodies exceed `bytes_max`, but at least
+    /// one. Entries that are not cached in memory are read from the disk: on an async thread, check
+    /// [`RaftLog::is_in_tail`] first.
     /// # Errors
     /// `Io`; `Corrupt` when a row on the disk is missing or breaks the running hash.
     pub fn read(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
@@ -172,7 +175,8 @@ impl RaftLog {
             let (rows, verify_from) = {
                 let inner = self.inner.lock();
                 if cuts.is_some_and(|cuts| cuts != inner.cuts) {
-                    // Rows were deleted during the read, so the entries found so far may be from different versions of the log.
+                    // Rows were deleted during the read, so the entries found so far may be from different versions of
+                    // the log.
                     (found, budget, next) = (Vec::new(), Budget::new(bytes_max), range.start);
                 }
                 cuts = Some(inner.cuts);
@@ -203,14 +207,16 @@ impl RaftLog {
         wanted.is_empty() || inner.tail.first().is_some_and(|first| wanted.start >= first)
     }
 
-    /// Drops the cached entries that are on the disk, except the newest `bytes_kept`. The cache fills again with later appends.
+    /// Drops the cached entries that are on the disk, except the newest `bytes_kept`. The cache fills again with later
+    /// appends.
     pub fn shrink_tail(&self, bytes_kept: usize) {
         let mut inner = self.inner.lock();
         inner.tail.evict(bytes_kept, self.written.load(Ordering::Acquire));
         inner.tail.shrink_to_fit();
     }
 
-    /// Stores the vote. `done` is called when neither a crash nor a lost write-ahead log can make this node vote again without being detected.
+    /// Stores the vote. `done` is called when neither a crash nor a lost write-ahead log can make this node vote again
+    /// without being detected.
     pub fn save_vote(&self, vote: Bytes, done: Done) {
         self.submit(done, |inner| {
             inner.vote = Some(vote.clone());
@@ -238,8 +244,9 @@ impl RaftLog {
         self.inner.lock().committed.clone()
     }
 
-    /// Removes all entries after `last_kept`; `None`: all. Does nothing when there are none. `done` gets `Invalid` when `last_kept` is before the purge point.
-    /// Reads one row from the disk when `last_kept` is not cached in memory.
+    /// Removes all entries after `last_kept`, or all entries if it is `None`. Does nothing when there are none. `done`
+    /// gets `Invalid` when `last_kept` is before the purge point. Reads one row from the disk when `last_kept` is not
+    /// cached in memory.
     pub fn truncate_after(&self, last_kept: Option<u64>, done: Done) {
         self.submit(done, |inner| {
             if let Some(purged) = inner.purged
@@ -264,9 +271,10 @@ impl RaftLog {
         });
     }
 
-    /// Removes all entries up to and including `upto`, an `(index, term)`. It may be after the last entry, when a snapshot replaced the entries. The log
-    /// continues at the next index. Does nothing when these entries were purged before.
-    /// `done` gets `Invalid` when the entry at that index has another term. Purge only what the FLUSHED state includes. May read one row from the disk.
+    /// Removes all entries up to and including `upto`, an `(index, term)`. It may be after the last entry, when a
+    /// snapshot replaced the entries. The log continues at the next index. Does nothing when these entries were purged
+    /// before. `done` gets `Invalid` when the entry at that index has another term. Purge only what the FLUSHED state
+    /// includes. May read one row from the disk.
     pub fn purge(&self, upto: (u64, u64), done: Done) {
         self.submit(done, |inner| {
             let (index, term) = upto;
@@ -315,7 +323,8 @@ impl RaftLog {
         LogState { purged: inner.purged.map(pair), last: inner.last.map(pair) }
     }
 
-    /// The term of the entry at `index`, or of the last purged one; `None` when it does not exist. May read one row from the disk.
+    /// The term of the entry at `index`, or of the last purged one; `None` when it does not exist. May read one row
+    /// from the disk.
     /// # Errors
     /// `Io`, `Corrupt`.
     pub fn term_at(&self, index: u64) -> Result<Option<u64>, StorageError> {
@@ -343,7 +352,8 @@ impl RaftLog {
             }
         };
         drop(inner);
-        // Dropping the write answers `Stopped`. This happens without the lock, because the callback may call this log.
+        // Dropping the write completes it with `Stopped`. This happens without the lock, because the callback may call
+        // this log.
         drop(refused);
     }
 
@@ -358,7 +368,8 @@ impl RaftLog {
         Ok(Point { index, term, hash })
     }
 
-    /// Reads `rows` and verifies their hashes, starting from `base` or, if it is `None`, from the row before them. False: the budget was used up.
+    /// Reads `rows` and verifies their hashes, starting from `base` or, if it is `None`, from the preceding row.
+    /// Returns false if the budget ran out.
     fn read_disk(
         &self,
         rows: Range<u64>,
@@ -429,7 +440,7 @@ impl Inner {
 /// Checks the running hash while rows are read in order.
 pub(crate) struct Chain {
     pub next: u64,
-    /// The hash before `next`; `None`: trust the hash of the first row.
+    /// The hash before `next`. If it is `None`, the hash of the first row is trusted.
     pub hash: Option<u64>,
 }
 
@@ -458,7 +469,7 @@ mod tests {
 
     /// Found by the fuzz target `raft_log`: computing the next index overflowed.
     #[test]
-    fn a_row_at_the_last_index_is_corrupt_and_no_panic() {
+    fn row_at_the_maximum_index_is_reported_as_corrupt() {
         let row = |index| {
             let hash = chain_hash(HASH_SEED, index, 1, &[]);
             let mut chain = Chain { next: index, hash: Some(HASH_SEED) };

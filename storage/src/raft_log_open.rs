@@ -1,4 +1,4 @@
-//! Checks a replica's rows at the start: is everything there that was ever acknowledged?
+//! Checks at startup that a replica still has everything that it acknowledged.
 //! Invariant: a log that is behind its watermark, or that has a gap or a changed byte, is never opened.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -22,7 +22,7 @@ use crate::watermark::{Record, Watermarks};
 /// Why a replica that was removed from this node is not opened again.
 pub const RETIRED_TEXT: &str = "it was removed from this node";
 
-/// What was found, or the reason why the replica must not continue.
+/// The loaded value, or the reason why the replica must not continue.
 pub(crate) type LoadResult<T> = Result<T, String>;
 
 /// Reads and checks a replica, or creates it.
@@ -35,7 +35,7 @@ pub(crate) fn load(
     match try_load(engine, watermarks, replica, tail_bytes_max) {
         // A damaged row counts as a lost row.
         Err(StorageError::Corrupt { what }) => Ok(Err(what)),
-        verdict => verdict,
+        result => result,
     }
 }
 
@@ -105,10 +105,10 @@ fn read_rows(
     let mut at_mark = inner.purged.filter(|purged| marked.is_some_and(|marked| marked.index == purged.index));
     let mut chain = Chain { next: inner.first, hash: Some(base) };
     let mut failed = None;
-    let mut virgin = inner.purged.is_none();
+    let mut may_start_anywhere = inner.purged.is_none();
     engine.scan(Family::Log, &log_key(replica, inner.first), &log_end(replica), &mut |key, row| {
         // A log that was never purged may start at any index. The hash shows whether this really is its first row.
-        if std::mem::take(&mut virgin) {
+        if std::mem::take(&mut may_start_anywhere) {
             inner.first = log_index(key).unwrap_or_default();
             chain.next = inner.first;
         }

@@ -1,5 +1,6 @@
-//! Finds damage in RocksDB's write-ahead logs and manifests that would make its recovery loop for ever.
-//! Invariant: only a record type that this node never writes is changed, and RocksDB still verifies that record's checksum.
+//! Finds damage in RocksDB's write-ahead logs and manifests that would make its recovery loop forever.
+//! Invariant: only a record type that this node never writes is changed, and RocksDB still verifies that record's
+//! checksum.
 //!
 //! RocksDB's reader does not advance past a record with the type of a recycled log in a log that is not recycled
 //! (`Reader::ReadPhysicalRecord` in `db/log_reader.cc`). One flipped bit gives a record such a type.
@@ -19,7 +20,8 @@ const HEADER_BYTES: usize = 7;
 const FULL_TYPE: u8 = 1;
 const RECYCLED_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 
-/// Gives such records the usual type. If that was their type, they are whole again; otherwise RocksDB finds a wrong checksum.
+/// Resets such records to the usual type. If that was their original type, this repairs them. Otherwise RocksDB detects
+/// a checksum mismatch.
 /// # Errors
 /// A file cannot be read or written.
 pub(crate) fn repair(db_dir: &Path) -> Result<(), StorageError> {

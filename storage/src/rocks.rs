@@ -1,5 +1,6 @@
-//! Opens, reads and writes a node's one RocksDB.
-//! Invariant: there are three column families, whatever the number of shards, and all Raft writes reach the write-ahead log through the log writer's thread.
+//! Opens, reads and writes the node's RocksDB.
+//! Invariant: there are three column families, whatever the number of shards, and all Raft writes reach the write-ahead
+//! log through the log writer's thread.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -22,12 +23,12 @@ use crate::mem::check_families;
 use crate::rocks_options::{RocksOptions, db_options, family_options, log_buffers, pressure};
 use crate::rocks_view::RocksView;
 
-/// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
+/// Smaller buffers are not flushed, because each new file brings the next compaction closer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
 
 /// A deleted range that takes this much disk space gets a compaction of its own.
 const RECLAIMED_BYTES_MIN: u64 = 512 << 20;
-/// Most deleted ranges that wait for [`Engine::reclaim_space`]. Regular compactions take care of further ones.
+/// Maximum number of deleted ranges that wait for [`Engine::reclaim_space`]. Regular compactions handle the rest.
 const DELETED_RANGES_MAX: usize = 1_024;
 
 /// The RocksDB of a node.
@@ -47,11 +48,11 @@ pub struct RocksEngine {
 type DeletedRange = (Family, Vec<u8>, Vec<u8>);
 
 impl RocksEngine {
-    /// Opens the database in `dir`, or creates it. Only one process can use it at a time, because RocksDB locks the directory.
-    /// Its files are encrypted if `dir` is in a directory that [`at_rest::Keyring`] has unlocked.
+    /// Opens the database in `dir`, or creates it. Only one process can use it at a time, because RocksDB locks the
+    /// directory. Its files are encrypted if `dir` is in a directory that [`at_rest::Keyring`] has unlocked.
     /// # Errors
-    /// `Io` when the directory cannot be used or another process uses it. `Corrupt` when RocksDB refuses its files: the replicas of this node must then be
-    /// rebuilt from their peers.
+    /// `Io` when the directory cannot be used or another process uses it. `Corrupt` when RocksDB refuses its files: the
+    /// replicas of this node must then be rebuilt from their peers.
     pub fn open(dir: &Path, options: RocksOptions) -> Result<Arc<dyn Engine>, StorageError> {
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL
@@ -174,7 +175,7 @@ impl View for RocksEngine {
 impl Engine for RocksEngine {
     fn get_cached(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
         match self.db.get_cf_opt(self.handle(family), key, &self.cached) {
-            // Some versions of RocksDB answered a miss of their cache with an empty value.
+            // Some versions of RocksDB return an empty value on a cache miss.
             Ok(found) if found.as_ref().is_none_or(|value| !value.is_empty()) => Ok(found),
             _ => Err(NotCached),
         }
@@ -243,7 +244,8 @@ impl Engine for RocksEngine {
             buffered += bytes.map_err(|error| from_rocks("read", &error))?.unwrap_or(0);
         }
         if buffered >= RELEASED_BYTES_MIN {
-            // All families together, so that the write-ahead log is deleted, too, and the next start does not read it.
+            // Flush all families together, so that the write-ahead log is deleted too and the next start does not read
+            // it.
             self.flush_all()?;
         }
         trim_c_heap();
@@ -351,8 +353,9 @@ pub(crate) fn from_rocks(what: &'static str, error: &rocksdb::Error) -> StorageE
     }
 }
 
-/// Starts the process's thread for compactions with a lower priority: a compaction keeps a core busy for seconds, and no message waits for it.
-/// RocksDB's own setting knows only the lowest priority, so the thread inherits it from one of ours. Flushes have another thread.
+/// Starts the compaction thread with a lower priority, because a compaction keeps a core busy for seconds and no
+/// message waits for it. RocksDB's own setting supports only the lowest priority, so the thread inherits its priority
+/// from one of ours. Flushes run on another thread.
 fn start_compaction_thread() -> Result<(), StorageError> {
     let mut env = Env::new().map_err(|error| from_rocks("open", &error))?;
     std::thread::scope(|scope| {
@@ -364,11 +367,13 @@ fn start_compaction_thread() -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Returns free pages of the C library's heap to the system. RocksDB allocates there, and glibc by itself returns only the heap's end.
+/// Returns free pages of the C library's heap to the system. RocksDB allocates there, and glibc by itself returns only
+/// the heap's end.
 fn trim_c_heap() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     {
-        // SAFETY: this is the signature in glibc's `malloc.h`. The function takes no pointer and locks each arena itself.
+        // SAFETY: this is the signature in glibc's `malloc.h`. The function takes no pointer and locks each arena
+        // itself.
         #[allow(unsafe_code)]
         unsafe extern "C" {
             safe fn malloc_trim(pad: usize) -> std::ffi::c_int;

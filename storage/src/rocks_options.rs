@@ -3,10 +3,11 @@
 //!
 //! Settings that are easy to break by mistake:
 //! - No FIFO compaction: it deletes the oldest file, which may hold rows of an idle shard that are still needed.
-//! - Point-in-time recovery: RocksDB stops at the first damaged record of its write-ahead log and opens what was before it. It accepts an emptied or shortened
-//!   log as complete, which is why the watermarks exist.
-//! - No prefix bloom filter: all keys of a replica begin with the same eight bytes, so it would always match. `get` uses the whole-key filter. Each scan gives
-//!   RocksDB both of its ends, so that it does not step through the tombstones of neighbouring rows.
+//! - Point-in-time recovery: RocksDB stops at the first damaged record of its write-ahead log and keeps the records
+//!   before it. It accepts an emptied or truncated log as complete, which is why the watermarks exist.
+//! - No prefix bloom filter: all keys of a replica begin with the same eight bytes, so it would always match. `get`
+//!   uses the whole-key filter. Each scan sets both bounds, so that RocksDB does not step through the tombstones of
+//!   neighbouring rows.
 
 use std::path::Path;
 
@@ -18,34 +19,41 @@ use crate::engine::Family;
 
 const MIB: usize = 1 << 20;
 
-/// So many flushed files start a compaction, in place of RocksDB's 4. Each compaction rewrites the level below them, so it should have much to add.
-/// Together with uncompressed flushes, this gave a fifth more throughput over 30 s at 4,096 messages in flight (one run each).
+/// The number of flushed files that starts a compaction (RocksDB's default is 4). Each compaction rewrites the level
+/// below, so it should merge a lot of new data. Together with uncompressed flushes, this gave a fifth more throughput
+/// over 30 s at 4,096 messages in flight (one run each).
 const L0_COMPACTION_TRIGGER: i32 = 8;
 /// Write pressure begins above this many flushed files, and is full at the slowdown.
 const L0_PRESSURE_TRIGGER: i32 = 16;
-/// With so many flushed files RocksDB slows down all writes, the Raft log's too, in place of its 20. Up to there a burst leaves compactions for later.
+/// The number of flushed files at which RocksDB throttles all writes, including the Raft log's (its default is 20).
+/// Below it, a burst of writes can defer compactions.
 const L0_SLOWDOWN_TRIGGER: i32 = 32;
-/// With so many, writes wait for a compaction.
+/// The number of flushed files at which writes block until a compaction finishes.
 const L0_STOP_TRIGGER: i32 = 48;
-/// The compaction debt of a family at which write pressure begins, and at which it is full. RocksDB slows down writes at 64 GiB.
+/// The compaction debt of a family at which write pressure begins, and at which it is full. RocksDB slows down writes
+/// at 64 GiB.
 const DEBT_PRESSURE_BYTES: (u64, u64) = (8 << 30, 32 << 30);
 /// Write buffers per family.
 const BUFFERS: i32 = 3;
 /// During a peak, each log buffer is split into this many, because syncs wait behind a large flush.
 const PEAK_LOG_PARTS: i32 = 4;
 
-/// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at most about 400 MiB.
+/// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at
+/// most about 400 MiB.
 #[derive(Debug, Clone)]
 pub struct RocksOptions {
     /// Block cache shared by all families, in bytes. Default 64 MiB.
     pub block_cache_bytes: usize,
-    /// Log rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers exist. Default 64 MiB.
+    /// Log rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers
+    /// exist. Default 64 MiB.
     pub log_buffer_bytes: usize,
-    /// State rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers exist. Default 32 MiB.
+    /// State rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers
+    /// exist. Default 32 MiB.
     pub state_buffer_bytes: usize,
-    /// Total size of the write-ahead log files, in bytes. Above it, the families that need the oldest file are flushed. Default 256 MiB.
+    /// Total size of the write-ahead log files, in bytes. Above it, the families that need the oldest file are flushed.
+    /// Default 256 MiB.
     pub wal_bytes_max: u64,
-    /// Most table files that are kept open. Default 512.
+    /// Maximum number of open table files. Default 512.
     pub open_files_max: i32,
     /// Threads for flushes and compactions. Default 2.
     pub background_jobs_max: i32,
@@ -75,7 +83,8 @@ pub(crate) fn db_options(dir: &Path, options: &RocksOptions) -> Options {
     db.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     db.set_max_open_files(options.open_files_max);
     db.set_max_background_jobs(options.background_jobs_max);
-    // Large background files are written to the disk one megabyte at a time. Otherwise their final sync would delay the log writer's.
+    // Large background files are written to the disk one megabyte at a time. Otherwise their final sync would delay the
+    // log writer's.
     db.set_bytes_per_sync(MIB as u64);
     db.set_keep_log_file_num(3);
     db.set_max_log_file_size(4 * MIB);
@@ -100,11 +109,11 @@ pub(crate) fn family_options(family: Family, options: &RocksOptions, cache: &Cac
     family_options.set_blob_gc_force_threshold(GARBAGE_SHARE_MAX);
     match family {
         Family::Log => {
-            // Log rows are written once and mostly purged before a compaction. Their bodies may already be compressed. Rows are only scanned, never read with
-            // `get`.
+            // Log rows are written once and mostly purged before a compaction. Their bodies may already be compressed.
+            // Rows are only scanned, never read with `get`.
             table.set_block_size(32 << 10);
             family_options.set_write_buffer_size(options.log_buffer_bytes);
-            // Flushed files also start a compaction when they are larger than this together.
+            // A compaction also starts when the total size of the flushed files exceeds this.
             family_options.set_max_bytes_for_level_base(options.log_buffer_bytes as u64 * L0_COMPACTION_TRIGGER as u64);
             family_options.set_compression_type(DBCompressionType::None);
         }

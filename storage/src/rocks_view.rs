@@ -1,5 +1,5 @@
-//! A fixed view of the database that can outlive the call that created it.
-//! Invariant: the database stays open as long as the view exists. This is the only file of the crate with `unsafe`.
+//! A point-in-time view of the database that can outlive the call that created it.
+//! Invariant: the database stays open as long as the view exists.
 
 use std::sync::Arc;
 
@@ -20,9 +20,10 @@ impl RocksView {
     #[allow(unsafe_code)]
     pub(crate) fn new(db: Arc<DB>) -> RocksView {
         let snapshot = db.snapshot();
-        // SAFETY: only the lifetime changes. The snapshot borrows the `DB` inside the `Arc`, whose address never changes and which this
-        // struct keeps alive: `db` is private, never replaced, and dropped after `snapshot` because fields drop in the order of their
-        // declaration. `snapshot` is private and no method hands it, or a borrow of it, out.
+        // SAFETY: only the lifetime changes. The snapshot borrows the `DB` inside the `Arc`, whose address never
+        // changes and which this struct keeps alive: `db` is private, never replaced, and dropped after `snapshot`
+        // because fields drop in the order of their declaration. `snapshot` is private and no method hands it, or a
+        // borrow of it, out.
         let snapshot = unsafe { std::mem::transmute::<Snapshot<'_>, Snapshot<'static>>(snapshot) };
         RocksView { snapshot, db }
     }

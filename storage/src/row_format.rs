@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn short_and_long_bodies_are_hashed_alike() {
+    fn short_and_long_bodies_use_the_same_hash() {
         for len in [0, 1, SHORT_BODY_LEN - 1, SHORT_BODY_LEN, SHORT_BODY_LEN + 1, 5000] {
             let body = vec![7; len];
             let joined = [&3u64.to_le_bytes()[..], &4u64.to_le_bytes(), &5u64.to_le_bytes(), &body].concat();
@@ -235,7 +235,7 @@ mod tests {
 
     /// An append after such a purge point would overflow the index.
     #[test]
-    fn nothing_is_purged_up_to_the_last_index() {
+    fn purge_point_at_the_maximum_index_is_corrupt() {
         let point = |index| decode_purge_point(&encode_purge_point(Point { index, term: 1, hash: 2 }));
         assert!(point(u64::MAX - 1).is_ok());
         assert!(matches!(point(u64::MAX), Err(StorageError::Corrupt { .. })));

@@ -1,8 +1,9 @@
-//! Splits a replica's state into chunks for another node or a backup. Invariant: all chunks of a snapshot show the same moment, and a chunk is accepted
-//! completely or refused.
+//! Splits a replica's state into chunks for another node or a backup.
+//! Invariant: all chunks of a snapshot are from the same point in time, and a chunk is accepted completely or not at
+//! all.
 //!
-//! Chunk, little-endian: version u8, rows u32, then per row key length u32, key, value length u32, value; at the end a checksum u64
-//! (xxh3 of all before it).
+//! Chunk layout, little-endian: version u8, row count u32, then for each row key length u32, key, value length u32 and
+//! value. It ends with a checksum u64 (xxh3 of all preceding bytes).
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -51,7 +52,8 @@ impl StateSnapshot {
         self.header.as_deref()
     }
 
-    /// Returns the next rows as one chunk of about `bytes_max` bytes (at least one row, at most [`CHUNK_BYTES_MAX`]); `None` after the last.
+    /// Returns the next rows as one chunk of about `bytes_max` bytes (at least one row, at most [`CHUNK_BYTES_MAX`]);
+    /// `None` after the last.
     /// # Errors
     /// `Io`, `Corrupt`; the call can be repeated for the same chunk.
     pub fn next_chunk(&mut self, bytes_max: usize) -> Result<Option<Bytes>, StorageError> {

@@ -1,9 +1,11 @@
 //! Stores the state rows of one replica, and replaces them when a snapshot is installed.
-//! Invariant: rows and header are always of the same moment, also after a crash. They change in one batch of one family. A snapshot is first stored beside them
-//! under a new generation and flushed; then one synced write switches to it.
+//! Invariant: the rows and the header are always from the same point in time, even after a crash, because they change
+//! in one batch of one family. A snapshot is first stored under a new generation and flushed, and then one synced write
+//! switches to it.
 //!
-//! A crash loses what was buffered since the last flush, and the caller replays it from the Raft log after the header's applied index. So the log may be purged
-//! only up to the applied index of a header that was written before [`crate::Engine::flush_state`].
+//! A crash loses what was buffered since the last flush, and the caller replays it from the Raft log after the header's
+//! applied index. So the log may be purged only up to the applied index of a header that was written before
+//! [`crate::Engine::flush_state`].
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -37,8 +39,9 @@ pub struct StateTable {
 }
 
 impl StateTable {
-    /// Opens the rows of `replica` and returns them with the last header; `None` for a new replica. Deletes the rows of an interrupted installation. The caller
-    /// checks that the header's applied index is not below the log's purge point.
+    /// Opens the rows of `replica` and returns them with the last header; `None` for a new replica. Deletes the rows of
+    /// an interrupted installation. The caller checks that the header's applied index is not below the log's purge
+    /// point.
     /// # Errors
     /// `Io`; `Corrupt` when the pointer row is damaged: rebuild the replica.
     pub fn open(
@@ -70,7 +73,8 @@ impl StateTable {
         self.engine.raw_bytes_of(Family::State, &prefix, &prefix_end(&prefix))
     }
 
-    /// Deletes all rows of a replica. The change is on the disk when the call returns. No [`StateTable`] of the replica may be in use.
+    /// Deletes all rows of a replica. The change is on the disk when the call returns. No [`StateTable`] of the replica
+    /// may be in use.
     /// # Errors
     /// `Io`, `NoSpace`.
     pub fn destroy(engine: &dyn Engine, replica: ReplicaId) -> Result<(), StorageError> {
@@ -90,15 +94,16 @@ impl StateTable {
 
     /// The value of a row, without waiting for the disk.
     /// # Errors
-    /// `NotCached`: ask [`StateTable::get`].
+    /// `NotCached`: call [`StateTable::get`] instead.
     pub fn get_cached(&self, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
         // The switch to a snapshot holds this lock while it syncs.
         let generation = self.generation.try_read().ok_or(NotCached)?;
         self.engine.get_cached(Family::State, &full_key(self.replica, *generation, key))
     }
 
-    /// Visits up to `limit` rows whose keys start with `prefix`, in ascending order, beginning with the key `from` (inclusive; `None`: the first). Keys are
-    /// passed without the generation. Switching to a snapshot waits for the scan, so `visit` must be quick and must not call this table.
+    /// Visits up to `limit` rows whose keys start with `prefix`, in ascending order, beginning with the key `from`
+    /// (inclusive; `None`: the first). Keys are passed without the generation. Switching to a snapshot waits for the
+    /// scan, so `visit` must be quick and must not call this table.
     /// # Errors
     /// `Io`, `Corrupt`.
     pub fn scan_prefix(
@@ -118,7 +123,8 @@ impl StateTable {
         self.engine.scan(Family::State, &start, &end, &mut limited(limit, visit))
     }
 
-    /// Visits up to `limit` rows whose keys start with `prefix`, in descending order, beginning with the key `from` (inclusive; `None`: the last).
+    /// Visits up to `limit` rows whose keys start with `prefix`, in descending order, beginning with the key `from`
+    /// (inclusive; `None`: the last).
     /// # Errors
     /// `Io`, `Corrupt`.
     pub fn scan_back_prefix(
@@ -142,8 +148,8 @@ impl StateTable {
         self.engine.scan_back(Family::State, &start, &end, &mut limited(limit, visit))
     }
 
-    /// Sets (`Some`) and removes (`None`) rows and replaces the header, all in one step. The changes survive a crash after the next
-    /// [`crate::Engine::flush_state`].
+    /// Sets (`Some`) and removes (`None`) rows and replaces the header, all in one step. The changes survive a crash
+    /// after the next [`crate::Engine::flush_state`].
     /// # Errors
     /// `Invalid` for a key or value beyond its limit; `NoSpace`, `Io`.
     pub fn checkpoint(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>, header: Vec<u8>) -> Result<(), StorageError> {
@@ -215,7 +221,7 @@ impl Installer {
         Ok(())
     }
 
-    /// Replaces the table's rows and header by the received ones, durably and in one step, and deletes the old rows.
+    /// Replaces the table's rows and header with the received ones, durably and atomically, and deletes the old rows.
     /// # Errors
     /// `NoSpace`, `Io`: a restart finds either the old table or the new one.
     pub fn finish(mut self, header: Vec<u8>) -> Result<(), StorageError> {
@@ -229,7 +235,8 @@ impl Installer {
         let mut flip = Batch::new();
         flip.put(Family::Meta, &meta_key(table.replica, Tag::StatePointer), &encode_state_pointer(self.generation));
         let mut generation = table.generation.write();
-        // From here on the new rows may be the durable ones, even if the write returns an error. So never delete them.
+        // From this point, the new rows may be the durable ones even if the write returns an error, so they must not be
+        // deleted.
         self.finished = true;
         FailPoint::BeforeFlip.pass();
         table.engine.write(flip, Durability::Synced)?;
@@ -273,7 +280,7 @@ fn delete_others(engine: &dyn Engine, replica: ReplicaId, current: u32) -> Resul
     Ok(())
 }
 
-/// A buffered write is enough: if the rows return after a crash, the next `open` deletes them.
+/// A buffered write is enough: if the rows reappear after a crash, the next `open` deletes them.
 fn delete_generation(engine: &dyn Engine, replica: ReplicaId, generation: u32) -> Result<(), StorageError> {
     let prefix = state_prefix(replica, generation);
     let mut batch = Batch::new();

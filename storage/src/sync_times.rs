@@ -1,4 +1,5 @@
-//! Measures how long the log waits for the disk. Invariant: a sync that is under way counts, because a broken disk may never end it.
+//! Measures how long the log waits for the disk.
+//! Invariant: a sync in progress counts too, because it may never finish on a broken disk.
 
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
@@ -23,7 +24,7 @@ impl SyncTimes {
         times.slowest = times.slowest.max(took);
     }
 
-    /// The slowest sync that ended since the last call, or the one under way if that takes longer.
+    /// Returns the duration of the slowest sync since the last call, including one that is still in progress.
     pub(crate) fn take_slowest(&self) -> Duration {
         let mut times = self.0.lock();
         let current = times.began.map_or(Duration::ZERO, |began| began.elapsed());
@@ -36,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_slowest_sync_is_told_once_and_one_under_way_as_long_as_it_lasts() {
+    fn slowest_sync_is_reported_once_unless_still_running() {
         let times = SyncTimes::default();
         for ms in [3, 200, 5] {
             times.begin(Instant::now());
@@ -46,6 +47,6 @@ mod tests {
         assert_eq!(times.take_slowest(), Duration::ZERO);
         times.begin(Instant::now().checked_sub(Duration::from_secs(2)).unwrap());
         assert!(times.take_slowest() >= Duration::from_secs(2));
-        assert!(times.take_slowest() >= Duration::from_secs(2), "it has not ended");
+        assert!(times.take_slowest() >= Duration::from_secs(2), "the sync is still running");
     }
 }

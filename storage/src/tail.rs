@@ -1,5 +1,6 @@
 //! Caches the newest entries of one log in memory.
-//! Invariant: the entries have no gaps and end with the log's last one. An entry that is not on the disk yet is never evicted.
+//! Invariant: the entries have no gaps and end with the log's last one. An entry that is not on the disk yet is never
+//! evicted.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -13,7 +14,8 @@ use crate::row_format::Point;
 pub struct LogEntry {
     pub index: u64,
     pub term: u64,
-    /// At most [`crate::raft_log::BODY_BYTES_MAX`] bytes. The body is shared, and not copied before it is added to a batch.
+    /// At most [`crate::raft_log::BODY_BYTES_MAX`] bytes. The body is shared, and not copied before it is added to a
+    /// batch.
     pub body: Bytes,
 }
 
@@ -43,7 +45,8 @@ impl Tail {
         self.rows.push_back(Row { entry, hash, job });
     }
 
-    /// Removes the oldest entries until the cache has at most `bytes_max`, but only entries whose write is at most `written`.
+    /// Removes the oldest entries until the cache has at most `bytes_max`, but only entries whose write number is at
+    /// most `written`.
     pub(crate) fn evict(&mut self, bytes_max: usize, written: u64) {
         while self.bytes > bytes_max
             && let Some(row) = self.rows.front()
@@ -54,12 +57,12 @@ impl Tail {
         }
     }
 
-    /// Frees the places of entries that were removed.
+    /// Frees the unused capacity of the queue.
     pub(crate) fn shrink_to_fit(&mut self) {
         self.rows.shrink_to_fit();
     }
 
-    /// Removes the entries above `last_kept`; `None`: all.
+    /// Removes the entries above `last_kept`, or all entries if it is `None`.
     pub(crate) fn cut_after(&mut self, last_kept: Option<u64>) {
         while let Some(row) = self.rows.back()
             && last_kept.is_none_or(|kept| row.entry.index > kept)
@@ -84,8 +87,8 @@ impl Tail {
         Some(Point { index, term: row.entry.term, hash: row.hash })
     }
 
-    /// Adds the entries of `range` to `found` as long as their bodies fit into `budget`; the first entry always fits. Returns false when the budget was used
-    /// up.
+    /// Adds the entries of `range` to `found` as long as their bodies fit into `budget`; the first entry always fits.
+    /// Returns false when the budget was used up.
     pub(crate) fn read(&self, range: Range<u64>, found: &mut Vec<LogEntry>, budget: &mut Budget) -> bool {
         let Some(start) = self.position(range.start) else { return true };
         let rows = self.rows.range(start.min(self.rows.len())..).take_while(|row| row.entry.index < range.end);
@@ -103,7 +106,7 @@ impl Tail {
     }
 }
 
-/// The memory that an entry needs, including its place in the queue.
+/// The memory that an entry needs, including its slot in the queue.
 fn cost(entry: &LogEntry) -> usize {
     entry.body.len() + size_of::<Row>()
 }
@@ -149,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_stay_within_the_bytes_but_give_one() {
+    fn read_respects_the_budget_but_returns_at_least_one_entry() {
         let tail = tail(5..10);
         assert_eq!(read(&tail, 6..9, usize::MAX), [6, 7, 8]);
         assert_eq!(read(&tail, 6..9, 250), [6, 7]);
@@ -160,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_are_not_written_stay() {
+    fn unwritten_entries_are_not_evicted() {
         let mut tail = tail(5..10);
         tail.evict(0, 6);
         assert_eq!(tail.first(), Some(7));

@@ -1,5 +1,5 @@
-//! Gives RocksDB's write-ahead log its length in advance, so that a sync need not also store a new length (ADR 0037).
-//! Invariant: no byte of the file changes, and it never gets shorter, so RocksDB may write to it meanwhile.
+//! Preallocates RocksDB's write-ahead log, so that a sync does not also have to store a new file length (ADR 0037).
+//! Invariant: no byte of the file changes and the file never shrinks, so RocksDB may write to it concurrently.
 
 use std::fs::File;
 use std::io;
@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 
 use crate::error::StorageError;
 
-/// Room for about 80,000 entries of one message each. RocksDB has already reserved twice as much on the disk. A start after a crash reads all of it.
+/// Enough for about 80,000 entries of one message each. RocksDB has already reserved twice as much on the disk.
+/// Recovery after a crash reads all of it.
 const WAL_BYTES: u64 = 32 << 20;
 
-/// Extends the newest write-ahead log in `db_dir` with zeros, which RocksDB overwrites and skips when it reads. Does nothing where that is not possible.
+/// Extends the newest write-ahead log in `db_dir` with zeros, which RocksDB overwrites when it writes and skips when it
+/// reads. Does nothing where that is not possible.
 /// # Errors
 /// The new length cannot be synced.
 pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
@@ -28,7 +30,8 @@ pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
 fn allocate(db_dir: &Path) -> io::Result<Option<File>> {
     let Some(path) = newest_wal(db_dir)? else { return Ok(None) };
     // RocksDB reserves no space for a file before its first write, and a node that writes nothing gains nothing.
-    // ZFS reads the length and then sets it, which would cut off a write that passes `WAL_BYTES` in between. So a long file is left alone.
+    // ZFS reads the length and then sets it, which would cut off a write that passes `WAL_BYTES` in between. So a long
+    // file is left alone.
     if !(1..WAL_BYTES / 2).contains(&path.metadata()?.len()) {
         return Ok(None);
     }
@@ -46,7 +49,8 @@ fn newest_wal(db_dir: &Path) -> io::Result<Option<PathBuf>> {
     Ok(numbered.max().map(|(_, path)| path))
 }
 
-/// The system call itself. `posix_fallocate` may write zeros and `ftruncate` may shorten the file: either could undo a write of RocksDB.
+/// Uses the system call directly. `posix_fallocate` may write zeros and `ftruncate` may shorten the file, and either
+/// could undo a write by RocksDB.
 #[cfg(target_os = "linux")]
 fn fallocate(file: &File) -> io::Result<()> {
     Ok(rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, WAL_BYTES)?)

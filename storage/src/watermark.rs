@@ -1,30 +1,35 @@
 //! Detects replicas that lost acknowledged rows, with marks in a separate file.
 //! Invariant: a mark on the disk never claims more than the database has on the disk, after any sequence of crashes.
 //!
-//! RocksDB opens an emptied or shortened write-ahead log without an error. A replica that continues after it forgot entries or a vote can help to elect a
-//! leader without them. The cluster then loses acknowledged messages or has two leaders. The file `watermarks`, which RocksDB does not use, records what each
-//! replica once had. [`crate::RaftLog::open`] compares the two.
+//! RocksDB opens an emptied or shortened write-ahead log without an error. A replica that continues after it forgot
+//! entries or a vote can help to elect a leader without them. The cluster then loses acknowledged messages or has two
+//! leaders. The file `watermarks`, which RocksDB does not use, records what each replica once had.
+//! [`crate::RaftLog::open`] compares the two.
 //!
-//! Why no sequence of writes and crashes causes a false alarm, and what is detected:
-//! - **Append.** The mark rises to the last entry after the database sync. After a crash in between, the mark is too low: no alarm. Marks are written at most
-//!   once per [`crate::WriterOptions::watermark_pace`]. So a loss of only the entries since the last such write is not detected; a larger loss is.
-//! - **Truncate after k.** Once the rows are deleted, a mark above k would be a false alarm. So the mark is lowered to k, on the disk, *before* the database
-//!   sync. The lower mark is true whether or not the rows are deleted, because entry k was durable. A mark at or below k stays: the entries up to k do not
-//!   change.
-//! - **Truncate, then append a shorter log.** The mark is at or below k when the new entries are synced, and then follows them. The old, higher mark is only in
-//!   the other slot, with a lower sequence. It is used only if the newer slot is damaged later, and then causes an alarm, which is safe.
-//! - **Append, truncate and append of one replica in one batch.** The batch is one atomic write. All marks that it lowers are lowered before it. Afterwards the
-//!   marks change in order in memory under one lock, so nobody sees a state in between.
-//! - **Purge up to p.** The purge point is stored with the running hash at p, in the same batch as the deletion. A mark below p causes no alarm, because the
-//!   purge point proves that the log once reached p. A mark at p must have the purge point's hash; above p the rows exist. After the sync a lower mark rises to
-//!   p, so the loss of the purge (together with a snapshot that was installed before it) is detected.
-//! - **Vote.** Every vote row has a counter. `Done` of a vote waits until the mark with that counter is synced, so the loss of an answered vote is always
-//!   detected. After a crash in between, the mark has a lower counter: no alarm.
-//! - **Birth.** A replica's birth row is synced before its first mark. A birth row alone, without mark, vote or entries, means a crash in between, and the
-//!   birth is completed. Anything else without a mark causes an alarm. So does a mark without a birth row or with another incarnation, because files of two
-//!   replicas or backups were mixed.
-//! - **Watermark file deleted, or damaged in both slots.** Every replica with rows causes an alarm. One without rows looks new here, so the node checks
-//!   its identity first, and does not start.
+//! The following cases show which losses are detected, and why no sequence of writes and crashes causes a false alarm:
+//! - **Append.** The mark rises to the last entry after the database sync. After a crash in between, the mark is too
+//!   low: no alarm. Marks are written at most once per [`crate::WriterOptions::watermark_pace`]. So a loss of only the
+//!   entries since the last such write is not detected; a larger loss is.
+//! - **Truncate after k.** Once the rows are deleted, a mark above k would be a false alarm. So the mark is lowered to
+//!   k, on the disk, *before* the database sync. The lower mark is true whether or not the rows are deleted, because
+//!   entry k was durable. A mark at or below k stays: the entries up to k do not change.
+//! - **Truncate, then append a shorter log.** The mark is at or below k when the new entries are synced, and then
+//!   follows them. The old, higher mark is only in the other slot, with a lower sequence. It is used only if the newer
+//!   slot is damaged later, and then causes an alarm, which is safe.
+//! - **Append, truncate and append of one replica in one batch.** The batch is one atomic write. All marks that it
+//!   lowers are lowered before it. Afterwards the marks change in order in memory under one lock, so nobody sees a
+//!   state in between.
+//! - **Purge up to p.** The purge point is stored with the running hash at p, in the same batch as the deletion. A mark
+//!   below p causes no alarm, because the purge point proves that the log once reached p. A mark at p must have the
+//!   purge point's hash; above p the rows exist. After the sync a lower mark rises to p, so the loss of the purge
+//!   (together with a snapshot that was installed before it) is detected.
+//! - **Vote.** Every vote row has a counter. `Done` of a vote waits until the mark with that counter is synced, so the
+//!   loss of an answered vote is always detected. After a crash in between, the mark has a lower counter: no alarm.
+//! - **Birth.** A replica's birth row is synced before its first mark. A birth row alone, without mark, vote or
+//!   entries, means a crash in between, and the birth is completed. Anything else without a mark causes an alarm. So
+//!   does a mark without a birth row or with another incarnation, because files of two replicas or backups were mixed.
+//! - **Watermark file deleted, or damaged in both slots.** Every replica with rows causes an alarm. One without rows
+//!   looks new here, so the node checks its identity first, and does not start.
 //! - **Whole data directory deleted.** This cannot be detected here, but the node has then lost its identity too.
 
 use std::path::Path;
@@ -54,7 +59,8 @@ pub(crate) enum Mark {
     Votes(u64),
 }
 
-/// The marks of all replicas of a node, in memory and in the file `watermarks`. A clone is another handle to the same marks.
+/// The marks of all replicas of a node, in memory and in the file `watermarks`. A clone is another handle to the same
+/// marks.
 #[derive(Clone)]
 pub struct Watermarks {
     shared: Arc<Shared>,
@@ -65,7 +71,7 @@ struct Shared {
     file: Mutex<File>,
     table: Mutex<Table>,
     dirty: Condvar,
-    /// Apart from `dirty`, so that changes do not wake a thread that pauses.
+    /// Separate from `dirty`, so that changes do not wake a paused thread.
     stopped: Condvar,
 }
 
@@ -113,7 +119,8 @@ impl Watermarks {
         self.shared.table.lock().records.is_empty()
     }
 
-    /// Deletes the mark of a replica that was removed from this node or replaced under a new id. The old id must never be opened here again.
+    /// Deletes the mark of a replica that was removed from this node or replaced under a new ID. The old ID must never
+    /// be opened here again.
     /// # Errors
     /// `Io`, `NoSpace`: the process must stop.
     pub fn retire(&self, replica: ReplicaId) -> Result<(), StorageError> {
@@ -162,7 +169,7 @@ impl Watermarks {
         if lowered { self.persist() } else { Ok(()) }
     }
 
-    /// Updates the marks after a synced batch, in the order of its writes. The file is updated within the pace.
+    /// Updates the marks after a synced batch, in the order of its writes. The file is updated within `watermark_pace`.
     pub(crate) fn post(&self, marks: &[(ReplicaId, Mark)]) {
         self.change(|records| {
             for (replica, mark) in marks {
@@ -192,7 +199,7 @@ impl Watermarks {
         Ok(())
     }
 
-    /// Waits until the marks in memory are newer than the file. `false`: [`Watermarks::stop`] was called.
+    /// Waits until the marks in memory are newer than the file. Returns false if [`Watermarks::stop`] was called.
     pub(crate) fn wait_dirty(&self) -> bool {
         let mut table = self.shared.table.lock();
         while !table.stopped && table.version == table.written {
@@ -213,7 +220,7 @@ impl Watermarks {
         self.shared.table.lock().stopped = false;
     }
 
-    /// Ends [`Watermarks::wait_dirty`] and [`Watermarks::pause`], now and later.
+    /// Makes current and future calls of [`Watermarks::wait_dirty`] and [`Watermarks::pause`] return.
     pub(crate) fn stop(&self) {
         self.shared.table.lock().stopped = true;
         self.shared.dirty.notify_all();
@@ -224,7 +231,8 @@ impl Watermarks {
         let mut table = self.shared.table.lock();
         let changed = change(&mut table.records);
         if changed {
-            // Only the first change needs to wake the thread that writes the file: during the others it is already working or pausing.
+            // Only the first change needs to wake the thread that writes the file: during the others it is already
+            // working or pausing.
             if table.version == table.written {
                 self.shared.dirty.notify_all();
             }
@@ -285,12 +293,12 @@ mod tests {
         let syncs = engine.syncs();
         marks.persist().unwrap();
         marks.persist().unwrap();
-        assert_eq!(engine.syncs(), syncs + 1, "nothing new, nothing written");
+        assert_eq!(engine.syncs(), syncs + 1, "unchanged marks are not written again");
         assert_eq!(stored(&engine), Some(Record { incarnation: 9, vote_counter: 2, last: Some(point(5)) }));
     }
 
     #[test]
-    fn a_cut_lowers_a_higher_mark_on_the_disk_at_once() {
+    fn truncation_lowers_a_higher_mark_on_disk_immediately() {
         let engine = MemEngine::new();
         let marks = Watermarks::in_memory(&engine);
         marks.admit(REPLICA, 9).unwrap();
@@ -333,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_retired_replica_leaves_room() {
+    fn retiring_a_replica_frees_its_record() {
         let engine = MemEngine::new();
         let marks = Watermarks::in_memory(&engine);
         for number in 0..REPLICAS_MAX {

@@ -1,8 +1,9 @@
 //! Reads and writes the two slots of the file `watermarks`.
 //! Invariant: a crash during a write leaves the slot that was written before it intact.
 //!
-//! Slot layout, little-endian: checksum u64 (xxh3 of the rest), version u8, sequence u64, count u16, then per replica: replica u32,
-//! incarnation u64, vote counter u64, has_last u8, index u64, term u64, chain hash u64. The valid slot with the higher sequence is used.
+//! Slot layout, little-endian: checksum u64 (xxh3 of the rest), version u8, sequence u64, count u16, then per replica:
+//! replica u32, incarnation u64, vote counter u64, has_last u8, index u64, term u64, chain hash u64. The valid slot
+//! with the higher sequence is used.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -23,14 +24,14 @@ const HEAD_LEN: usize = CHECKSUM_LEN + 1 + 8 + 2;
 const RECORD_LEN: usize = 45;
 /// Size of one slot in bytes: whole disk pages, so that writing one slot never touches the other.
 const SLOT_LEN: usize = 16 << 10;
-/// Most replicas that a node may have at once. 7 is usual; the slot has room for 363.
+/// Maximum number of replicas on a node. 7 is typical, and a slot has room for 363.
 pub(crate) const REPLICAS_MAX: usize = 256;
 const FILE_NAME: &str = "watermarks";
 
-/// What one replica once had on the disk.
+/// The recorded state of one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Record {
-    /// A random number, drawn when the replica was created.
+    /// A random number that is generated when the replica is created.
     pub incarnation: u64,
     /// Number of votes saved so far.
     pub vote_counter: u64,
@@ -102,7 +103,7 @@ enum SlotStorage {
 /// The open file. It is never written again after a failed write, because its content is then unknown.
 #[derive(Debug)]
 pub(crate) struct SlotFile {
-    medium: SlotStorage,
+    storage: SlotStorage,
     sequence: u64,
     failed: Option<StorageError>,
     buffer: Vec<u8>,
@@ -137,9 +138,9 @@ impl SlotFile {
         SlotFile::with(SlotStorage::Memory(file), &bytes)
     }
 
-    fn with(medium: SlotStorage, bytes: &[u8]) -> (SlotFile, Records) {
+    fn with(storage: SlotStorage, bytes: &[u8]) -> (SlotFile, Records) {
         let (sequence, records) = newest(bytes);
-        (SlotFile { medium, sequence, failed: None, buffer: Vec::new() }, records)
+        (SlotFile { storage, sequence, failed: None, buffer: Vec::new() }, records)
     }
 
     /// Writes the records into the older slot and syncs it.
@@ -151,7 +152,7 @@ impl SlotFile {
         let mut buffer = std::mem::take(&mut self.buffer);
         encode(sequence, records, &mut buffer);
         let offset = if sequence.is_multiple_of(2) { 0 } else { SLOT_LEN };
-        let written = match &self.medium {
+        let written = match &self.storage {
             SlotStorage::File(file) => file
                 .write_all_at(&buffer, offset as u64)
                 .and_then(|()| file.sync_data())
@@ -165,7 +166,8 @@ impl SlotFile {
     }
 }
 
-/// Creates the file in one step, at its full length. Later writes never change the file's metadata, so each sync is one disk write.
+/// Creates the file in one step, at its full length. Later writes never change the file's metadata, so each sync is one
+/// disk write.
 fn create(dir: &Path, path: &Path) -> std::io::Result<()> {
     let partial = dir.join("watermarks.new");
     let mut slot = Vec::new();
@@ -208,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_write_leaves_the_slot_before_it() {
+    fn torn_write_leaves_the_previous_slot_intact() {
         let dir = tempfile::tempdir().unwrap();
         let (mut file, empty) = SlotFile::open(dir.path()).unwrap();
         assert!(empty.is_empty());
@@ -243,7 +245,7 @@ mod tests {
             encode(sequence, &records, &mut slot);
             prop_assert_eq!(decode(&slot), Ok((sequence, records)));
             slot.resize(SLOT_LEN, 0xee);
-            prop_assert!(decode(&slot).is_ok(), "what an older, longer table left behind does not count");
+            prop_assert!(decode(&slot).is_ok(), "leftover bytes of an older, longer table are ignored");
         }
 
         #[test]

@@ -1,4 +1,5 @@
-//! One round of the log writer: takes the waiting writes, stores them as one batch with one sync, and answers them.
+//! Runs the rounds of the log writer: takes the queued writes, stores them as one batch with one sync, and completes
+//! them.
 //! Invariant: marks are lowered before the batch and raised after its sync; see `watermark.rs` for the reason.
 
 use std::sync::Arc;
@@ -46,8 +47,8 @@ struct LateVote {
     is_due: bool,
 }
 
-/// Runs a log writer step by step, for simulations. One round is `gather`, `store` and `answer`, with any time in between. Dropping it in the middle of a round
-/// simulates a crash at that point.
+/// Runs a log writer step by step, for simulations. One round is `gather`, `store` and `answer`, with any time in
+/// between. Dropping it in the middle of a round simulates a crash at that point.
 pub struct DrivenWriter {
     worker: Worker,
     result: Result<(), StorageError>,
@@ -81,7 +82,7 @@ impl DrivenWriter {
     }
 
     /// Updates the watermark file.
-    pub fn follow(&mut self) {
+    pub fn persist_watermarks(&mut self) {
         if self.worker.poison.check().is_ok()
             && let Err(error) = self.worker.watermarks.persist()
         {
@@ -139,11 +140,11 @@ impl Worker {
                 break;
             }
         }
-        // Writes that are still queued are answered `Stopped` when the receiver is dropped.
+        // Writes that are still queued complete with `Stopped` when the receiver is dropped.
     }
 
-    /// Sleeps until [`crate::LogWriter::wake`] if no write waits. `None`: the owner asked to stop. The queue's own `recv` would spin first, and wake up for
-    /// the first of several appends.
+    /// Returns the next write, and sleeps until [`crate::LogWriter::wake`] if none is queued. Returns `None` when the
+    /// owner stops the writer. The queue's own `recv` would spin first, and wake up for the first of several appends.
     fn next_job(&self) -> Option<Job> {
         loop {
             match self.queue.try_recv() {
@@ -199,7 +200,7 @@ impl Worker {
         let start = Instant::now();
         self.sync_times.begin(start);
         if let Some(delay) = self.slow.delay() {
-            #[expect(clippy::disallowed_methods, reason = "stands for a slow disk, which blocks this thread too")]
+            #[expect(clippy::disallowed_methods, reason = "simulates a slow disk, which blocks this thread too")]
             std::thread::sleep(delay);
         }
         let durability = if Mutant::NoFsync.is_on() { Durability::Logged } else { Durability::Synced };

@@ -1,5 +1,6 @@
-//! Runs the one thread of a node that writes and syncs the logs, and the thread that updates the watermark file.
-//! Invariant: the writes of a replica reach the disk and are answered in order, each exactly once. After the first error nothing more is written.
+//! Runs the node's thread that writes and syncs the logs, and the thread that updates the watermark file.
+//! Invariant: the writes of a replica reach the disk and are answered in order, each exactly once. After the first
+//! error nothing more is written.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,8 +21,9 @@ use crate::tail::LogEntry;
 use crate::watermark::Watermarks;
 use crate::worker::{DrivenWriter, Worker};
 
-/// Called once, when a write is durable or has failed. It runs on the log writer's thread, so it must be quick and must not block or panic. For a call that is
-/// refused at once (`Invalid`, `Stopped`), it runs on the caller's thread before the call returns.
+/// Called once, when a write is durable or has failed. It runs on the log writer's thread, so it must be quick and must
+/// not block or panic. For a call that is refused at once (`Invalid`, `Stopped`), it runs on the caller's thread before
+/// the call returns.
 pub type Done = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 
 /// Called once with the first error, on the thread where it happened.
@@ -33,8 +35,8 @@ pub const EXIT_DISK: u8 = 75;
 /// Settings of the log writer.
 #[derive(Debug, Clone)]
 pub struct WriterOptions {
-    /// Most writes of all replicas that may wait. While the queue is full, senders block. Default 4,096. Raft limits the entries in flight, so the queue stays
-    /// far shorter unless the disk hangs.
+    /// Maximum number of queued writes across all replicas. While the queue is full, senders block. Default 4,096. Raft
+    /// limits the entries in flight, so the queue stays far shorter unless the disk hangs.
     pub queue_len_max: usize,
     /// After this many bytes of bodies, a round accepts no more writes. Default 4 MiB.
     pub batch_bytes_max: usize,
@@ -71,7 +73,7 @@ pub(crate) enum Change {
     },
 }
 
-/// One write in the queue. If it is dropped without an answer, it answers `Stopped`.
+/// One write in the queue. If it is dropped before it is answered, it completes with `Stopped`.
 pub(crate) struct Job {
     pub(crate) replica: ReplicaId,
     pub(crate) change: Change,
@@ -124,7 +126,7 @@ pub struct LogWriter {
     threads: Mutex<Option<Threads>>,
     /// The thread that writes; `None` for a [`DrivenWriter`].
     thread: Option<Thread>,
-    /// Called after a queued write in place of waking that thread.
+    /// Called after a write is queued, instead of waking that thread.
     on_queued: OnceLock<Arc<dyn Fn() + Send + Sync>>,
 }
 
@@ -179,7 +181,7 @@ impl LogWriter {
         watermarks.arm();
         let writer = spawn("log-writer", &poison, move || worker.run());
         let (marks, fatal) = (watermarks.clone(), poison.clone());
-        let pacer = spawn("watermarks", &poison, move || follow(&marks, &fatal, pace));
+        let pacer = spawn("watermarks", &poison, move || persist_watermarks(&marks, &fatal, pace));
         Arc::new(LogWriter {
             queue,
             watermarks,
@@ -193,7 +195,8 @@ impl LogWriter {
         })
     }
 
-    /// Creates a log writer without threads, which the caller runs step by step. `on_queued` is called whenever there is something to do.
+    /// Creates a log writer without threads, which the caller runs step by step. `on_queued` is called whenever there
+    /// is something to do.
     #[must_use]
     pub fn driven(
         engine: Arc<dyn Engine>,
@@ -214,14 +217,15 @@ impl LogWriter {
         (writer, DrivenWriter::new(worker))
     }
 
-    /// From now on an append calls `on_queued` and does not wake the writer. The owner calls [`LogWriter::wake`] once it has queued all appends at hand, so that
-    /// they share a sync. Other writes and a full queue still wake it. Does nothing when there is such a function already.
-    /// Sharing halves the number of syncs, for at least 10% more throughput from 64 messages in flight.
+    /// Makes later appends call `on_queued` instead of waking the writer. The owner calls [`LogWriter::wake`] after it
+    /// has queued all pending appends, so that they share a sync. Other writes and a full queue still wake the writer.
+    /// Does nothing if a callback is already set.
+    /// Sharing halves the number of syncs, which gives at least 10% more throughput with 64 or more messages in flight.
     pub fn defer_wakeups(&self, on_queued: Arc<dyn Fn() + Send + Sync>) {
         self.on_queued.get_or_init(|| on_queued);
     }
 
-    /// Lets the writer's thread take what is queued.
+    /// Wakes the writer thread to process the queue.
     pub fn wake(&self) {
         if let Some(thread) = &self.thread {
             thread.unpark();
@@ -234,15 +238,15 @@ impl LogWriter {
         self.fsyncs.load(Ordering::Relaxed)
     }
 
-    /// The slowest sync that ended since the last call, or the one under way if that takes longer.
+    /// Returns the duration of the slowest sync since the last call, including one that is still in progress.
     #[must_use]
     pub fn take_slowest_sync(&self) -> Duration {
         self.sync_times.take_slowest()
     }
 
     /// For fault drills: makes each sync take `delay` longer for the given time.
-    pub fn slow_down(&self, delay: Duration, for_how_long: Duration) {
-        *self.slow.delay.lock() = Some((delay, Instant::now() + for_how_long));
+    pub fn slow_down(&self, delay: Duration, duration: Duration) {
+        *self.slow.delay.lock() = Some((delay, Instant::now() + duration));
         self.slow.is_on.store(true, Ordering::Relaxed);
     }
 
@@ -252,8 +256,8 @@ impl LogWriter {
         self.poison.cause.get().cloned()
     }
 
-    /// Handles an error that happened outside of the writer. After an error of the disk nothing more is written, as if the writer itself had met it. Other
-    /// errors change nothing.
+    /// Handles an error that occurred outside the writer. A disk error stops all writing, as if it had occurred in the
+    /// writer. Other errors are ignored.
     pub fn handle_error(&self, error: &StorageError) {
         if matches!(error, StorageError::NoSpace { .. } | StorageError::Io { .. }) {
             self.poison.fire(error);
@@ -266,7 +270,8 @@ impl LogWriter {
         &self.watermarks
     }
 
-    /// Finishes the writes that were queued before, updates the watermark file, and ends both threads. Later writes are answered `Stopped`.
+    /// Finishes the queued writes, updates the watermark file, and stops both threads. Later writes fail with
+    /// `Stopped`.
     pub fn stop(&self) {
         let Some(threads) = self.threads.lock().take() else { return };
         // An error means that the thread has already ended, after a panic.
@@ -282,12 +287,13 @@ impl LogWriter {
         let _ = threads.pacer.join();
     }
 
-    /// Queues a write, and blocks while the queue is full. If it cannot be queued it is returned, so that the caller can drop it without holding a lock.
+    /// Queues a write, and blocks while the queue is full. If it cannot be queued it is returned, so that the caller
+    /// can drop it without holding a lock.
     pub(crate) fn send(&self, job: Job) -> Option<Job> {
         let is_append = matches!(&job.change, Change::Append { entries, .. } if !entries.is_empty());
         match self.queue.send(Message::Job(job)) {
             Ok(()) => {
-                // A full queue blocks the next sender, which may be the thread that was to wake the writer.
+                // A full queue blocks the next sender, which may be the thread that is supposed to wake the writer.
                 let can_wait = is_append && !self.queue.is_full();
                 match self.on_queued.get() {
                     Some(on_queued) if can_wait || self.thread.is_none() => on_queued(),
@@ -307,7 +313,8 @@ impl Drop for LogWriter {
     }
 }
 
-/// Stops the process after a failed sync or a full disk, with one line on stderr and exit code 75. Pass it as `on_fatal` in production.
+/// Stops the process after a failed sync or a full disk, with one line on stderr and exit code 75. Pass it as
+/// `on_fatal` in production.
 pub fn exit_on_fatal(error: &StorageError) -> ! {
     use std::io::Write;
     // Locked until the end, so that no other thread prints a line after this one.
@@ -319,12 +326,12 @@ pub fn exit_on_fatal(error: &StorageError) -> ! {
         }
         _ => "the log could not be made durable, stopping immediately to avoid acknowledging unsaved writes",
     };
-    // If the line cannot be written, the exit code still tells the reason.
+    // If the line cannot be written, the exit code still indicates the reason.
     let _ = writeln!(stderr, "everdesk: fatal: {why}: {error}");
     std::process::exit(i32::from(EXIT_DISK))
 }
 
-/// The first error, and the callback that is told of it.
+/// The first error, and the callback that receives it.
 pub(crate) struct FirstError {
     cause: OnceLock<StorageError>,
     on_fatal: OnFatal,
@@ -359,7 +366,7 @@ fn spawn(name: &'static str, poison: &Arc<FirstError>, body: impl FnOnce() + Sen
 }
 
 /// Keeps the watermark file up to date with the marks in memory.
-fn follow(watermarks: &Watermarks, poison: &FirstError, pace: Duration) {
+fn persist_watermarks(watermarks: &Watermarks, poison: &FirstError, pace: Duration) {
     while watermarks.wait_dirty() {
         if let Err(error) = watermarks.persist() {
             return poison.fire(&error);

@@ -1,6 +1,6 @@
 //! The functions that `file_system.cc` calls.
-//! Invariant: that file is their only caller. It passes C strings, buffers of the stated length, and handles that it frees once.
-//! Only a table is used by several threads at a time.
+//! Invariant: that file is their only caller. It passes C strings, buffers of the stated length, and handles that it
+//! frees once. Only a table is used by several threads at a time.
 
 #![allow(unsafe_code)]
 
@@ -114,7 +114,8 @@ extern "C" fn everdesk_writer_open(path: CPath, status: Status) -> Option<Box<Wr
     status.report(path.get(), Writer::open(path.get())).map(Box::new)
 }
 
-/// Takes `len` bytes of plaintext. Returns the bytes to store, which are valid until the next call, and sets `len` to their number.
+/// Takes `len` bytes of plaintext. Returns the bytes to store, which are valid until the next call, and sets `len` to
+/// their number.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn everdesk_writer_push(
     writer: &mut Writer,

@@ -11,7 +11,7 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// How a file of RocksDB is encrypted. `None`: it contains no rows or row keys, and stays plain.
+/// Returns how a RocksDB file is encrypted, or `None` if it contains no rows or row keys and stays unencrypted.
 pub fn layout_of(path: &Path) -> Option<Layout> {
     match file_name(path).rsplit_once('.') {
         Some((_, "sst" | "blob")) => Some(Layout::Pages),
@@ -24,7 +24,8 @@ fn keyring(path: &Path) -> io::Result<Arc<Keyring>> {
     Keyring::of(path).ok_or_else(|| io::Error::other("the file is outside the encrypted directory"))
 }
 
-/// The size that RocksDB compares with its manifest. It also asks for the incomplete tables that a crash left behind.
+/// The size that RocksDB compares with its manifest. RocksDB also requests it for incomplete tables that a crash left
+/// behind.
 fn table_size(path: &Path) -> io::Result<u64> {
     let file = File::open(path)?;
     let stored = file.metadata()?.len();
@@ -47,13 +48,14 @@ impl Log {
         Ok(Log { path: path.to_owned(), records })
     }
 
-    /// RocksDB drops the bytes of a read that fails, and takes a short read as the end.
-    /// So the intact bytes before damage are padded with zeros, which it skips, and the next read fails.
+    /// RocksDB discards the bytes of a failed read and treats a short read as the end of the file. The intact bytes
+    /// before the damage are therefore padded with zeros, which RocksDB skips, and the next read fails.
     fn read(&mut self, len: usize) -> io::Result<Vec<u8>> {
         let damaged = || io::Error::new(ErrorKind::InvalidData, "an encrypted record is damaged or incomplete");
         let mut bytes = Vec::with_capacity(len);
         match self.records.as_mut().ok_or_else(damaged)?.take(len as u64).read_to_end(&mut bytes) {
-            // As without encryption, a manifest may end in an incomplete record, while recovery stops at such a write-ahead log.
+            // As without encryption, a manifest may end in an incomplete record, while recovery stops at such a
+            // write-ahead log.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof && self.path.extension().is_none() => Ok(bytes),
             Err(error) if matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) => {
                 self.records = None;

@@ -1,4 +1,4 @@
-//! Tests that remove rows from a stopped node, in memory.
+//! Tests that rows removed from a stopped in-memory node are detected.
 
 use storage::{Batch, Durability, Engine, Family, MemEngine, Opened, Watermarks};
 
@@ -13,7 +13,7 @@ fn vote_key() -> Vec<u8> {
 }
 
 /// A machine that ran, saved two votes and the entries 0..10, purged up to 2, and was stopped.
-fn used() -> std::sync::Arc<MemEngine> {
+fn populated() -> std::sync::Arc<MemEngine> {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     let log = node.log();
@@ -36,13 +36,13 @@ fn reason(engine: &std::sync::Arc<MemEngine>) -> String {
 }
 
 #[test]
-fn a_stopped_node_opens_again() {
-    assert!(matches!(Node::mem(&used()).open(REPLICA), Opened::Intact(_)));
+fn stopped_node_reopens() {
+    assert!(matches!(Node::mem(&populated()).open(REPLICA), Opened::Intact(_)));
 }
 
 #[test]
 fn a_lost_last_entry_is_noticed() {
-    let engine = used();
+    let engine = populated();
     delete(&engine, Family::Log, &log_key(9));
     assert_eq!(reason(&engine), "the log ends at 8, but the watermark records 9");
 }
@@ -50,14 +50,14 @@ fn a_lost_last_entry_is_noticed() {
 #[test]
 fn a_lost_middle_entry_is_noticed() {
     for index in [3, 6] {
-        let engine = used();
+        let engine = populated();
         delete(&engine, Family::Log, &log_key(index));
         assert_eq!(reason(&engine), format!("log row {index} is missing"));
     }
 }
 
 #[test]
-fn a_lost_first_entry_of_a_log_that_was_never_purged_is_noticed() {
+fn lost_first_entry_of_an_unpurged_log_is_noticed() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     node.log().append_wait(entries(0..3, 1)).unwrap();
@@ -69,11 +69,11 @@ fn a_lost_first_entry_of_a_log_that_was_never_purged_is_noticed() {
 
 #[test]
 fn a_flipped_bit_in_a_body_is_noticed_at_open_and_at_a_later_read() {
-    let engine = used();
+    let engine = populated();
     assert!(engine.flip_bit(Family::Log, &log_key(5)));
     assert_eq!(reason(&engine), "log row 5: running hash");
 
-    let engine = used();
+    let engine = populated();
     let log = Node::mem(&engine).small_tail();
     assert!(engine.flip_bit(Family::Log, &log_key(5)));
     assert!(log.read(5..6, usize::MAX).is_err() && log.read(3..10, usize::MAX).is_err());
@@ -82,23 +82,23 @@ fn a_flipped_bit_in_a_body_is_noticed_at_open_and_at_a_later_read() {
 
 #[test]
 fn a_lost_vote_is_noticed() {
-    let engine = used();
+    let engine = populated();
     delete(&engine, Family::Meta, &vote_key());
     assert_eq!(reason(&engine), "0 votes are stored, but the watermark records 2");
-    let engine = used();
+    let engine = populated();
     assert!(engine.flip_bit(Family::Meta, &vote_key()));
     assert_eq!(reason(&engine), "vote row: checksum");
 }
 
 #[test]
 fn an_emptied_database_is_noticed() {
-    let engine = used();
+    let engine = populated();
     engine.wipe_rows();
     assert_eq!(reason(&engine), "there is a watermark but no row");
 }
 
 #[test]
-fn a_newborn_replica_that_lost_its_rows_is_noticed_too() {
+fn new_replica_that_lost_its_rows_is_noticed() {
     let engine = MemEngine::new();
     Node::mem(&engine).log();
     engine.wipe_rows();
@@ -107,16 +107,16 @@ fn a_newborn_replica_that_lost_its_rows_is_noticed_too() {
 
 #[test]
 fn rows_without_watermarks_are_noticed() {
-    let engine = used();
+    let engine = populated();
     let foreign = Watermarks::in_memory(&MemEngine::new());
     let node = Node::start(engine, foreign);
     assert_eq!(amnesia(node.open(REPLICA)), "there are rows but no watermark");
 }
 
 #[test]
-fn rows_and_watermarks_of_two_lives_are_noticed() {
-    let first = used();
-    let node = Node::start(first, Watermarks::in_memory(&used()));
+fn rows_and_watermarks_of_different_incarnations_are_noticed() {
+    let first = populated();
+    let node = Node::start(first, Watermarks::in_memory(&populated()));
     assert_eq!(amnesia(node.open(REPLICA)), "the watermark belongs to another incarnation");
 }
 

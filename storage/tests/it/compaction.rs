@@ -16,7 +16,7 @@ fn key(flush: usize, row: usize) -> Vec<u8> {
     format!("{row}/{flush}").into_bytes()
 }
 
-/// Flushes rows whose keys lie between those of the other flushes, as with sessions.
+/// Flushes rows whose keys interleave with those of the other flushes, as the keys of sessions do.
 fn flush_rows(node: &Node, flush: usize) {
     let mut batch = Batch::new();
     (0..ROWS_PER_FLUSH).for_each(|row| batch.put(Family::State, &key(flush, row), &VALUE));
@@ -24,13 +24,13 @@ fn flush_rows(node: &Node, flush: usize) {
     node.engine.flush_state().unwrap();
 }
 
-/// A file that is deleted meanwhile counts as empty.
+/// A file that is deleted concurrently counts as empty.
 fn table_bytes(dir: &Path) -> usize {
     db_files(dir, "sst").iter().map(|file| file.metadata().map_or(0, |found| found.len() as usize)).sum()
 }
 
 #[test]
-fn flushed_rows_are_compressed_from_the_eighth_file_on() {
+fn eighth_flushed_file_triggers_compression() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let flush_bytes = ROWS_PER_FLUSH * VALUE.len();
@@ -41,7 +41,7 @@ fn flushed_rows_are_compressed_from_the_eighth_file_on() {
     flush_rows(&node, 7);
     let deadline = Instant::now() + DEADLINE;
     while table_bytes(dir.path()) > flush_bytes {
-        assert!(Instant::now() < deadline, "{} bytes stay", table_bytes(dir.path()));
+        assert!(Instant::now() < deadline, "{} bytes remain", table_bytes(dir.path()));
         std::thread::yield_now();
     }
     for flush in 0..8 {
@@ -49,7 +49,8 @@ fn flushed_rows_are_compressed_from_the_eighth_file_on() {
     }
 }
 
-/// Flushes eight files from `first` on, and waits until they are merged with all before them. Returns whether the result has a dictionary.
+/// Flushes eight files starting at `first`, and waits until they are merged with all earlier ones. Returns whether the
+/// result has a dictionary.
 fn compacts_with_dictionary(node: &Node, dir: &Path, first: usize) -> bool {
     (first..first + 8).for_each(|flush| flush_rows(node, flush));
     let deadline = Instant::now() + DEADLINE;
@@ -64,7 +65,7 @@ fn compacts_with_dictionary(node: &Node, dir: &Path, first: usize) -> bool {
 }
 
 #[test]
-fn the_dictionary_is_left_out_while_much_is_written() {
+fn dictionary_is_skipped_under_heavy_write_load() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     assert!(compacts_with_dictionary(&node, dir.path(), 0));

@@ -1,5 +1,6 @@
 //! Tests that cut the power after every sync.
-//! Invariant: after a restart the log is the result of some first part of the writes, including all acknowledged ones, and there is never an alarm.
+//! Invariant: after a restart, the log reflects a prefix of the writes that includes all acknowledged ones, and no data
+//! loss is reported.
 
 use bytes::Bytes;
 use proptest::prelude::*;

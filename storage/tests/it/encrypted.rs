@@ -11,14 +11,14 @@ use crate::{compaction, wal_length};
 fn crash_tests_pass_with_a_key() {
     for cipher in [Cipher::Aes, Cipher::Sm4] {
         CIPHER.set(Some(cipher));
-        rocks::a_closed_node_opens_again();
-        rocks::a_killed_node_opens_again_with_all_it_acknowledged();
+        rocks::closed_node_reopens();
+        rocks::killed_node_keeps_all_acknowledged_writes();
         rocks::an_emptied_write_ahead_log_is_noticed();
         rocks::a_deleted_write_ahead_log_is_noticed();
         rocks::a_shortened_write_ahead_log_is_noticed();
         rocks::buffered_state_is_lost_unless_flushed_and_the_log_is_not();
         rocks::release_memory_flushes_many_rows_but_not_a_few();
-        rocks::cached_read_gives_the_true_value_or_none_at_all();
+        rocks::cached_read_returns_the_current_value_or_a_miss();
         compaction::blobs_of_a_peak_survive_a_crash();
         wal_length::appends_fill_the_zeros_and_survive_a_crash();
         wal_length::zeros_in_an_older_file_do_not_hide_a_newer_one();
@@ -87,7 +87,7 @@ fn damage_in_an_older_log_is_not_skipped() {
 }
 
 #[test]
-fn a_plain_table_is_encrypted_while_it_is_open_and_later_damage_is_reported() {
+fn plain_table_is_encrypted_in_place_and_damage_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     put(&node, Family::Log, 0..150);

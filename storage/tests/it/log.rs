@@ -1,4 +1,4 @@
-//! Tests of the log's answers, on both engines.
+//! Tests of the Raft log on both engines.
 
 use bytes::Bytes;
 use storage::{LogState, Opened, StorageError};
@@ -69,7 +69,7 @@ fn old_entries_come_from_the_disk_and_new_ones_from_the_tail() {
 }
 
 #[test]
-fn truncation_removes_exactly_what_follows() {
+fn truncation_removes_only_later_entries() {
     for (name, node, _dir) in both() {
         for log in [node.small_tail(), node.log()] {
             log.append_wait(entries(0..10, 1)).unwrap();
@@ -102,7 +102,7 @@ fn truncation_into_purged_entries_is_refused() {
 }
 
 #[test]
-fn purge_keeps_the_rest_and_a_log_goes_on_after_its_purge_point() {
+fn log_continues_after_its_purge_point() {
     for (name, node, _dir) in both() {
         let log = node.small_tail();
         log.append_wait(entries(0..10, 1)).unwrap();
@@ -122,14 +122,14 @@ fn purge_keeps_the_rest_and_a_log_goes_on_after_its_purge_point() {
 }
 
 #[test]
-fn vote_and_committed_come_back_after_a_restart() {
+fn vote_and_committed_position_survive_a_restart() {
     for (name, node, _dir) in both() {
         let log = node.log();
         log.vote_wait(b"first").unwrap();
         log.vote_wait(b"second").unwrap();
         log.save_committed(Bytes::from_static(b"position"));
         assert_eq!(log.committed().as_deref(), Some(&b"position"[..]), "{name}");
-        assert_eq!(node.log().committed(), None, "it goes along with the next append");
+        assert_eq!(node.log().committed(), None, "it is written with the next append");
         log.append_wait(entries(0..1, 1)).unwrap();
         let log = node.log();
         assert_eq!(log.vote().as_deref(), Some(&b"second"[..]));
@@ -138,7 +138,7 @@ fn vote_and_committed_come_back_after_a_restart() {
 }
 
 #[test]
-fn a_destroyed_replica_never_lives_again_and_leaves_its_neighbours_alone() {
+fn destroyed_replica_cannot_reopen_and_others_are_unaffected() {
     for (name, node, _dir) in both() {
         let neighbour = intact(node.open(proto::ids::ReplicaId(REPLICA.0 + 1)));
         neighbour.append_wait(entries(0..3, 1)).unwrap();
@@ -149,7 +149,7 @@ fn a_destroyed_replica_never_lives_again_and_leaves_its_neighbours_alone() {
         storage::RaftLog::destroy(&*node.engine, REPLICA).unwrap();
         node.writer.watermarks().retire(REPLICA).unwrap();
         let again = node.open(REPLICA);
-        assert!(matches!(again, Opened::Amnesia { .. }), "{name}: what it promised is forgotten");
+        assert!(matches!(again, Opened::Amnesia { .. }), "{name}: its votes and entries are gone");
         assert_eq!(intact(node.open(proto::ids::ReplicaId(REPLICA.0 + 1))).all().len(), 3);
     }
 }

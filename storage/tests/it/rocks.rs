@@ -18,7 +18,7 @@ pub fn wal_files(dir: &Path) -> Vec<PathBuf> {
     db_files(dir, "log")
 }
 
-fn used() -> tempfile::TempDir {
+fn populated() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let log = node.log();
@@ -51,19 +51,19 @@ pub fn crashed(from: &Path) -> tempfile::TempDir {
 #[test]
 #[cfg(target_os = "linux")]
 fn rocksdb_uses_our_checksum_functions() {
-    let dir = used();
+    let dir = populated();
     assert!(std::fs::read_to_string(dir.path().join("db/LOG")).unwrap().contains("by crc-fast"));
 }
 
 #[test]
-pub fn a_closed_node_opens_again() {
-    let dir = used();
+pub fn closed_node_reopens() {
+    let dir = populated();
     let log = Node::rocks(dir.path()).log();
     assert_eq!((log.all().len(), log.vote().as_deref()), (50, Some(&b"vote"[..])));
 }
 
 #[test]
-pub fn a_killed_node_opens_again_with_all_it_acknowledged() {
+pub fn killed_node_keeps_all_acknowledged_writes() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let log = node.log();
@@ -78,7 +78,7 @@ pub fn a_killed_node_opens_again_with_all_it_acknowledged() {
 
 #[test]
 pub fn an_emptied_write_ahead_log_is_noticed() {
-    let dir = used();
+    let dir = populated();
     for file in wal_files(dir.path()) {
         std::fs::File::options().write(true).open(file).unwrap().set_len(0).unwrap();
     }
@@ -87,7 +87,7 @@ pub fn an_emptied_write_ahead_log_is_noticed() {
 
 #[test]
 pub fn a_deleted_write_ahead_log_is_noticed() {
-    let dir = used();
+    let dir = populated();
     for file in wal_files(dir.path()) {
         std::fs::remove_file(file).unwrap();
     }
@@ -96,7 +96,7 @@ pub fn a_deleted_write_ahead_log_is_noticed() {
 
 #[test]
 pub fn a_shortened_write_ahead_log_is_noticed() {
-    let dir = used();
+    let dir = populated();
     let longest = wal_files(dir.path()).into_iter().max_by_key(|file| file.metadata().unwrap().len()).unwrap();
     let len = longest.metadata().unwrap().len();
     std::fs::File::options().write(true).open(longest).unwrap().set_len(len * 3 / 4).unwrap();
@@ -106,7 +106,7 @@ pub fn a_shortened_write_ahead_log_is_noticed() {
 
 #[test]
 fn a_deleted_watermark_file_is_noticed() {
-    let dir = used();
+    let dir = populated();
     std::fs::remove_file(dir.path().join("watermarks")).unwrap();
     assert_eq!(amnesia(Node::rocks(dir.path()).open(REPLICA)), "there are rows but no watermark");
 }
@@ -151,7 +151,7 @@ pub fn release_memory_flushes_many_rows_but_not_a_few() {
     // RocksDB deletes the old write-ahead log on a thread of its own.
     let deadline = Instant::now() + DEADLINE;
     while wal_files(dir.path()).len() > 1 {
-        assert!(Instant::now() < deadline, "the old write-ahead log stays");
+        assert!(Instant::now() < deadline, "the old write-ahead log was not deleted");
         std::thread::yield_now();
     }
     assert_eq!(wal_bytes(dir.path()), 0);
@@ -164,7 +164,7 @@ pub fn release_memory_flushes_many_rows_but_not_a_few() {
 }
 
 #[test]
-pub fn cached_read_gives_the_true_value_or_none_at_all() {
+pub fn cached_read_returns_the_current_value_or_a_miss() {
     let dir = tempfile::tempdir().unwrap();
     let key = |number: u32| number.to_be_bytes().to_vec();
     let value = |number: u32| Some(number.to_string().repeat(100).into_bytes());
@@ -174,7 +174,8 @@ pub fn cached_read_gives_the_true_value_or_none_at_all() {
     table.checkpoint(even.collect(), b"one".to_vec()).unwrap();
     assert_eq!((table.get_cached(&key(2)), table.get_cached(&key(3))), (Ok(value(2)), Ok(None)));
     node.engine.flush_state().unwrap();
-    // A newer file deletes one row and changes another. The older file must not answer for them, even when only its blocks are cached.
+    // A newer file deletes one row and changes another. The old values must not be returned, even when only the older
+    // file's blocks are cached.
     assert_eq!(table.get(&key(0)).unwrap(), value(0));
     table.checkpoint(vec![(key(0), None), (key(2), value(7))], b"two".to_vec()).unwrap();
     node.engine.flush_state().unwrap();
@@ -241,9 +242,9 @@ fn compactions_have_a_lower_priority_and_flushes_do_not() {
 }
 
 #[test]
-fn a_record_with_the_type_of_a_recycled_log_does_not_hang_the_start() {
+fn recycled_record_type_does_not_hang_startup() {
     for kind in [5, 6, 7, 8, 11, 131] {
-        let dir = used();
+        let dir = populated();
         let file = wal_files(dir.path()).into_iter().max().unwrap();
         let mut bytes = std::fs::read(&file).unwrap();
         let tenth = (0..10).fold(0, |at, _| at + 7 + usize::from(u16::from_le_bytes([bytes[at + 4], bytes[at + 5]])));

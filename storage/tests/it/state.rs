@@ -85,7 +85,7 @@ fn a_crash_takes_rows_and_header_together_back_to_the_flush() {
 }
 
 #[test]
-fn a_snapshot_travels_to_another_replica() {
+fn snapshot_installs_on_another_replica() {
     for (name, node, _dir) in both() {
         let (source, _) = node.table();
         let rows: Vec<Row> = (0..100).map(|number| set(&format!("key{number:03}"), &"v".repeat(number))).collect();

@@ -8,7 +8,7 @@ use storage::{SalvagedReplica, StoppedNode};
 
 use crate::support::{LogExt, Node, REPLICA, entries};
 
-/// A stopped node with a log of 20 entries, purged up to 4, and one state row if `state` is given.
+/// A stopped node with a log of 20 entries, purged up to 4, and one state row if `state` is true.
 fn stopped(state: bool) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
@@ -41,7 +41,7 @@ fn image(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
-fn a_stopped_node_is_read_whole_and_not_one_file_changes() {
+fn survey_reads_everything_and_changes_no_file() {
     let dir = stopped(true);
     let before = image(dir.path());
     let (disk, found, seen) = survey(dir.path());
@@ -67,7 +67,7 @@ fn a_stopped_node_is_read_whole_and_not_one_file_changes() {
 }
 
 #[test]
-fn a_log_that_lost_its_end_is_told_and_read_up_to_there() {
+fn truncated_log_is_reported_as_damaged() {
     // Without a state row nothing is flushed at the end, so the entries are only in the write-ahead log.
     let dir = stopped(false);
     for file in image(dir.path()).into_keys().filter(|path| path.extension().is_some_and(|end| end == "log")) {
@@ -80,7 +80,7 @@ fn a_log_that_lost_its_end_is_told_and_read_up_to_there() {
 }
 
 #[test]
-fn a_replica_of_which_only_the_watermark_is_left_is_told() {
+fn replica_with_only_a_watermark_is_reported() {
     let dir = stopped(true);
     std::fs::remove_dir_all(dir.path().join("db")).unwrap();
     drop(storage::RocksEngine::open(&dir.path().join("db"), storage::RocksOptions::default()).unwrap());

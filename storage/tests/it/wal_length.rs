@@ -1,4 +1,4 @@
-//! Tests of a write-ahead log that was extended with zeros. A copy of a running node's files stands for a crash.
+//! Tests of a write-ahead log that was extended with zeros. Copying a running node's files simulates a crash.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};

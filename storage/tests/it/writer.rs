@@ -41,7 +41,7 @@ fn writes_of_a_replica_are_answered_in_order_and_share_syncs() {
 }
 
 #[test]
-fn a_writer_that_its_owner_never_wakes_still_stores_votes_a_full_queue_and_the_rest_at_its_stop() {
+fn deferred_writer_wakes_for_votes_a_full_queue_and_stop() {
     let engine = MemEngine::new();
     let options = WriterOptions { queue_len_max: 4, ..WriterOptions::default() };
     let node = Node::with(engine.clone(), Watermarks::in_memory(&engine), options);
@@ -57,25 +57,25 @@ fn a_writer_that_its_owner_never_wakes_still_stores_votes_a_full_queue_and_the_r
     let first = append(0);
     log.vote_wait(b"vote").unwrap();
     first.wait().unwrap();
-    assert_eq!(*calls.lock(), 1, "the append asked the owner, the vote did not");
+    assert_eq!(*calls.lock(), 1, "only the append calls the owner");
     let tickets: Vec<_> = (1..50).map(append).collect();
     node.writer.stop();
     assert!(tickets.into_iter().all(|ticket| ticket.wait().is_ok()));
 }
 
 #[test]
-fn concurrent_appends_to_one_log_reach_the_disk_in_the_order_of_their_indexes() {
+fn concurrent_appends_reach_the_disk_in_index_order() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     let log = node.log();
     std::thread::scope(|scope| {
         for _ in 0..4 {
             scope.spawn(|| {
-                let mut mine = 0;
-                while mine < 100 {
+                let mut appended = 0;
+                while appended < 100 {
                     let next = log.state().last.map_or(0, |(index, _)| index + 1);
                     // Another thread may have been faster. Then the append is refused, and the next index is tried.
-                    mine += u64::from(log.append_wait(vec![entry(next, 1)]).is_ok());
+                    appended += u64::from(log.append_wait(vec![entry(next, 1)]).is_ok());
                 }
             });
         }
@@ -169,7 +169,7 @@ fn marks_follow_the_last_append_without_another_write() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
     node.log().append_wait(entries(0..3, 1)).unwrap();
-    // The syncs of birth row, birth mark and append, and then that of the mark for which nobody waits.
+    // Three syncs are for the birth row, its mark and the append. The fourth is the background write of the mark.
     let deadline = std::time::Instant::now() + crate::support::DEADLINE;
     while engine.syncs() < 4 {
         assert!(std::time::Instant::now() < deadline);
