@@ -1,5 +1,6 @@
 //! Reads and replaces small files that hold one row and its checksum.
-//! Invariant: a file is replaced completely or not at all. Once `save` returns, it is on the disk, readable by its owner only.
+//! Invariant: a file is replaced completely or not at all. Once `save` returns, it is on the disk, readable by its
+//! owner only.
 
 use proto::codec::{self, Frozen};
 use sha2::{Digest, Sha256};
@@ -10,7 +11,7 @@ use std::path::Path;
 
 /// Length of the checksum: the first bytes of the row's SHA-256.
 const CHECK_LEN: usize = 8;
-/// The one file with a private key. The others stay plain in an encrypted directory.
+/// The only file with a private key. The others stay unencrypted, even in an encrypted directory.
 pub const ENCRYPTED_FILE: &str = "tls";
 
 /// Why a file of the data directory cannot be read or written.
@@ -63,7 +64,8 @@ pub fn save<T: Frozen>(dir: &Path, file: &'static str, row: &T) -> Result<(), Fi
     if file == ENCRYPTED_FILE { at_rest::replace(&dir.join(file), &bytes, store) } else { store(&bytes) }
 }
 
-/// Replaces a file by the joined `parts`, which include the checksum if there is one. The file is on the disk once this returns.
+/// Replaces a file with the concatenated `parts`, which include the checksum if there is one. The file is on the disk
+/// once this returns.
 /// # Errors
 /// The directory cannot be written.
 pub fn replace(dir: &Path, file: &'static str, parts: &[&[u8]]) -> Result<(), FileError> {
@@ -71,13 +73,13 @@ pub fn replace(dir: &Path, file: &'static str, parts: &[&[u8]]) -> Result<(), Fi
 }
 
 fn write(dir: &Path, file: &str, parts: &[&[u8]]) -> std::io::Result<()> {
-    let fresh = dir.join(format!("{file}.new"));
-    let mut open = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
+    let temporary = dir.join(format!("{file}.new"));
+    let mut output = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     for part in parts {
-        open.write_all(part)?;
+        output.write_all(part)?;
     }
-    open.sync_all()?;
-    std::fs::rename(fresh, dir.join(file))?;
+    output.sync_all()?;
+    std::fs::rename(temporary, dir.join(file))?;
     File::open(dir)?.sync_all()
 }
 

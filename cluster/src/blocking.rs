@@ -1,4 +1,5 @@
-//! Runs work that waits for the disk on separate threads, so that no async task does. A simulation has only one thread and runs the work there.
+//! Runs work that waits for the disk on separate threads, so that it does not block async tasks. A simulation has only
+//! one thread and runs the work there.
 
 use tokio::task::JoinError;
 
@@ -9,8 +10,8 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     #[cfg(feature = "sim")]
     if turmoil::in_simulation() {
         let pause = crate::sim::disk_pause();
-        // Like work on a thread, it runs to its end even if its caller no longer waits.
-        #[expect(clippy::disallowed_methods, reason = "stands for the thread, which nobody owns either")]
+        // Like work on a thread, it runs to completion even if its caller stops waiting.
+        #[expect(clippy::disallowed_methods, reason = "simulates a blocking thread, which has no owner either")]
         return tokio::spawn(async move {
             tokio::time::sleep(pause).await;
             work()
@@ -20,7 +21,8 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     tokio::task::spawn_blocking(work).await
 }
 
-/// Runs short work that may wait for the disk on the current task. The runtime moves its other tasks to other threads meanwhile.
+/// Runs short work that may wait for the disk on the current task. The runtime moves its other tasks to other threads
+/// meanwhile.
 pub fn in_place<T>(work: impl FnOnce() -> T) -> T {
     #[cfg(feature = "sim")]
     if turmoil::in_simulation() {

@@ -34,7 +34,7 @@ fn address() -> NodeAddress {
     NodeAddress { peer: "n3:7001".into(), client: "n3:7000".into(), admin: "n3:7002".into() }
 }
 
-fn round_trips<T: Frozen + PartialEq + Debug>(value: &T, cut: usize) {
+fn assert_round_trip<T: Frozen + PartialEq + Debug>(value: &T, cut: usize) {
     let bytes = encode(value);
     assert_eq!(decode::<T>(&bytes).as_ref(), Ok(value));
     assert!(decode::<T>(&bytes[..cut % bytes.len()]).is_err());
@@ -46,16 +46,16 @@ fn round_trips<T: Frozen + PartialEq + Debug>(value: &T, cut: usize) {
     let _ = decode::<T>(&flipped);
 }
 
-fn is_golden<T: Frozen + PartialEq + Debug>(name: &str, values: Vec<(&'static str, T)>) {
+fn assert_golden<T: Frozen + PartialEq + Debug>(name: &str, values: Vec<(&'static str, T)>) {
     for (_, value) in &values {
-        (0..200).for_each(|cut| round_trips(value, cut));
+        (0..200).for_each(|cut| assert_round_trip(value, cut));
     }
     let samples: Vec<_> = values.iter().map(|(name, value)| (*name, encode(value))).collect();
     golden::check(&format!("{:03}-{name}.txt", T::TAG), &samples);
 }
 
 #[test]
-fn rows_of_meta_are_stored_as_their_golden_bytes() {
+fn meta_rows_match_their_golden_bytes() {
     let cluster = ClusterRow {
         cluster: u128::MAX,
         shards: 6,
@@ -71,14 +71,14 @@ fn rows_of_meta_are_stored_as_their_golden_bytes() {
     let replica = ReplicaRowV1 { shard: ShardId(6), node: NodeId(3), founder: false, retired: true };
     let open = TokenRow { expires_ms: 1_763_700_000_000, spent: None };
     let spent = TokenRow { spent: Some((1 << 100, NodeId(3))), ..open.clone() };
-    is_golden("cluster-row", vec![("cluster", cluster)]);
-    is_golden("node-row", vec![("node", NodeRowV1 { address: address() })]);
+    assert_golden("cluster-row", vec![("cluster", cluster)]);
+    assert_golden("node-row", vec![("node", NodeRowV1 { address: address() })]);
     let node = NodeRow { state: NodeState::Leaving, dead: true, zone: "rack 2".into(), ..NodeRow::new(address()) };
-    is_golden("node-state-row", vec![("active", NodeRow::new(address())), ("leaving", node)]);
+    assert_golden("node-state-row", vec![("active", NodeRow::new(address())), ("leaving", node)]);
     let moving = ReplicaRow { retired: false, leaving: true, ..replica.clone().into() };
-    is_golden("replica-row", vec![("replica", replica)]);
-    is_golden("replica-move-row", vec![("moving", moving)]);
-    is_golden("token-row", vec![("open", open), ("spent", spent)]);
+    assert_golden("replica-row", vec![("replica", replica)]);
+    assert_golden("replica-move-row", vec![("moving", moving)]);
+    assert_golden("token-row", vec![("open", open), ("spent", spent)]);
     let rules = WebhookRules {
         url: "https://a.example/hook".into(),
         kinds: vec!["message".into()],
@@ -92,62 +92,65 @@ fn rows_of_meta_are_stored_as_their_golden_bytes() {
         created_ms: 1_763_700_000_000,
         expires_ms: None,
     };
-    is_golden("api-key-row", vec![("key", key)]);
+    assert_golden("api-key-row", vec![("key", key)]);
     let identity = IdentityMode::Required;
     let config = SiteConfigRow { retention_days: 30, identity, archive_days: 7, archive_files_hours: Some(300) };
-    is_golden("site-config-row", vec![("config", config)]);
+    assert_golden("site-config-row", vec![("config", config)]);
     let account =
         AccountRow { generation: 300, suspended: true, removed: false, link: Some(([7; 32], 1_763_700_000_000)) };
-    is_golden("account-row", vec![("account", account)]);
+    assert_golden("account-row", vec![("account", account)]);
     let logins = Some(LoginRules { idle_days: 30, age_days: 365 });
     let site_rules =
         SiteRulesRow { logins, retention_cut: Some((1_763_700_000_000, 300)), closed: true, keeps_logins: false };
-    is_golden("site-rules-row", vec![("rules", site_rules)]);
+    assert_golden("site-rules-row", vec![("rules", site_rules)]);
     let keys = IdentityKeysRow { keys: vec![("k1".into(), SecretBytes(vec![7; 3]))] };
-    is_golden("identity-keys-row", vec![("keys", keys)]);
+    assert_golden("identity-keys-row", vec![("keys", keys)]);
     let email = EmailRules { on: true, missed_after_s: 600, forms_to: "a@b.example".into(), ..EmailRules::default() };
-    is_golden("site-email-row", vec![("site", SiteEmailRow { rules: email })]);
+    assert_golden("site-email-row", vec![("site", SiteEmailRow { rules: email })]);
     let profile = AgentProfileRow { name: Some("Fern".into()), picture: Some(u64::MAX) };
-    is_golden("agent-profile-row", vec![("profile", profile)]);
-    is_golden("webhook-row", vec![("webhook", WebhookRow { site: SiteId(1), name: "crm".into(), rules })]);
+    assert_golden("agent-profile-row", vec![("profile", profile)]);
+    assert_golden("webhook-row", vec![("webhook", WebhookRow { site: SiteId(1), name: "crm".into(), rules })]);
     let secret = WebhookSecretRow { secret: SecretBytes(vec![7; 3]), before: None };
     let rotated = WebhookSecretRow { before: Some((SecretBytes(vec![6; 3]), 1_763_700_000_000)), ..secret.clone() };
-    is_golden("webhook-secret-row", vec![("first", secret), ("rotated", rotated)]);
-    is_golden("site-row", vec![("site", SiteRow { name: "demo".into() })]);
+    assert_golden("webhook-secret-row", vec![("first", secret), ("rotated", rotated)]);
+    assert_golden("site-row", vec![("site", SiteRow { name: "demo".into() })]);
     let agent =
         AgentRow { site: SiteId(7), name: "ada".into(), password: "$argon2id$".into(), role: AgentRole::Supervisor };
-    is_golden("agent-account-row", vec![("agent", agent)]);
+    assert_golden("agent-account-row", vec![("agent", agent)]);
     let authority = AuthorityRow { certificate: vec![0x30, 1], key: SecretBytes(vec![0x30, 2]) };
-    is_golden("authority-row", vec![("authority", authority)]);
-    is_golden("versions-row", vec![("versions", VersionsRow { versions: Versions { min: 1, max: 300 } })]);
-    is_golden("trust-row", vec![("trust", TrustRow { trusts: 300, certified: 1 })]);
+    assert_golden("authority-row", vec![("authority", authority)]);
+    assert_golden("versions-row", vec![("versions", VersionsRow { versions: Versions { min: 1, max: 300 } })]);
+    assert_golden("trust-row", vec![("trust", TrustRow { trusts: 300, certified: 1 })]);
     let lineage = LineageRow { name: u128::MAX, before: vec![u128::MAX, 7], at_ms: 1_763_700_000_000, restored: true };
-    is_golden("lineage-row", vec![("restored", lineage)]);
-    is_golden("erasure-row", vec![("erased", ErasureRow { at_ms: 1_763_700_000_000 })]);
-    is_golden("founder-row", vec![("founder", FounderRow { node: Some(NodeId(3)), void: vec![[0xab; 32]] })]);
+    assert_golden("lineage-row", vec![("restored", lineage)]);
+    assert_golden("erasure-row", vec![("erased", ErasureRow { at_ms: 1_763_700_000_000 })]);
+    assert_golden("founder-row", vec![("founder", FounderRow { node: Some(NodeId(3)), void: vec![[0xab; 32]] })]);
 }
 
 #[test]
-fn rows_of_connectors_are_stored_as_their_golden_bytes() {
-    is_golden("connector-row", vec![("connector", ConnectorRow { settings: r#"{"on":true}"#.into() })]);
-    is_golden("connector-secret-row", vec![("secret", ConnectorSecretRow { secret: SecretBytes(vec![7; 3]) })]);
+fn connector_rows_match_their_golden_bytes() {
+    assert_golden("connector-row", vec![("connector", ConnectorRow { settings: r#"{"on":true}"#.into() })]);
+    assert_golden("connector-secret-row", vec![("secret", ConnectorSecretRow { secret: SecretBytes(vec![7; 3]) })]);
 }
 
 #[test]
-fn rows_of_plugins_and_revisions_are_stored_as_their_golden_bytes() {
+fn plugin_and_revision_rows_match_their_golden_bytes() {
     let plugin = PluginRow { id: proto::ids::WebhookId(3), module: [7; 32], bytes: 300, uploaded_ms: 70_000 };
-    is_golden("plugin-row", vec![("plugin", plugin)]);
-    is_golden("module-chunk-row", vec![("chunk", ModuleChunkRow { stored_ms: 300, bytes: SecretBytes(vec![7; 3]) })]);
-    is_golden("revision-row", vec![("revision", RevisionRow { revision: 300, requests: vec![1 << 100] })]);
+    assert_golden("plugin-row", vec![("plugin", plugin)]);
+    assert_golden(
+        "module-chunk-row",
+        vec![("chunk", ModuleChunkRow { stored_ms: 300, bytes: SecretBytes(vec![7; 3]) })],
+    );
+    assert_golden("revision-row", vec![("revision", RevisionRow { revision: 300, requests: vec![1 << 100] })]);
 }
 
 #[test]
-fn the_acme_row_is_stored_as_its_golden_bytes() {
-    is_golden("acme-row", vec![("acme", AcmeRow { revision: 2, state: SecretBytes(b"{}".to_vec()) })]);
+fn acme_row_matches_its_golden_bytes() {
+    assert_golden("acme-row", vec![("acme", AcmeRow { revision: 2, state: SecretBytes(b"{}".to_vec()) })]);
 }
 
 #[test]
-fn the_keyring_row_is_stored_as_its_golden_bytes() {
+fn keyring_row_matches_its_golden_bytes() {
     use proto::model::end_to_end::{AgentDevice, Approval, Binary, Keyring, KeyringRow, SiteKey, Suite};
     let one = |byte| Binary(vec![byte]);
     let keys = vec![SiteKey { number: 1, public_key: one(2), signature: one(3), recovery: one(4), previous: one(5) }];
@@ -156,32 +159,32 @@ fn the_keyring_row_is_stored_as_its_golden_bytes() {
     let devices = vec![AgentDevice { device: 2, agent, name: "Laptop".into(), public_key: one(8), approval }];
     let keyring = Keyring { enabled: true, suite, signing_key: Some(one(9)), rotation_needed: false, keys, devices };
     let row = KeyringRow { keyring, last_device: 3 };
-    is_golden("keyring-row", vec![("keyring", row)]);
+    assert_golden("keyring-row", vec![("keyring", row)]);
 }
 
 #[test]
-fn sign_in_rows_are_stored_as_their_golden_bytes() {
+fn sign_in_rows_match_their_golden_bytes() {
     use proto::model::sign_in::{SignInRow, SignInSecretRow};
     let row = SignInRow { revision: 2, writer: [1; 32], identity: Some([2; 32]), record: "{}".into() };
-    is_golden("sign-in-row", vec![("agent", row)]);
-    is_golden("sign-in-secret-row", vec![("secret", SignInSecretRow { secret: SecretBytes(vec![7; 3]) })]);
+    assert_golden("sign-in-row", vec![("agent", row)]);
+    assert_golden("sign-in-secret-row", vec![("secret", SignInSecretRow { secret: SecretBytes(vec![7; 3]) })]);
 }
 
 #[test]
-fn rows_of_the_admin_api_are_stored_as_their_golden_bytes() {
+fn admin_api_rows_match_their_golden_bytes() {
     let token =
         ApiTokenRow { name: "ci".into(), role: Role::Operator, created_ms: 1_763_700_000_000, expires_ms: None };
     let expires = ApiTokenRow { role: Role::Admin, expires_ms: Some(1_763_700_000_001), ..token.clone() };
-    is_golden("api-token-row", vec![("for ever", token), ("expires", expires)]);
-    is_golden("setting-row", vec![("setting", SettingRow { value: "9".into() })]);
+    assert_golden("api-token-row", vec![("for ever", token), ("expires", expires)]);
+    assert_golden("setting-row", vec![("setting", SettingRow { value: "9".into() })]);
     let held = OnceRow { request: [0xcd; 32], holder: 1 << 100, at_ms: 1_763_700_000_000, answer: None };
     let secret = OnceRow { answer: Some(OnceAnswer { status: 200, body: None }), ..held.clone() };
-    let told = OnceRow { answer: Some(OnceAnswer { status: 422, body: Some("{}".into()) }), ..held.clone() };
-    is_golden("once-row", vec![("held", held), ("secret", secret), ("told", told)]);
+    let answered = OnceRow { answer: Some(OnceAnswer { status: 422, body: Some("{}".into()) }), ..held.clone() };
+    assert_golden("once-row", vec![("held", held), ("secret", secret), ("told", answered)]);
 }
 
 #[test]
-fn the_identity_of_a_node_is_stored_as_its_golden_bytes() {
+fn node_identity_matches_its_golden_bytes() {
     let founder = Identity {
         cluster: u128::MAX,
         node: NodeId(1),
@@ -192,11 +195,11 @@ fn the_identity_of_a_node_is_stored_as_its_golden_bytes() {
         peers: vec![(NodeId(3), address())],
     };
     let joined = Identity { meta_replica: None, founder: false, peers: Vec::new(), ..founder.clone() };
-    is_golden("identity", vec![("founder", founder), ("joined", joined)]);
+    assert_golden("identity", vec![("founder", founder), ("joined", joined)]);
 }
 
 #[test]
-fn the_credentials_of_a_node_are_stored_as_their_golden_bytes() {
+fn node_credentials_match_their_golden_bytes() {
     let authority = Some(Authority { certificate: vec![0x30, 4], key: vec![0x30, 5] });
     let (key, certificate, issuer) = (vec![0x30, 1], vec![0x30, 2], vec![0x30, 4]);
     let founder = Credentials { key, certificate, issuer, trusted: vec![vec![0x30, 4], vec![0x30, 6]], authority };
@@ -231,7 +234,7 @@ fn append_bytes() -> Vec<u8> {
 }
 
 #[test]
-fn log_entries_and_appends_are_their_golden_bytes() {
+fn log_entries_and_appends_match_their_golden_bytes() {
     let names = ["blank", "membership", "batch"];
     let bodies = entries().iter().map(|entry| to_log(entry).body.to_vec()).collect::<Vec<_>>();
     golden::check("log-entry.txt", &names.into_iter().zip(bodies).collect::<Vec<_>>());
@@ -244,7 +247,7 @@ fn log_entries_and_appends_are_their_golden_bytes() {
 }
 
 #[test]
-fn messages_of_a_link_are_their_golden_bytes() {
+fn link_messages_match_their_golden_bytes() {
     let kinds = [
         ("answer", MessageKind::Answer),
         ("append", MessageKind::Append),
@@ -285,29 +288,29 @@ proptest! {
         let node = NodeId(next_node);
         let address = |peer: String| NodeAddress { peer, client: name.clone(), admin: password.clone() };
         let admin_password = password.clone();
-        round_trips(&ClusterRow {
+        assert_round_trip(&ClusterRow {
             cluster, shards, admin_token, admin_password, next_node, next_replica, next_site, next_agent,
             next_webhook: next_agent, version,
         }, cut);
-        round_trips(&NodeRowV1 { address: address(name.clone()) }, cut);
+        assert_round_trip(&NodeRowV1 { address: address(name.clone()) }, cut);
         let row = NodeRow::new(address(name.clone()));
-        round_trips(&NodeRow { state: NodeState::Draining, dead: flag, zone: name.clone(), ..row }, cut);
+        assert_round_trip(&NodeRow { state: NodeState::Draining, dead: flag, zone: name.clone(), ..row }, cut);
         let row = ReplicaRowV1 { shard: ShardId(shards), node, founder: flag, retired: !flag };
-        round_trips(&row, cut);
-        round_trips(&ReplicaRow { leaving: flag, ..row.into() }, cut);
-        round_trips(&TokenRow { expires_ms: next_agent, spent: flag.then_some((cluster, node)) }, cut);
-        round_trips(&SiteRow { name: name.clone() }, cut);
+        assert_round_trip(&row, cut);
+        assert_round_trip(&ReplicaRow { leaving: flag, ..row.into() }, cut);
+        assert_round_trip(&TokenRow { expires_ms: next_agent, spent: flag.then_some((cluster, node)) }, cut);
+        assert_round_trip(&SiteRow { name: name.clone() }, cut);
         let before = vec![cluster; usize::from(flag)];
-        round_trips(&LineageRow { name: cluster, before, at_ms: next_agent, restored: flag }, cut);
+        assert_round_trip(&LineageRow { name: cluster, before, at_ms: next_agent, restored: flag }, cut);
         let role = if flag { AgentRole::Viewer } else { AgentRole::Owner };
-        round_trips(&AgentRow { site: SiteId(next_site), name: name.clone(), password: password.clone(), role }, cut);
+        assert_round_trip(&AgentRow { site: SiteId(next_site), name: name.clone(), password: password.clone(), role }, cut);
         let peers = peers.into_iter().map(|(id, peer)| (NodeId(id), address(peer))).collect();
         let meta_replica = flag.then_some(ReplicaId(next_replica));
-        round_trips(&Identity { cluster, node, shards, meta_replica, founder: flag, incarnation: next_agent, peers }, cut);
+        assert_round_trip(&Identity { cluster, node, shards, meta_replica, founder: flag, incarnation: next_agent, peers }, cut);
     }
 
     #[test]
-    fn an_append_that_is_cut_or_changed_does_not_panic(cut: usize, bit: usize, garbage in vec(any::<u8>(), 0..200)) {
+    fn truncated_or_corrupt_append_does_not_panic(cut: usize, bit: usize, garbage in vec(any::<u8>(), 0..200)) {
         let whole = append_bytes();
         prop_assert!(get_append(Bytes::copy_from_slice(&whole[..cut % whole.len()])).is_err());
         let mut flipped = whole.clone();
@@ -318,8 +321,9 @@ proptest! {
     }
 
     #[test]
-    fn garbage_is_no_log_entry(term: u64, index: u64, body in vec(any::<u8>(), 0..60)) {
-        // The commands of a batch are decoded only when it is applied, so every body with the tag of a batch is accepted as an entry.
+    fn garbage_log_entry_does_not_panic(term: u64, index: u64, body in vec(any::<u8>(), 0..60)) {
+        // The commands of a batch are decoded only when it is applied, so every body with the tag of a batch is
+        // accepted as an entry.
         let _ = from_log(storage::LogEntry { index, term, body: body.into() });
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Most data shards of one cluster.
+/// Maximum number of data shards in a cluster.
 pub const SHARDS_MAX: u32 = 64;
 
 /// Timings of every raft group on a node.
@@ -50,7 +50,8 @@ pub struct Compaction {
     pub checkpoint_every: Duration,
     /// How often checkpoints are flushed to disk, so that the log below them can be purged. Default 30 s.
     pub flush_every: Duration,
-    /// A flush needs at least this many entries applied since the last one: fewer are simply replayed after a restart. A purge needs as many. Default 512.
+    /// A flush requires at least this many entries applied since the last one, because fewer are cheap to replay after
+    /// a restart. A purge requires the same number. Default 512.
     pub flush_entries_min: u64,
     /// Log entries kept behind the flushed state, even if no member needs them. Default 2,000.
     pub logs_kept: u64,
@@ -67,13 +68,13 @@ impl Default for Compaction {
     }
 }
 
-/// Most commands in one raft entry.
+/// Maximum number of commands in one raft entry.
 pub const BATCH_COMMANDS_MAX: usize = 512;
-/// Most bytes in one raft entry. A single larger command still gets an entry of its own.
+/// Maximum size of one raft entry, in bytes. A single larger command still gets an entry of its own.
 pub const BATCH_BYTES_MAX: usize = 512 << 10;
-/// Most entries of one shard that may be under way at once.
+/// Maximum number of entries in flight per shard.
 pub const ENTRIES_IN_FLIGHT_MAX: usize = 2;
-/// Most commands that may wait for a shard's proposer; above it a command is answered `Overloaded`.
+/// Maximum number of commands that wait for a shard's proposer. Further commands get `Overloaded`.
 pub const PROPOSALS_WAITING_MAX: usize = 8 << 10;
 /// How long an overloaded shard asks callers to wait before a retry, in milliseconds.
 pub const OVERLOADED_RETRY_MS: u32 = 200;

@@ -1,5 +1,5 @@
-//! Lets the fuzz targets call the functions with which a node reads bytes from disks and links.
-//! Invariant: a value that can be read is the same after it was written and read again.
+//! Exposes the functions that decode bytes from disks and links to the fuzz targets.
+//! Invariant: every value that decodes survives a round trip.
 
 use crate::atomic_file;
 use crate::meta::*;
@@ -17,7 +17,7 @@ use storage::LogEntry;
 
 /// Reads a row of the meta group or of a file in the data directory.
 /// # Errors
-/// `CodecError` when the bytes are no such row.
+/// `CodecError` if the bytes are not such a row.
 pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
     proto::same_by_tag!(bytes =>
         ClusterRow, NodeRowV1, ReplicaRowV1, TokenRow, SiteRow, AgentRow, NodeRow, ReplicaRow, AuthorityRow, TrustRow, VersionsRow,
@@ -39,7 +39,8 @@ pub fn file(bytes: &[u8]) {
     }
 }
 
-/// Reads what a link receives, cut into pieces as on a network. Returns the number of messages that a node would accept.
+/// Reads what a link receives, cut into pieces as on a network. Returns the number of messages that a node would
+/// accept.
 pub fn link(bytes: &[u8], piece: usize) -> usize {
     let mut buffer = BytesMut::new();
     let mut found = 0;
@@ -84,7 +85,7 @@ fn body(message: &Message) -> bool {
 
 /// Reads the body of an append call.
 /// # Panics
-/// When the append differs after it was written and read again.
+/// If the append does not survive a round trip.
 pub fn append(bytes: &[u8]) -> bool {
     let Ok(request) = wire::get_append(Bytes::copy_from_slice(bytes)) else { return false };
     let mut written = Vec::new();
@@ -100,7 +101,7 @@ pub fn append(bytes: &[u8]) -> bool {
 
 /// Reads the body of a log entry, and the rows that hold a membership.
 /// # Panics
-/// When the entry or row differs after it was written and read again.
+/// If the entry or row does not survive a round trip.
 pub fn entry(bytes: &[u8]) {
     let entry = LogEntry { index: 1, term: 1, body: Bytes::copy_from_slice(bytes) };
     if let Ok(entry) = from_log(entry) {

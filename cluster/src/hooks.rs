@@ -1,4 +1,4 @@
-//! What the cluster calls in the `node` crate.
+//! The callbacks from the cluster into the `node` crate.
 //! Invariant: hooks never block and never wait, because they run on the tasks of raft and of the links.
 
 use crate::router::ReplyTo;
@@ -26,9 +26,9 @@ pub struct ReplicaReport {
 pub trait Hooks: Send + Sync + 'static {
     /// A call for a shard that this node leads.
     fn call(&self, shard: &Arc<Shard>, caller: NodeId, call: Arc<ShardCall>, reply: ReplyTo);
-    /// Effects of applied commands on the serving leader, in order. Each comes with the node whose call caused it, if there is one: that node learns of the
-    /// effect from its answer and needs no push.
-    /// `index`: the log entry, when it was proposed here.
+    /// Receives the effects of applied commands on the serving leader, in order. Each comes with the node whose call
+    /// caused it, if any. That node gets the effect in its reply and needs no push.
+    /// `index` is the index of the log entry, if it was proposed on this node.
     fn effects(&self, shard: &Arc<Shard>, epoch: Epoch, index: Option<u64>, effects: Vec<(Option<NodeId>, Effect)>);
     /// This node began to serve the shard as leader (`Some`), or stopped (`None`).
     fn serving(&self, shard: &Arc<Shard>, epoch: Option<Epoch>);
@@ -38,14 +38,16 @@ pub trait Hooks: Send + Sync + 'static {
     fn leader_changed(&self, shard: ShardId, leader: NodeId);
     /// The link to a peer came up or broke. When it breaks, the peer's subscriptions are dropped.
     fn peer_changed(&self, peer: NodeId, up: bool);
-    /// Answers an administrator's question that another node forwarded. The future runs on a task of its own.
-    fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>>;
-    /// Asks a node, possibly this one, about its replica. `None`: it has none, runs an older build, or did not answer within half a second.
+    /// Handles an admin request that another node forwarded. The future runs on its own task.
+    fn handle_node_call(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>>;
+    /// Requests a report about a replica from a node, possibly this one. Returns `None` if the node has no such
+    /// replica, runs an older build, or does not respond within half a second.
     fn replica_report(&self, node: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>>;
     /// Whether searches would miss many messages if this node led the shard.
     fn is_index_rebuilding(&self, shard: &Shard) -> bool;
-    /// Fetches an object of the archive. `None`: it is not available now. The future ends in bounded time.
-    fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>>;
-    /// The archive does not have this object, although rows of a shard still name it.
-    fn lost(&self, object: &str);
+    /// Fetches an object from the archive. Returns `None` if it is currently unavailable. The future completes in
+    /// bounded time.
+    fn fetch_archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>>;
+    /// Reports that an object is missing from the archive although rows of a shard still refer to it.
+    fn report_lost_object(&self, object: &str);
 }

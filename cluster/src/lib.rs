@@ -1,4 +1,5 @@
-//! Replicates the cluster's data: raft groups, links between nodes, the meta group, and the routing of calls to leaders.
+//! Replicates the cluster's data: raft groups, links between nodes, the meta group, and the routing of calls to
+//! leaders.
 //! Invariant: nothing is answered or pushed before the leader has applied it.
 
 pub mod atomic_file;

@@ -33,27 +33,27 @@ pub fn open_storage(engine: Arc<MemEngine>, on_fatal: OnFatal) -> Storage {
         on_fatal,
         Arc::new(move || wake.notify_one()),
     );
-    #[expect(clippy::disallowed_methods, reason = "stands for the writer's thread, which ends with the machine")]
+    #[expect(clippy::disallowed_methods, reason = "simulates the writer's thread, which ends with the machine")]
     tokio::spawn(write(driven, queued));
     Storage { engine, writer }
 }
 
 async fn write(mut writer: DrivenWriter, queued: Arc<Notify>) {
-    let mut follows_at = tokio::time::Instant::now();
+    let mut persisted_at = tokio::time::Instant::now();
     loop {
         while writer.gather() {
             tokio::time::sleep(disk_pause()).await;
             writer.store();
-            // The disk has the data and nobody was told: a crash here leaves the outcome open.
+            // The data is on the disk but not acknowledged yet, so a crash here leaves the outcome unknown.
             tokio::time::sleep(disk_pause() / 2).await;
             writer.answer();
-            if follows_at.elapsed() >= WATERMARKS_PACE {
-                writer.follow();
-                follows_at = tokio::time::Instant::now();
+            if persisted_at.elapsed() >= WATERMARKS_PACE {
+                writer.persist_watermarks();
+                persisted_at = tokio::time::Instant::now();
             }
         }
         if tokio::time::timeout(WATERMARKS_PACE, queued.notified()).await.is_err() {
-            writer.follow();
+            writer.persist_watermarks();
             queued.notified().await;
         }
     }

@@ -1,4 +1,5 @@
-//! Reports the panic of a task without which a replica cannot work. Tokio would end only that task, and the process would look alive.
+//! Reports the panic of a task without which a replica cannot work. Tokio would end only that task, and the process
+//! would look alive.
 //! Invariant: a task that is spawned through [`vital`] reports to the same handler as the task that spawned it.
 
 use std::sync::Arc;

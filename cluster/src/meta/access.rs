@@ -1,4 +1,4 @@
-//! The rules for the admin API: tokens, settings, and writes that may be repeated. Pure and deterministic.
+//! The rules for the admin API: tokens, settings and idempotency keys. Pure and deterministic.
 //! Invariant: every map has a maximum size, and stored answers to writes are deleted after a day.
 
 use super::rows::{ApiTokenRow, OnceRow, SettingRow};
@@ -10,18 +10,19 @@ use proto::peer::MetaReply;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Most tokens for the admin API.
+/// Maximum number of admin API tokens.
 const API_TOKENS_MAX: usize = 1_000;
-/// Most settings that can be changed.
+/// Maximum number of stored settings.
 const SETTINGS_MAX: usize = 256;
 /// Longest name and value of a setting, in bytes.
 const SETTING_BYTES_MAX: usize = 256;
-/// Most idempotency keys that are stored. Above it, the oldest finished one is removed, from the site that has the most.
-const ONCE_MAX: usize = 10_000;
+/// Maximum number of stored idempotency keys. At the limit, the site with the most keys loses its oldest finished one.
+const IDEMPOTENCY_KEYS_MAX: usize = 10_000;
 /// How long the answer to a write is stored, in milliseconds.
-const ONCE_KEPT_MS: u64 = 24 * 60 * 60 * 1_000;
-/// A request that was not answered after this time, in milliseconds, is given up: its node has probably failed.
-const ONCE_HELD_MS: u64 = 60_000;
+const IDEMPOTENCY_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
+/// A request that is not answered within this time, in milliseconds, is abandoned, because its node has probably
+/// failed.
+const IDEMPOTENCY_LOCK_MS: u64 = 60_000;
 /// Longest answer that is stored, in bytes.
 pub const ONCE_BODY_BYTES_MAX: usize = 8 << 10;
 
@@ -88,17 +89,17 @@ impl MetaState {
 
     /// Begins a request with an idempotency key. The same holder may call this again when its first answer was lost.
     pub(super) fn begin_once(&mut self, now_ms: u64, key: TokenHash, request: TokenHash, holder: u128) -> MetaReply {
-        self.drop_old_once(now_ms);
+        self.remove_expired_keys(now_ms);
         if let Some(row) = self.once.get(&key) {
-            let is_given_up = row.at_ms.saturating_add(ONCE_HELD_MS) <= now_ms;
+            let is_abandoned = row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
             match &row.answer {
                 _ if row.request != request => return MetaReply::Once(OnceState::Other),
                 Some(answer) => return MetaReply::Once(OnceState::Answered(answer.clone())),
-                None if row.holder != holder && !is_given_up => return MetaReply::Once(OnceState::Held),
+                None if row.holder != holder && !is_abandoned => return MetaReply::Once(OnceState::Held),
                 None => {}
             }
-        } else if self.once.len() >= ONCE_MAX {
-            let Some(oldest) = self.oldest_once(now_ms) else {
+        } else if self.once.len() >= IDEMPOTENCY_KEYS_MAX {
+            let Some(oldest) = self.key_to_evict(now_ms) else {
                 return refused("too many requests with an idempotency key are in progress");
             };
             self.once.remove(&oldest);
@@ -109,17 +110,20 @@ impl MetaState {
         MetaReply::Once(OnceState::Go)
     }
 
-    /// The oldest key that can be removed: its request was answered or given up. A request under way must not be started a second time.
-    /// Since version 2, a key begins with its site. The site with the most keys loses one of its own, so that a busy site does not affect the others.
-    fn oldest_once(&self, now_ms: u64) -> Option<TokenHash> {
-        let is_over = |row: &OnceRow| row.answer.is_some() || row.at_ms.saturating_add(ONCE_HELD_MS) <= now_ms;
-        let over = || self.once.iter().filter(|(_, row)| is_over(row));
+    /// Returns the oldest key whose request was answered or abandoned. Keys of requests in progress must stay, or those
+    /// requests could run twice.
+    /// Since version 2, a key begins with its site. The key is taken from the site with the most keys, so that a busy
+    /// site does not affect the others.
+    fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
+        let is_finished =
+            |row: &OnceRow| row.answer.is_some() || row.at_ms.saturating_add(IDEMPOTENCY_LOCK_MS) <= now_ms;
+        let finished = || self.once.iter().filter(|(_, row)| is_finished(row));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
         if self.version() >= 2 {
-            over().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
+            finished().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
         }
         let count = |key: &TokenHash| counts.get(&key[..4]).copied().unwrap_or_default();
-        over().min_by_key(|(key, row)| (Reverse(count(key)), row.at_ms)).map(|(key, _)| *key)
+        finished().min_by_key(|(key, row)| (Reverse(count(key)), row.at_ms)).map(|(key, _)| *key)
     }
 
     pub(super) fn end_once(&mut self, key: TokenHash, holder: u128, answer: Option<OnceAnswer>) -> MetaReply {
@@ -136,10 +140,10 @@ impl MetaState {
         MetaReply::Done
     }
 
-    fn drop_old_once(&mut self, now_ms: u64) {
-        let old = |row: &OnceRow| row.at_ms.saturating_add(ONCE_KEPT_MS) <= now_ms;
-        let gone: Vec<TokenHash> = self.once.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
-        for key in gone {
+    fn remove_expired_keys(&mut self, now_ms: u64) {
+        let old = |row: &OnceRow| row.at_ms.saturating_add(IDEMPOTENCY_TTL_MS) <= now_ms;
+        let expired: Vec<TokenHash> = self.once.iter().filter(|(_, row)| old(row)).map(|(key, _)| *key).collect();
+        for key in expired {
             self.once.remove(&key);
             self.changed(b'O', &key);
         }
@@ -159,37 +163,41 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_write_gets_the_first_answer_and_another_write_none() {
+    fn retried_write_gets_the_stored_answer_and_others_are_refused() {
         let mut state = MetaState::default();
         assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Once(OnceState::Go));
-        assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Once(OnceState::Go), "a retry of the same try");
+        assert_eq!(begin(&mut state, 0, REQUEST, 1), MetaReply::Once(OnceState::Go), "a retry by the same holder");
         assert_eq!(begin(&mut state, 0, REQUEST, 2), MetaReply::Once(OnceState::Held));
         assert_eq!(begin(&mut state, 0, [3; 32], 2), MetaReply::Once(OnceState::Other));
         let answer = OnceAnswer { status: 200, body: Some("{}".into()) };
         let end = MetaCommand::EndOnce { key: KEY, holder: 1, answer: Some(answer.clone()) };
         assert_eq!(state.apply(1, end), MetaReply::Done);
         assert_eq!(begin(&mut state, 2, REQUEST, 3), MetaReply::Once(OnceState::Answered(answer)));
-        assert_eq!(begin(&mut state, ONCE_KEPT_MS, REQUEST, 3), MetaReply::Once(OnceState::Go), "it was forgotten");
-    }
-
-    #[test]
-    fn a_key_whose_node_died_is_taken_over_and_a_late_answer_does_not_count() {
-        let mut state = MetaState::default();
-        begin(&mut state, 0, REQUEST, 1);
-        assert_eq!(begin(&mut state, ONCE_HELD_MS, REQUEST, 2), MetaReply::Once(OnceState::Go));
-        let late = Some(OnceAnswer { status: 200, body: None });
-        state.apply(ONCE_HELD_MS, MetaCommand::EndOnce { key: KEY, holder: 1, answer: late });
-        assert_eq!(begin(&mut state, ONCE_HELD_MS, REQUEST, 3), MetaReply::Once(OnceState::Held));
-        state.apply(ONCE_HELD_MS, MetaCommand::EndOnce { key: KEY, holder: 2, answer: None });
         assert_eq!(
-            begin(&mut state, ONCE_HELD_MS, REQUEST, 3),
+            begin(&mut state, IDEMPOTENCY_TTL_MS, REQUEST, 3),
             MetaReply::Once(OnceState::Go),
-            "it failed: free again"
+            "the key has expired"
         );
     }
 
     #[test]
-    fn keys_are_bounded_and_the_oldest_goes_first() {
+    fn abandoned_key_is_taken_over_and_a_late_answer_is_ignored() {
+        let mut state = MetaState::default();
+        begin(&mut state, 0, REQUEST, 1);
+        assert_eq!(begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 2), MetaReply::Once(OnceState::Go));
+        let late = Some(OnceAnswer { status: 200, body: None });
+        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndOnce { key: KEY, holder: 1, answer: late });
+        assert_eq!(begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 3), MetaReply::Once(OnceState::Held));
+        state.apply(IDEMPOTENCY_LOCK_MS, MetaCommand::EndOnce { key: KEY, holder: 2, answer: None });
+        assert_eq!(
+            begin(&mut state, IDEMPOTENCY_LOCK_MS, REQUEST, 3),
+            MetaReply::Once(OnceState::Go),
+            "a failed request releases its key"
+        );
+    }
+
+    #[test]
+    fn oldest_finished_key_is_evicted_at_the_limit() {
         let mut state = MetaState::default();
         let key = |n: u64| {
             let mut key = [0; 32];
@@ -197,23 +205,23 @@ mod tests {
             key
         };
         let begin = |n: u64| MetaCommand::BeginOnce { key: key(n), request: REQUEST, holder: 1 };
-        for n in 0..ONCE_MAX as u64 {
+        for n in 0..IDEMPOTENCY_KEYS_MAX as u64 {
             assert_eq!(state.apply(n, begin(n)), MetaReply::Once(OnceState::Go));
         }
-        // While all requests are under way no key is removed, because its request could be carried out twice.
-        let next = ONCE_MAX as u64;
+        // While all requests are in progress, no key is removed, because its request could run twice.
+        let next = IDEMPOTENCY_KEYS_MAX as u64;
         assert!(matches!(state.apply(next, begin(next)), MetaReply::Refused { .. }));
         for n in [7, 0] {
             let answer = Some(OnceAnswer { status: 200, body: None });
             state.apply(next, MetaCommand::EndOnce { key: key(n), holder: 1, answer });
         }
         assert_eq!(state.apply(next, begin(next)), MetaReply::Once(OnceState::Go));
-        assert_eq!(state.once.len(), ONCE_MAX);
+        assert_eq!(state.once.len(), IDEMPOTENCY_KEYS_MAX);
         assert!(!state.once.contains_key(&key(0)) && state.once.contains_key(&key(7)));
     }
 
     #[test]
-    fn a_token_has_a_name_of_its_own_until_it_is_revoked() {
+    fn token_name_is_unique_until_the_token_is_revoked() {
         let mut state = MetaState::default();
         let create = |token, name: &str| MetaCommand::CreateApiToken {
             token: [token; 32],
@@ -231,21 +239,21 @@ mod tests {
     }
 
     #[test]
-    fn what_was_set_comes_back_from_rows() {
+    fn settings_and_idempotency_keys_reload_from_rows() {
         let mut state = MetaState::default();
         state.apply(1, MetaCommand::SetSetting { name: "drain_over_s".into(), value: Some("9".into()) });
         begin(&mut state, 1, REQUEST, 1);
-        let mut again = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.take_changes() {
-            again.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!((again.settings, again.once), (state.settings.clone(), state.once.clone()));
+        assert_eq!((reloaded.settings, reloaded.once), (state.settings.clone(), state.once.clone()));
         state.apply(2, MetaCommand::SetSetting { name: "drain_over_s".into(), value: None });
         assert_eq!(state.take_changes(), vec![(b"Gdrain_over_s".to_vec(), None)]);
     }
 
     #[test]
-    fn a_busy_site_costs_no_other_what_is_remembered() {
+    fn busy_site_does_not_evict_the_keys_of_other_sites() {
         let mut state = super::super::state::tests::cluster();
         state.cluster.as_mut().unwrap().version = 2;
         let key = |site: u32, n: u32| {
@@ -264,10 +272,10 @@ mod tests {
             state.apply(at_ms, MetaCommand::EndOnce { key, holder: 1, answer });
         };
         write(2, 0, 0);
-        for n in 0..ONCE_MAX as u32 + 9 {
+        for n in 0..IDEMPOTENCY_KEYS_MAX as u32 + 9 {
             write(1, n, 1 + u64::from(n));
         }
-        assert!(state.has_idempotency_key(&key(2, 0)), "the other site's is the oldest, and stays");
+        assert!(state.has_idempotency_key(&key(2, 0)), "the other site's key stays although it is the oldest");
         assert!(!state.has_idempotency_key(&key(1, 9)) && state.has_idempotency_key(&key(1, 10)));
     }
 }

@@ -1,5 +1,5 @@
 //! Changes agents' accounts: passwords, roles, suspension, and links to set a password. Pure and deterministic.
-//! Invariant: nobody can change an agent with a higher role. The roles at the time of apply count.
+//! Invariant: nobody can change an agent with a higher role. Roles are checked when the command is applied.
 
 use super::rows::{AccountRow, AgentRow};
 use super::state::{MetaState, is_valid_name, refused};
@@ -10,15 +10,16 @@ use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most agents of one cluster. Before version 4, removed agents count too.
+/// Maximum number of agents in a cluster. Before version 4, removed agents count too.
 const AGENTS_MAX: usize = 100_000;
-/// Most agents that a cluster stores, including removed ones: conversations keep their names.
+/// Maximum number of stored agents in a cluster, including removed ones, whose names conversations still show.
 const AGENT_ROWS_MAX: usize = 500_000;
-/// Most agents of one site. Operators can add more.
+/// Maximum number of agents in a site. Operators can add more.
 const SITE_AGENTS_MAX: usize = 10_000;
-/// Most agents that one site stores, including removed ones. Operators can add more.
+/// Maximum number of stored agents in a site, including removed ones. Operators can add more.
 const SITE_AGENT_ROWS_MAX: usize = 20_000;
-/// From this version on, the meta group enforces the limits of a site and the rule for lowering a role. Nodes check both in every version.
+/// From this version on, the meta group enforces the limits of a site and the rule for lowering a role. Nodes check
+/// both in every version.
 const STRICT_SINCE: u16 = 4;
 
 const HIGHER_ROLE_TEXT: &str = "that agent has a higher role than yours";
@@ -27,11 +28,12 @@ const NO_AGENT: &str = "no such agent";
 impl MetaState {
     /// Finds an agent, unless they are suspended or removed, or their site is closed.
     pub fn active_agent(&self, agent: AgentId) -> Option<&AgentRow> {
-        let is_out = self.accounts.get(&agent).is_some_and(|account| account.suspended || account.removed);
-        self.agents.get(&agent).filter(|row| !is_out && !self.is_closed(row.site))
+        let is_disabled = self.accounts.get(&agent).is_some_and(|account| account.suspended || account.removed);
+        self.agents.get(&agent).filter(|row| !is_disabled && !self.is_closed(row.site))
     }
 
-    /// Finds an agent if a login of that generation is still valid. For example, a new password ends all earlier logins.
+    /// Finds an agent if a login of that generation is still valid. For example, a new password ends all earlier
+    /// logins.
     pub fn logged_in(&self, agent: AgentId, generation: u32) -> Option<&AgentRow> {
         self.active_agent(agent).filter(|_| self.generation(agent) == generation)
     }
@@ -46,7 +48,7 @@ impl MetaState {
         self.active_agent(agent).is_some_and(|row| row.role > AgentRole::Viewer)
     }
 
-    /// The highest role that somebody may change or assign; `None` when they no longer have access.
+    /// The highest role that the caller may change or assign, or `None` if the caller has lost access.
     fn rank(&self, by: ChangedBy) -> Option<AgentRole> {
         match by {
             ChangedBy::Operator => Some(AgentRole::Owner),
@@ -72,8 +74,8 @@ impl MetaState {
         }
         if let Some((agent, row)) = self.agent_by_name(site, &name) {
             // The command is repeated because its first answer was lost.
-            let is_again = row.password == password && row.role == role && !password.is_empty();
-            return if is_again {
+            let is_retry = row.password == password && row.role == role && !password.is_empty();
+            return if is_retry {
                 MetaReply::Agent { agent }
             } else {
                 refused("an agent with this name already exists in this site")
@@ -123,7 +125,8 @@ impl MetaState {
             || rows >= current_max && agents.filter(|agent| !self.is_removed(*agent)).count() >= current_max
     }
 
-    /// Whether this change lowers the role of somebody with the same role as `by`. That is refused, because `by` could then create a password link for them.
+    /// Whether this change demotes another agent with the same role as `by`. That is refused, because `by` could then
+    /// create a password link for them.
     pub fn demotes_peer(&self, agent: AgentId, by: ChangedBy, change: &AccountChange) -> bool {
         let (ChangedBy::Agent(caller), AccountChange::Role(role)) = (by, change) else { return false };
         let current = self.agents.get(&agent).map(|row| row.role);
@@ -134,15 +137,16 @@ impl MetaState {
         let Some(row) = self.agents.get(&agent).filter(|_| !self.is_removed(agent)) else { return refused(NO_AGENT) };
         let is_own = by == ChangedBy::Agent(agent);
         let Some(rank) = self.rank(by) else { return refused("you no longer have access") };
-        // Somebody who sets a password, or creates a link for one, could log in as that person. So this needs a higher role than theirs.
-        let is_above = row.role < rank || by == ChangedBy::Operator;
-        let may = match &change {
-            AccountChange::Password(_) | AccountChange::Link { .. } => is_own || is_above && by != ChangedBy::Key,
+        // A caller who sets a password, or creates a link for one, could log in as that agent. This therefore requires
+        // a higher role than the agent's.
+        let outranks = row.role < rank || by == ChangedBy::Operator;
+        let is_allowed = match &change {
+            AccountChange::Password(_) | AccountChange::Link { .. } => is_own || outranks && by != ChangedBy::Key,
             AccountChange::Role(role) => row.role <= rank && *role <= rank && by != ChangedBy::Key,
             AccountChange::Suspended(_) | AccountChange::Removed => !is_own && row.role <= rank,
             AccountChange::EndLogins => is_own || row.role <= rank,
         };
-        if !may {
+        if !is_allowed {
             return refused(if is_own { "you cannot make this change to your own account" } else { HIGHER_ROLE_TEXT });
         }
         if self.version() >= STRICT_SINCE && self.demotes_peer(agent, by, &change) {
@@ -184,7 +188,7 @@ impl MetaState {
         self.changed(b'a', &agent.0.to_be_bytes());
     }
 
-    /// Suspends or removes agents again, when that happened after this state was saved. Returns their names.
+    /// Reapplies the suspensions and removals that happened after this state was saved. Returns the agents' names.
     pub fn reapply_suspensions(&mut self, removed: &BTreeSet<AgentId>, suspended: &BTreeSet<AgentId>) -> Vec<String> {
         let (mut names, version) = (Vec::new(), self.version());
         for agent in removed.union(suspended) {
@@ -196,7 +200,7 @@ impl MetaState {
             }
             names.push(row.name.clone());
             if version < 2 {
-                // Version 1 has no other way to keep somebody out.
+                // Version 1 has no other way to lock an agent out.
                 row.password = String::new();
                 continue;
             }
@@ -206,7 +210,8 @@ impl MetaState {
         names
     }
 
-    /// Lowers roles again, when that happened after this state was saved. Never raises a role. Returns the names of the agents.
+    /// Reapplies the demotions that happened after this state was saved. Never raises a role. Returns the agents'
+    /// names.
     pub fn lower_roles(&mut self, roles: &BTreeMap<AgentId, AgentRole>) -> Vec<String> {
         let mut names = Vec::new();
         for (agent, role) in roles {
@@ -225,15 +230,17 @@ impl MetaState {
         valid.filter_map(|(agent, _)| Some(self.agents.get(agent)?.name.clone())).collect()
     }
 
-    /// When the agent's password link expires, in milliseconds since 1970; `None` when there is no link or it has expired.
+    /// When the agent's password link expires, in milliseconds since 1970; `None` when there is no link or it has
+    /// expired.
     pub fn link_expires_ms(&self, now_ms: u64, agent: AgentId) -> Option<u64> {
         self.accounts.get(&agent)?.link.map(|(_, until_ms)| until_ms).filter(|until_ms| now_ms < *until_ms)
     }
 
     /// The agent for whom this link was created, unless it has expired or was used or revoked.
     pub fn agent_of_link(&self, now_ms: u64, link: &TokenHash) -> Option<AgentId> {
-        let is_it = |account: &AccountRow| account.link.is_some_and(|(known, until)| known == *link && now_ms < until);
-        self.accounts.iter().find(|(_, account)| is_it(account) && !account.removed).map(|(id, _)| *id)
+        let has_link =
+            |account: &AccountRow| account.link.is_some_and(|(known, until)| known == *link && now_ms < until);
+        self.accounts.iter().find(|(_, account)| has_link(account) && !account.removed).map(|(id, _)| *id)
     }
 
     /// Sets the password of the agent for whom the link was created. A link can be used once.

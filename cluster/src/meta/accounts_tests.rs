@@ -20,18 +20,18 @@ fn change(state: &mut MetaState, agent: AgentId, by: ChangedBy, change: AccountC
 }
 
 #[test]
-fn a_new_password_ends_every_login_made_before() {
+fn new_password_ends_all_earlier_logins() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     assert!(state.logged_in(ann, 0).is_some());
     assert!(change(&mut state, ann, ChangedBy::Agent(ann), AccountChange::Password("new".into())));
     assert!(state.logged_in(ann, 0).is_none() && state.logged_in(ann, 1).is_some());
     assert!(change(&mut state, ann, ChangedBy::Agent(ann), AccountChange::Password("new".into())), "a retry");
-    assert!(state.logged_in(ann, 1).is_some(), "the retry ended nothing");
+    assert!(state.logged_in(ann, 1).is_some(), "the retry ends no login");
 }
 
 #[test]
-fn who_was_demoted_meanwhile_changes_nobody() {
+fn demoted_admin_cannot_change_other_agents() {
     let mut state = cluster();
     let (boss, ann) = (add(&mut state, "boss", AgentRole::Admin), add(&mut state, "ann", AgentRole::Agent));
     assert!(change(&mut state, boss, ChangedBy::Operator, AccountChange::Role(AgentRole::Viewer)));
@@ -43,7 +43,7 @@ fn who_was_demoted_meanwhile_changes_nobody() {
 }
 
 #[test]
-fn equals_cannot_set_each_others_passwords_and_keys_nobodys() {
+fn peers_and_api_keys_cannot_set_passwords() {
     let mut state = cluster();
     let (one, other) = (add(&mut state, "one", AgentRole::Admin), add(&mut state, "other", AgentRole::Admin));
     let link = AccountChange::Link { link: [1; 32], until_ms: 100 };
@@ -56,7 +56,7 @@ fn equals_cannot_set_each_others_passwords_and_keys_nobodys() {
 }
 
 #[test]
-fn a_link_sets_a_password_once_and_in_time() {
+fn password_link_works_once_and_expires() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     let link = |until_ms| AccountChange::Link { link: [1; 32], until_ms };
@@ -64,15 +64,15 @@ fn a_link_sets_a_password_once_and_in_time() {
         state.apply(now_ms, MetaCommand::UseLink { link: [1; 32], password: "chosen".into() })
     };
     assert!(change(&mut state, ann, ChangedBy::Operator, link(100)));
-    assert!(matches!(set(&mut state, 100), MetaReply::Refused { .. }), "it has expired");
+    assert!(matches!(set(&mut state, 100), MetaReply::Refused { .. }), "the link has expired");
     assert!(change(&mut state, ann, ChangedBy::Operator, link(100)));
     assert_eq!(set(&mut state, 99), MetaReply::Agent { agent: ann });
     assert_eq!(state.agents[&ann].password, "chosen");
-    assert!(matches!(set(&mut state, 99), MetaReply::Refused { .. }), "it was used");
+    assert!(matches!(set(&mut state, 99), MetaReply::Refused { .. }), "the link was already used");
 }
 
 #[test]
-fn who_was_removed_leaves_the_name_free_and_keeps_it_in_histories() {
+fn removed_agent_frees_the_name_but_keeps_the_row() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     assert!(change(&mut state, ann, ChangedBy::Operator, AccountChange::Removed));
@@ -80,15 +80,15 @@ fn who_was_removed_leaves_the_name_free_and_keeps_it_in_histories() {
     assert_eq!(state.agents[&ann].name, "ann");
     let next = add(&mut state, "ann", AgentRole::Agent);
     assert_ne!(next, ann);
-    let mut again = MetaState::default();
+    let mut reloaded = MetaState::default();
     for (key, row) in state.rows() {
-        again.load(&key, &row.unwrap()).unwrap();
+        reloaded.load(&key, &row.unwrap()).unwrap();
     }
-    assert_eq!((&again.accounts, &again.agents), (&state.accounts, &state.agents));
+    assert_eq!((&reloaded.accounts, &reloaded.agents), (&state.accounts, &state.agents));
 }
 
 #[test]
-fn adding_somebody_never_changes_who_is_there_and_case_makes_no_other_person() {
+fn new_agent_with_an_existing_name_is_refused_in_any_case() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     for name in ["ann", "Ann", "ANN"] {
@@ -102,14 +102,18 @@ fn adding_somebody_never_changes_who_is_there_and_case_makes_no_other_person() {
 }
 
 #[test]
-fn who_was_out_after_a_backup_is_out_in_what_is_restored_from_it() {
+fn restore_reapplies_later_suspensions_and_removals() {
     let mut state = cluster();
     state.cluster.as_mut().unwrap().version = 2;
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| add(&mut state, name, AgentRole::Agent));
     let mut of_version_1 = state.clone();
     assert!(change(&mut state, cat, ChangedBy::Operator, AccountChange::Removed));
     let (removed, suspended) = ([ann, cat, AgentId(99)].into(), [bob].into());
-    assert_eq!(state.reapply_suspensions(&removed, &suspended), ["ann", "bob"], "cat was out, and nobody is a99");
+    assert_eq!(
+        state.reapply_suspensions(&removed, &suspended),
+        ["ann", "bob"],
+        "cat is already removed, and a99 is unknown"
+    );
     assert!([ann, bob, cat].iter().all(|agent| state.active_agent(*agent).is_none()));
     assert!(change(&mut state, bob, ChangedBy::Operator, AccountChange::Suspended(false)));
     assert_eq!(state.active_agent(bob).unwrap().password, "hash of bob");
@@ -169,7 +173,7 @@ fn one_site_cannot_use_up_the_agents_of_the_cluster() {
 
 /// With a scan over all agents for each name, this test would run for hours.
 #[test]
-fn names_are_indexed_and_removed_agents_free_their_place() {
+fn names_are_indexed_and_removed_agents_free_capacity() {
     let mut state = cluster_at(4);
     let agents: Vec<AgentId> =
         (0..AGENTS_MAX).map(|number| add(&mut state, &format!("Ann{number}"), AgentRole::Agent)).collect();

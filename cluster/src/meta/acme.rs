@@ -1,4 +1,5 @@
-//! The rule for the cluster's ACME state. Invariant: only a writer that has seen the latest state can replace it.
+//! The rule for the cluster's ACME state.
+//! Invariant: only a writer that has seen the latest state can replace it.
 
 use super::rows::AcmeRow;
 use super::state::{MetaState, refused};

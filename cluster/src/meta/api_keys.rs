@@ -1,4 +1,5 @@
-//! The rules for the keys with which other systems use a site's API. Invariant: a key belongs to one site for ever.
+//! The rules for the keys with which other systems use a site's API.
+//! Invariant: a key never moves to another site.
 
 use super::rows::ApiKeyRow;
 use super::state::{MetaState, is_valid_name, refused};
@@ -6,11 +7,11 @@ use proto::ids::SiteId;
 use proto::log::command::TokenHash;
 use proto::peer::MetaReply;
 
-/// Most keys of one site.
+/// Maximum number of keys per site.
 const PER_SITE_MAX: usize = 100;
-/// Most keys of one cluster.
+/// Maximum number of keys per cluster.
 const KEYS_MAX: usize = 10_000;
-/// Most scopes of one key.
+/// Maximum number of scopes per key.
 const SCOPES_MAX: usize = 32;
 /// Longest name of a scope, in bytes.
 const SCOPE_BYTES_MAX: usize = 64;
@@ -32,11 +33,11 @@ impl MetaState {
         if !self.sites.contains_key(&row.site) {
             return refused("no such site");
         }
-        let of_site = || self.api_keys.values().filter(|known| known.site == row.site);
-        if of_site().any(|known| known.name == row.name) {
+        let site_keys = || self.api_keys.values().filter(|known| known.site == row.site);
+        if site_keys().any(|known| known.name == row.name) {
             return refused("a key with this name already exists: revoke it first, or choose another name");
         }
-        if of_site().count() >= PER_SITE_MAX || self.api_keys.len() >= KEYS_MAX {
+        if site_keys().count() >= PER_SITE_MAX || self.api_keys.len() >= KEYS_MAX {
             return refused("the API key limit has been reached: revoke unused keys");
         }
         self.api_keys.insert(key, row);
@@ -70,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_has_a_name_of_its_own_at_its_site_and_there_are_not_too_many() {
+    fn key_names_are_unique_per_site_and_keys_are_limited() {
         let mut state = cluster();
         let MetaReply::Site { site: other } = state.apply(1, MetaCommand::AddSite { name: "shop".into() }) else {
             panic!("a site")
@@ -81,11 +82,11 @@ mod tests {
         assert_eq!(create(&mut state, 2, other, "crm"), MetaReply::Done);
         assert!(matches!(create(&mut state, 3, SiteId(9), "crm"), MetaReply::Refused { .. }));
         assert!(matches!(create(&mut state, 3, SITE, "a b"), MetaReply::Refused { .. }));
-        let mut again = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            again.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!(again.api_keys, state.api_keys);
+        assert_eq!(reloaded.api_keys, state.api_keys);
         state.apply(6, MetaCommand::RevokeApiKey { site: other, name: "crm".into() });
         assert_eq!(state.api_keys.values().map(|row| row.site).collect::<Vec<_>>(), [SITE]);
         for n in 1..PER_SITE_MAX {

@@ -1,4 +1,5 @@
-//! The rules for connectors: a site's bots and outside services. Invariant: a secret exists only while its connector does.
+//! The rules for connectors: a site's bots and external services.
+//! Invariant: a secret exists only while its connector does.
 
 use super::rows::{ConnectorRow, ConnectorSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
@@ -8,13 +9,13 @@ use proto::model::audit::OPERATORS;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::peer::MetaReply;
 
-/// Most bots, LLMs or channels of a site.
+/// Maximum number of bots, LLMs or channels per site.
 const PER_SITE_MAX: usize = 50;
 const PLUGINS_MAX: usize = 16;
 /// The variants of all experiments go into the log with each conversation's first message.
 const EXPERIMENTS_MAX: usize = 8;
 const ALERT_TARGETS_MAX: usize = 8;
-/// Most connectors of one cluster.
+/// Maximum number of connectors per cluster.
 const CONNECTORS_MAX: usize = 5_000;
 const SETTINGS_BYTES_MAX: usize = 16 << 10;
 const SECRET_BYTES_MAX: usize = 4 << 10;
@@ -106,11 +107,11 @@ mod tests {
         put(&mut state, "main", Some("sk-1"));
         put(&mut state, "main", None);
         let reload = |keep: &dyn Fn(u8) -> bool| {
-            let mut again = MetaState::default();
+            let mut reloaded = MetaState::default();
             for (key, row) in state.rows().into_iter().filter(|(key, _)| keep(key[0])) {
-                again.load(&key, &row.unwrap()).unwrap();
+                reloaded.load(&key, &row.unwrap()).unwrap();
             }
-            again
+            reloaded
         };
         assert_eq!(reload(&|_| true).connector_secrets[&key("main")].secret.0, b"sk-1");
         let restored = reload(&|kind| !SECRET_KINDS.contains(&kind));

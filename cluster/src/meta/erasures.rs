@@ -1,12 +1,14 @@
-//! Remembers the ids of erased sessions. Nodes store them beside their backups, so that a restored backup does not bring erased people back.
-//! Invariant: the list is bounded. Above the limit the oldest are removed; by then they are stored with the backups.
+//! Records the IDs of erased sessions. Nodes store them next to their backups, so that restoring a backup does not
+//! bring back erased data.
+//! Invariant: the list is bounded. Above the limit, the oldest IDs are removed; by then they are stored with the
+//! backups.
 
 use super::rows::ErasureRow;
 use super::state::MetaState;
 use proto::ids::SessionId;
 use proto::peer::MetaReply;
 
-/// Most erased sessions that are remembered.
+/// Maximum number of recorded erasures.
 const ERASURES_MAX: usize = 20_000;
 
 impl MetaState {
@@ -36,7 +38,7 @@ mod tests {
     use proto::log::command::MetaCommand;
 
     #[test]
-    fn the_oldest_erasures_are_forgotten_first_and_the_rest_is_stored() {
+    fn oldest_erasures_are_dropped_and_the_rest_is_stored() {
         let mut state = MetaState::default();
         let note = |from: usize, count: usize| MetaCommand::NoteErased {
             sessions: (from..from + count).map(|id| SessionId(id as u128)).collect(),
@@ -45,10 +47,10 @@ mod tests {
         state.apply(2, note(2, ERASURES_MAX - 1));
         assert_eq!(state.erasures.len(), ERASURES_MAX);
         assert!(!state.erasures.contains_key(&SessionId(0)) && state.erasures.contains_key(&SessionId(1)));
-        let mut read = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            read.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!(read.erasures, state.erasures);
+        assert_eq!(reloaded.erasures, state.erasures);
     }
 }

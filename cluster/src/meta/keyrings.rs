@@ -1,4 +1,5 @@
-//! The rules for the keyrings of end-to-end encryption. Clients verify the signatures, because they do not trust a node to do it.
+//! The rules for the keyrings of end-to-end encryption. Clients verify the signatures, because they do not trust a node
+//! to do it.
 //! Invariant: only a reset replaces a site's signing key or removes a site key.
 
 use super::state::{MetaState, refused};

@@ -1,4 +1,4 @@
-//! Keeps this node's replica of the meta state, and notifies those who watch it.
+//! Holds this node's replica of the meta state and notifies its watchers.
 //! Invariant: watchers see a state only after it was applied.
 
 use super::state::MetaState;
@@ -20,19 +20,19 @@ use tokio::sync::watch;
 pub struct MetaMachine {
     table: Arc<StateTable>,
     state: Mutex<MetaState>,
-    under_way: Mutex<Vec<Vec<u8>>>,
+    checkpoint_keys: Mutex<Vec<Vec<u8>>>,
     changed: watch::Sender<u64>,
 }
 
 impl MetaMachine {
     /// # Errors
-    /// `Halt` when a row cannot be understood.
+    /// `Halt` if a row cannot be decoded.
     pub fn open(table: Arc<StateTable>) -> Result<Arc<Self>, Halt> {
         let state = load(&table)?;
         Ok(Arc::new(MetaMachine {
             table,
             state: Mutex::new(state),
-            under_way: Mutex::default(),
+            checkpoint_keys: Mutex::default(),
             changed: watch::channel(0).0,
         }))
     }
@@ -48,7 +48,7 @@ impl MetaMachine {
     }
 }
 
-/// Stops a replica whose build does not speak the version in force.
+/// Halts the replica if this build does not support the active version.
 fn check_version(state: &MetaState) -> Result<(), Halt> {
     match &state.cluster {
         Some(row) if row.version > Versions::MINE.max => Err(Halt(version_text(row.version))),
@@ -88,12 +88,12 @@ impl Machine for MetaMachine {
 
     fn begin_checkpoint(&self) -> RowChanges {
         let changes = self.state.lock().take_changes();
-        *self.under_way.lock() = changes.iter().map(|(key, _)| key.clone()).collect();
+        *self.checkpoint_keys.lock() = changes.iter().map(|(key, _)| key.clone()).collect();
         changes
     }
 
     fn end_checkpoint(&self, written: bool) {
-        let keys = std::mem::take(&mut *self.under_way.lock());
+        let keys = std::mem::take(&mut *self.checkpoint_keys.lock());
         if !written {
             self.state.lock().mark_dirty(keys.into_iter());
         }

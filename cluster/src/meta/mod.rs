@@ -1,5 +1,6 @@
-//! Runs the meta group: the replicated state of nodes, replicas, tokens, sites, accounts and settings. It holds nothing per session.
-//! Invariant: a replica id is never used again for another replica.
+//! Runs the meta group: the replicated state of nodes, replicas, tokens, sites, accounts and settings. It holds nothing
+//! per session.
+//! Invariant: replica IDs are never reused.
 
 mod access;
 mod accounts;
@@ -30,7 +31,7 @@ pub use machine::MetaMachine;
 pub use plan::{GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, preferred_leaders, replicas_on};
 pub use plugins::MODULE_CHUNK_BYTES;
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
-pub use restore::{Ended, NewClusterParams};
+pub use restore::{NewClusterParams, RevokedCredentials};
 pub use revisions::{CLUSTER_SETTINGS, STALE_REVISION};
 pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,

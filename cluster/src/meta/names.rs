@@ -6,7 +6,7 @@ use super::state::MetaState;
 use proto::ids::{AgentId, SiteId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Ids by lowercase name.
+/// IDs by lowercase name.
 #[derive(Debug, Default, Clone)]
 pub(super) struct NameIndex {
     sites: BTreeSet<(String, SiteId)>,
@@ -14,17 +14,17 @@ pub(super) struct NameIndex {
 }
 
 impl MetaState {
-    /// Finds a site by its name, for people. Letter case is ignored, unless two sites differ only in it.
+    /// Finds a site by a name that a user entered. Letter case is ignored, unless two sites differ only in case.
     pub fn site_by_name(&self, name: &str) -> Option<(SiteId, &SiteRow)> {
         self.exact_site(name).or_else(|| self.sites_named(name).next())
     }
 
-    /// Finds a site by its exact name, for commands in the log: their outcome must stay what it was.
+    /// Finds a site by its exact name. Commands in the log use this, because their outcome must not change.
     pub(super) fn exact_site(&self, name: &str) -> Option<(SiteId, &SiteRow)> {
         self.sites_named(name).find(|(_, row)| row.name == name)
     }
 
-    /// Finds an agent of a site by name. Letter case is ignored, unless two old accounts differ only in it.
+    /// Finds an agent of a site by name. Letter case is ignored, unless two old accounts differ only in case.
     pub fn agent_by_name(&self, site: SiteId, name: &str) -> Option<(AgentId, &AgentRow)> {
         let current = || self.agents_named(site, name).filter(|(agent, _)| !self.is_removed(*agent));
         current().find(|(_, row)| row.name == name).or_else(|| current().next())

@@ -1,5 +1,5 @@
 //! Changes the credentials that a cluster is founded with: the operators' password and the founder's token.
-//! Invariant: a founder's token that was replaced is refused by every node, also where it is still in a data directory.
+//! Invariant: every node refuses a replaced founder's token, even if it is still in a data directory.
 
 use super::rows::FounderRow;
 use super::state::MetaState;
@@ -7,8 +7,8 @@ use proto::ids::NodeId;
 use proto::log::command::TokenHash;
 use proto::peer::MetaReply;
 
-/// Most replaced tokens that are stored. Nodes replace their copy as soon as they learn of a new token.
-const VOID_MAX: usize = 64;
+/// Maximum number of replaced tokens that are stored. Nodes replace their copy as soon as they learn of a new token.
+const REVOKED_TOKENS_MAX: usize = 64;
 
 impl MetaState {
     pub(super) fn set_operator_password(&mut self, password: String) -> MetaReply {
@@ -29,7 +29,7 @@ impl MetaState {
         row.node = None;
         row.void.retain(|known| *known != token);
         row.void.push(before);
-        let surplus = row.void.len().saturating_sub(VOID_MAX);
+        let surplus = row.void.len().saturating_sub(REVOKED_TOKENS_MAX);
         row.void.drain(..surplus);
         self.changed(b'C', &[]);
         self.changed(b'f', &[]);
@@ -45,7 +45,8 @@ impl MetaState {
     pub fn founder_token_at(&self) -> Option<NodeId> {
         match &self.founder {
             Some(row) => row.node,
-            // The founder of a cluster is its first node. A cluster that was recovered or restored under version 1 did not record this.
+            // The founder of a cluster is its first node. A cluster that was recovered or restored under version 1 did
+            // not record this.
             None => self.lineage.is_none().then_some(NodeId(1)),
         }
     }
@@ -58,7 +59,7 @@ mod tests {
     use proto::log::command::MetaCommand;
 
     #[test]
-    fn a_replaced_founder_token_is_void_for_ever_and_a_repeat_changes_nothing() {
+    fn replacing_the_founder_token_revokes_it_and_is_idempotent() {
         let mut state = cluster();
         let first = state.cluster.as_ref().unwrap().admin_token;
         assert_eq!(state.founder_token_at(), Some(NodeId(1)));
@@ -67,10 +68,10 @@ mod tests {
         }
         assert!(state.is_revoked_founder_token(&first) && !state.is_revoked_founder_token(&[9; 32]));
         assert_eq!(state.founder_token_at(), None);
-        let mut read = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            read.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert!(read.is_revoked_founder_token(&first) && read.cluster.unwrap().admin_token == [9; 32]);
+        assert!(reloaded.is_revoked_founder_token(&first) && reloaded.cluster.unwrap().admin_token == [9; 32]);
     }
 }

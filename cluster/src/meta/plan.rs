@@ -7,7 +7,7 @@ use proto::ids::{META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{MetaCommand, NodeState};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Replicas of a data shard.
+/// The number of replicas of a data shard.
 pub const REPLICATION: usize = 3;
 
 /// The members and voters that a group should have. Its leader works towards this.
@@ -15,7 +15,8 @@ pub const REPLICATION: usize = 3;
 pub struct GroupPlan {
     /// Every live replica and its node.
     pub members: BTreeMap<u64, NodeId>,
-    /// `None`: too few replicas are alive for the plan. The voters then stay as they are, so that acknowledged entries are never on fewer disks than before.
+    /// `None` if too few replicas are alive for the plan. The voters then stay unchanged, so that acknowledged entries
+    /// are never on fewer disks than before.
     pub voters: Option<BTreeSet<u64>>,
     /// The voters that may lead.
     pub leaders: Vec<u64>,
@@ -23,7 +24,8 @@ pub struct GroupPlan {
     pub excess: Vec<ReplicaId>,
 }
 
-/// Replicas with a lower rank become voters first. In the meta group a leaving node comes last, because it can leave only without a vote.
+/// Replicas with a lower rank become voters first. In the meta group a leaving node comes last, because it can leave
+/// only without a vote.
 fn rank(row: Option<&NodeRow>, is_leaving: bool, is_meta: bool) -> u8 {
     let Some(row) = row.filter(|row| row.state != NodeState::Removed) else { return 4 };
     let leaves = is_leaving || row.state == NodeState::Leaving;
@@ -44,7 +46,8 @@ impl GroupPlan {
         let voters_max = match (shard == META_SHARD, staying) {
             (true, 5..) => 5,
             (_, 3..) => REPLICATION,
-            // Two voters do not survive more failures than one: they stop when either fails. So the second node only follows.
+            // Two voters tolerate no more failures than one, because they stop when either fails. The second node is
+            // therefore only a learner.
             _ => 1,
         };
         let row_of = |replica: &u64| members.get(replica).and_then(|node| state.nodes.get(node));
@@ -63,12 +66,12 @@ impl GroupPlan {
         });
         let leaders =
             voters.iter().flatten().copied().filter(|id| row_of(id).is_some_and(NodeRow::is_placeable)).collect();
-        let is_whole = voters.as_ref().is_some_and(|voters| {
+        let is_fully_replicated = voters.as_ref().is_some_and(|voters| {
             let stays = |id: &u64| row_of(id).is_some_and(NodeRow::is_good) && !is_leaving(id);
             voters.len() == REPLICATION && voters.iter().all(stays)
         });
         let excess = match &voters {
-            Some(voters) if is_whole && shard != META_SHARD => {
+            Some(voters) if is_fully_replicated && shard != META_SHARD => {
                 members.keys().filter(|id| !voters.contains(id)).map(|id| ReplicaId(*id as u32)).collect()
             }
             _ => Vec::new(),
@@ -78,7 +81,7 @@ impl GroupPlan {
 }
 
 /// Chooses the meta group's voters by rank, then by the fewest voters in the zone, then by ID.
-/// It settles for three if only that keeps every zone below a majority.
+/// Chooses only three if that is the only way to keep every zone below a majority.
 fn spread_over_zones<'a>(
     mut candidates: Vec<u64>,
     count: usize,
@@ -121,14 +124,14 @@ pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
     preferred
 }
 
-/// The next move of one replica that spreads its shard over more zones, or balances replicas between nodes. `None` unless the cluster is stable: every node is
-/// active and alive, no replica is missing, and none is moving.
+/// The next move of one replica that spreads its shard over more zones, or balances replicas between nodes. `None`
+/// unless the cluster is stable: every node is active and alive, no replica is missing, and none is moving.
 pub fn next_move(state: &MetaState) -> Option<MetaCommand> {
-    let is_calm = state.members().all(|(_, row)| row.is_placeable())
+    let is_stable = state.members().all(|(_, row)| row.is_placeable())
         && state.replicas.values().all(|row| row.retired || !row.leaving)
         && missing_replicas(state).is_empty()
         && state.data_shards().all(|shard| GroupPlan::of(state, shard).excess.is_empty());
-    if !is_calm {
+    if !is_stable {
         return None;
     }
     let mut load: BTreeMap<NodeId, usize> = state.members().map(|(node, _)| (node, 0)).collect();
@@ -144,9 +147,9 @@ pub fn next_move(state: &MetaState) -> Option<MetaCommand> {
             for (to, _) in state.members().filter(|(to, _)| on.iter().all(|(_, node)| node != to)) {
                 let spreads = crowded(from) && !crowded(to);
                 let is_worse = !crowded(from) && crowded(to);
-                let evens = load[&from].saturating_sub(load[&to]);
-                let gain = (spreads, evens);
-                if (spreads || evens >= 2 && !is_worse) && best.is_none_or(|(most, ..)| gain > most) {
+                let imbalance = load[&from].saturating_sub(load[&to]);
+                let gain = (spreads, imbalance);
+                if (spreads || imbalance >= 2 && !is_worse) && best.is_none_or(|(best_gain, ..)| gain > best_gain) {
                     best = Some((gain, replica, to));
                 }
             }
@@ -155,8 +158,8 @@ pub fn next_move(state: &MetaState) -> Option<MetaCommand> {
     best.map(|(_, replica, to)| MetaCommand::MoveReplica { replica, to })
 }
 
-/// The replicas to create next. Every node that stays gets one of the meta group. Data shards need three on healthy nodes; zones and nodes with the fewest
-/// replicas are preferred.
+/// The replicas to create next. Every node that is not leaving gets a replica of the meta group. Data shards need three
+/// replicas on healthy nodes; zones and nodes with the fewest replicas are preferred.
 pub fn missing_replicas(state: &MetaState) -> Vec<MetaCommand> {
     let Some(cluster) = &state.cluster else { return Vec::new() };
     let mut load: BTreeMap<NodeId, usize> = BTreeMap::new();
@@ -165,7 +168,7 @@ pub fn missing_replicas(state: &MetaState) -> Vec<MetaCommand> {
     }
     let mut wanted = Vec::new();
     for shard in (0..=cluster.shards).map(ShardId) {
-        // A replica that moves away does not count. Its node may even be needed again.
+        // A replica that is moving away does not count. Its node may even be chosen again.
         let on: BTreeMap<NodeId, Option<&NodeRow>> = state
             .live(shard)
             .filter(|(_, row)| !row.leaving)

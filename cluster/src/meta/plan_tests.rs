@@ -5,7 +5,7 @@ use crate::meta::rows::ReplicaRow;
 use crate::meta::state::tests::{address, cluster};
 use proto::peer::MetaReply;
 
-/// A cluster that was balanced after each of its nodes had joined. The nodes are spread over the zones in turn.
+/// A cluster that was rebalanced after each node joined. Nodes are assigned to the zones in round-robin order.
 fn nodes(count: u32, zones: &[&str]) -> MetaState {
     let mut state = cluster();
     for number in 1..=count {
@@ -67,14 +67,14 @@ fn data_shards_have_three_replicas_and_every_node_follows_meta() {
 }
 
 #[test]
-fn a_node_that_leaves_is_replaced_and_only_then_removed() {
+fn leaving_node_is_replaced_before_it_is_removed() {
     let mut state = nodes(4, &[""]);
-    assert!(matches!(set(&mut state, 2, NodeState::Removed), MetaReply::Refused { .. }), "it has not left");
+    assert!(matches!(set(&mut state, 2, NodeState::Removed), MetaReply::Refused { .. }), "the node is not leaving");
     assert_eq!(set(&mut state, 2, NodeState::Leaving), MetaReply::Done);
     assert!(matches!(set(&mut state, 2, NodeState::Removed), MetaReply::Refused { .. }), "it holds replicas");
     let holds = |(_, row): &(&ReplicaId, &ReplicaRow)| row.node == NodeId(2) && row.shard != META_SHARD && !row.retired;
-    let (held, shard) = state.replicas.iter().find(holds).map(|(id, row)| (*id, row.shard)).expect("it holds some");
-    assert!(GroupPlan::of(&state, shard).excess.is_empty(), "nobody has taken its place yet");
+    let (held, shard) = state.replicas.iter().find(holds).map(|(id, row)| (*id, row.shard)).expect("it has a replica");
+    assert!(GroupPlan::of(&state, shard).excess.is_empty(), "it has no replacement yet");
     let too_early = state.apply(5, MetaCommand::RetireExcess { replica: held });
     assert!(matches!(too_early, MetaReply::Refused { .. }));
     for command in missing_replicas(&state) {
@@ -82,12 +82,12 @@ fn a_node_that_leaves_is_replaced_and_only_then_removed() {
     }
     let plan = GroupPlan::of(&state, shard);
     assert_eq!(plan.excess, [held]);
-    assert!(!plan.voters.expect("three are good").contains(&u64::from(held.0)));
+    assert!(!plan.voters.expect("three are healthy").contains(&u64::from(held.0)));
     settle(&mut state);
     assert!((1..=6).all(|shard| data_nodes(&state, shard) == BTreeSet::from([1, 3, 4])));
     assert_eq!(set(&mut state, 2, NodeState::Removed), MetaReply::Done);
     assert_eq!(data_nodes(&state, 0), BTreeSet::from([1, 3, 4]));
-    assert!(matches!(set(&mut state, 2, NodeState::Active), MetaReply::Refused { .. }), "removed is for ever");
+    assert!(matches!(set(&mut state, 2, NodeState::Active), MetaReply::Refused { .. }), "removal is permanent");
     assert!(missing_replicas(&state).is_empty());
 }
 
@@ -103,7 +103,7 @@ fn the_third_node_can_be_drained_but_not_removed() {
 }
 
 #[test]
-fn a_dead_node_is_replaced_where_a_node_is_free_and_else_keeps_its_vote() {
+fn dead_node_keeps_its_vote_unless_another_node_is_free() {
     let dead = MetaCommand::SetNodeDead { node: NodeId(3), dead: true };
     let mut three = nodes(3, &[""]);
     three.apply(7, dead.clone());
@@ -114,10 +114,10 @@ fn a_dead_node_is_replaced_where_a_node_is_free_and_else_keeps_its_vote() {
     four.apply(7, dead);
     settle(&mut four);
     assert!((1..=6).all(|shard| data_nodes(&four, shard) == BTreeSet::from([1, 2, 4])));
-    assert_eq!(data_nodes(&four, 0).len(), 4, "meta waits for it");
+    assert_eq!(data_nodes(&four, 0).len(), 4, "the dead node keeps its meta replica");
     four.apply(8, MetaCommand::SetNodeDead { node: NodeId(3), dead: false });
     settle(&mut four);
-    assert!(loads(&four)[&3] >= 4, "it is filled again");
+    assert!(loads(&four)[&3] >= 4, "the node gets replicas again");
 }
 
 #[test]
@@ -149,13 +149,13 @@ fn replicas_and_leaders_are_even_after_every_join() {
 }
 
 #[test]
-fn a_moved_replica_goes_once_its_successor_is_there() {
+fn moved_replica_is_excess_once_its_successor_exists() {
     let mut state = nodes(4, &[""]);
     let free = |state: &MetaState| (1..=4).find(|node| !data_nodes(state, 1).contains(node)).expect("one of four");
     let (replica, to) = (state.live(ShardId(1)).next().map(|(id, _)| id).expect("three"), NodeId(free(&state)));
     let moved = state.apply(9, MetaCommand::MoveReplica { replica, to });
     let MetaReply::Replica { replica: successor } = moved else { panic!("{moved:?}") };
-    assert_eq!(state.apply(9, MetaCommand::MoveReplica { replica, to }), moved, "a repeat");
+    assert_eq!(state.apply(9, MetaCommand::MoveReplica { replica, to }), moved, "a retry");
     let plan = GroupPlan::of(&state, ShardId(1));
     assert_eq!(plan.excess, [replica]);
     assert!(plan.voters.expect("four").contains(&u64::from(successor.0)));
@@ -166,7 +166,7 @@ fn a_moved_replica_goes_once_its_successor_is_there() {
 
 #[test]
 fn nodes_can_be_removed_while_a_replica_moves() {
-    for the_target_goes in [false, true] {
+    for removes_target in [false, true] {
         let mut state = nodes(4, &[""]);
         let on = data_nodes(&state, 1);
         let to = (1..=4).find(|node| !on.contains(node)).expect("one of four");
@@ -174,16 +174,16 @@ fn nodes_can_be_removed_while_a_replica_moves() {
         let stays = state.live(ShardId(1)).nth(1).map(|(_, row)| row.node.0).expect("three");
         let moved = state.apply(9, MetaCommand::MoveReplica { replica, to: NodeId(to) });
         assert!(matches!(moved, MetaReply::Replica { .. }));
-        let gone = if the_target_goes { to } else { stays };
-        assert_eq!(set(&mut state, gone, NodeState::Leaving), MetaReply::Done);
+        let removed = if removes_target { to } else { stays };
+        assert_eq!(set(&mut state, removed, NodeState::Leaving), MetaReply::Done);
         settle(&mut state);
-        assert_eq!(set(&mut state, gone, NodeState::Removed), MetaReply::Done, "target {the_target_goes}");
+        assert_eq!(set(&mut state, removed, NodeState::Removed), MetaReply::Done, "target {removes_target}");
         assert!((1..=6).all(|shard| data_nodes(&state, shard).len() == 3));
     }
 }
 
 #[test]
-fn a_lone_voter_stays_where_it_is() {
+fn single_voter_is_not_moved() {
     let mut state = nodes(2, &[""]);
     let before = GroupPlan::of(&state, ShardId(1)).voters;
     assert_eq!(set(&mut state, 1, NodeState::Draining), MetaReply::Done);
@@ -192,7 +192,7 @@ fn a_lone_voter_stays_where_it_is() {
 }
 
 #[test]
-fn a_leaving_node_that_lives_votes_rather_than_a_dead_one() {
+fn live_leaving_node_is_preferred_over_a_dead_one_as_voter() {
     let mut state = nodes(4, &[""]);
     let both = |shard: &ShardId| data_nodes(&state, shard.0).is_superset(&BTreeSet::from([1, 2]));
     let shard = (1..=6).map(ShardId).find(both).expect("some shard is on both");
@@ -206,7 +206,7 @@ fn a_leaving_node_that_lives_votes_rather_than_a_dead_one() {
     assert!(voters.contains(&u64::from(held.0)), "{voters:?}");
     let meta = GroupPlan::of(&state, META_SHARD);
     let on_leaving = meta.members.iter().find(|(_, node)| **node == NodeId(1)).map(|(id, _)| *id).expect("it follows");
-    assert!(!meta.voters.expect("four are live").contains(&on_leaving), "of meta it must lose its vote");
+    assert!(!meta.voters.expect("four are live").contains(&on_leaving), "it must lose its vote in the meta group");
 }
 
 fn zones_with_a_majority(state: &MetaState) -> Vec<(u32, String)> {

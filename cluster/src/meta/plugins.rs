@@ -1,4 +1,5 @@
-//! The rules for the modules of plug-ins, which are stored by their hash. Invariant: every plug-in has a connector and a whole module.
+//! The rules for plug-in modules, which are stored by their hash.
+//! Invariant: every plug-in has a connector and a complete module.
 
 use super::rows::{ModuleChunkRow, PluginRow};
 use super::state::{MetaState, refused};
@@ -10,7 +11,7 @@ use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const MODULE_CHUNK_BYTES: usize = 256 << 10;
-/// The size of all modules in use.
+/// Maximum total size of all modules in use.
 const MODULES_BYTES_MAX: usize = 16 << 20;
 /// Additional room for unfinished uploads, so that a full cluster can still replace a module.
 const UPLOADS_BYTES_MAX: usize = 4 << 20;

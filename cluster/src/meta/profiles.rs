@@ -1,4 +1,5 @@
-//! Stores how visitors see an agent: a display name and a picture. Invariant: visitors see only a name that was set for them, never a login name.
+//! Stores an agent's public profile: a display name and a picture.
+//! Invariant: visitors see only the display name, never a login name.
 
 use super::rows::AgentProfileRow;
 use super::state::{MetaState, refused};
@@ -56,7 +57,7 @@ mod tests {
     const SITE: SiteId = SiteId(1);
 
     #[test]
-    fn agents_have_the_name_that_was_chosen_also_after_a_restart() {
+    fn display_name_is_validated_and_survives_a_restart() {
         let mut state = cluster();
         let added = MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "x".into() };
         let MetaReply::Agent { agent } = state.apply(5, added) else { panic!("no agent") };
@@ -69,10 +70,10 @@ mod tests {
         }
         let foreign = SiteChange::AgentName { agent: AgentId(99), name: None };
         assert!(matches!(change(SITE, foreign), MetaReply::Refused { .. }));
-        let mut again = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            again.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!((again.display_name(agent), again.profiles[&agent].picture), (Some("Fern"), Some(7)));
+        assert_eq!((reloaded.display_name(agent), reloaded.profiles[&agent].picture), (Some("Fern"), Some(7)));
     }
 }

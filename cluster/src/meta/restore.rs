@@ -1,5 +1,6 @@
 //! Turns a meta state into that of a new cluster with one node, for a restore or recovery.
-//! Invariant: ids are never reused: new nodes, replicas, agents and sites get higher numbers than those of the old cluster.
+//! Invariant: IDs are never reused: new nodes, replicas, agents and sites get higher numbers than those of the old
+//! cluster.
 
 use super::rows::{AGENT_MAX, FounderRow, LineageRow, NUMBER_MAX, NodeRow, ReplicaRow};
 use super::state::MetaState;
@@ -13,22 +14,22 @@ const FOUNDER_SINCE: u16 = 2;
 /// The new values for a cluster that is restored or recovered.
 #[derive(Debug, Clone)]
 pub struct NewClusterParams {
-    /// A new random id, so that nodes of the old cluster are refused.
+    /// A new random ID, so that nodes of the old cluster are refused.
     pub cluster: u128,
     pub at_ms: u64,
-    /// True when restored from a backup, false when recovered from what its nodes had left.
+    /// True when restored from a backup, false when recovered from the remaining data directories.
     pub restored: bool,
     /// `None`: the old token stays valid.
     pub admin_token: Option<TokenHash>,
     /// argon2id hash in PHC form; `None`: the old password stays valid.
     pub admin_password: Option<String>,
     /// Revokes API tokens, the API keys of sites and the logins of agents: some may have been revoked after the backup.
-    pub ends_credentials: bool,
+    pub revokes_credentials: bool,
 }
 
 /// Credentials that were revoked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Ended {
+pub struct RevokedCredentials {
     /// Names of tokens for the admin API.
     pub api_tokens: Vec<String>,
     /// Names of API keys, as `site/key`.
@@ -38,29 +39,30 @@ pub struct Ended {
 }
 
 impl MetaState {
-    /// The name that operators use for this cluster: the id of its founding, also after recoveries and restores.
+    /// The name that operators use for this cluster: the ID with which it was founded. Recoveries and restores keep it.
     pub fn name(&self) -> Option<ClusterId> {
-        let of_lineage = self.lineage.as_ref().map(|row| row.name);
-        of_lineage.or(self.cluster.as_ref().map(|row| row.cluster)).map(ClusterId)
+        let original = self.lineage.as_ref().map(|row| row.name);
+        original.or(self.cluster.as_ref().map(|row| row.cluster)).map(ClusterId)
     }
 
-    /// Removes all nodes, retires all replicas, deletes join tokens, and places one replica of each group on one new node. Returns that node and its replicas.
+    /// Removes all nodes, retires all replicas, deletes join tokens, and places one replica of each group on one new
+    /// node. Returns that node and its replicas.
     /// # Errors
     /// The state contains no cluster.
     pub fn reset_for_restore(
         &mut self,
-        fresh: &NewClusterParams,
+        params: &NewClusterParams,
     ) -> Result<(NodeId, BTreeMap<ShardId, ReplicaId>), String> {
         let name = self.name().ok_or("the meta group contains no cluster")?;
         let cluster = self.cluster.as_mut().ok_or("the meta group contains no cluster")?;
         let mut before = self.lineage.take().map(|row| row.before).unwrap_or_default();
         before.push(cluster.cluster);
-        self.lineage = Some(LineageRow { name: name.0, before, at_ms: fresh.at_ms, restored: fresh.restored });
-        cluster.cluster = fresh.cluster;
-        if let Some(token) = fresh.admin_token {
+        self.lineage = Some(LineageRow { name: name.0, before, at_ms: params.at_ms, restored: params.restored });
+        cluster.cluster = params.cluster;
+        if let Some(token) = params.admin_token {
             cluster.admin_token = token;
         }
-        if let Some(password) = &fresh.admin_password {
+        if let Some(password) = &params.admin_password {
             cluster.admin_password.clone_from(password);
         }
         let version = cluster.version;
@@ -73,12 +75,12 @@ impl MetaState {
         self.versions.clear();
         let node = NodeId(cluster.next_node);
         cluster.next_node += 1;
-        if version >= FOUNDER_SINCE && fresh.admin_token.is_some() {
+        if version >= FOUNDER_SINCE && params.admin_token.is_some() {
             self.founder = Some(FounderRow { node: Some(node), ..self.founder.take().unwrap_or_default() });
         }
         // The node reports its addresses once it runs.
-        let nowhere = NodeAddress { peer: String::new(), client: String::new(), admin: String::new() };
-        self.nodes.insert(node, NodeRow::new(nowhere));
+        let no_address = NodeAddress { peer: String::new(), client: String::new(), admin: String::new() };
+        self.nodes.insert(node, NodeRow::new(no_address));
         let mut replicas = BTreeMap::new();
         for shard in (META_SHARD.0..=cluster.shards).map(ShardId) {
             let replica = ReplicaId(cluster.next_replica);
@@ -90,25 +92,27 @@ impl MetaState {
     }
 
     /// Deletes all admin API tokens and all API keys of sites, and returns their names.
-    pub fn end_credentials(&mut self) -> Ended {
+    pub fn revoke_credentials(&mut self) -> RevokedCredentials {
         let api_tokens = std::mem::take(&mut self.api_tokens).into_values().map(|row| row.name).collect();
         let site = |id| self.sites.get(&id).map_or_else(|| id.to_string(), |row| row.name.clone());
         let keys = std::mem::take(&mut self.api_keys).into_values();
         let api_keys = keys.map(|row| format!("{}/{}", site(row.site), row.name)).collect();
-        Ended { api_tokens, api_keys, agents: 0 }
+        RevokedCredentials { api_tokens, api_keys, agents: 0 }
     }
 
-    /// Names of sites that require signed identities but have no key, because backups contain none. Nobody can visit them before a new key is created.
+    /// Names of sites that require signed identities but have no key, because backups contain none. These sites refuse
+    /// visitors until a new key is created.
     pub fn without_identity_keys(&self) -> Vec<String> {
-        let proving = self.site_configs.iter().filter(|(_, row)| row.identity == IdentityMode::Required);
-        let bare = proving.filter(|(id, _)| self.identity_keys.get(id).is_none_or(|row| row.keys.is_empty()));
-        bare.filter_map(|(id, _)| Some(self.sites.get(id)?.name.clone())).collect()
+        let requiring = self.site_configs.iter().filter(|(_, row)| row.identity == IdentityMode::Required);
+        let without_keys = requiring.filter(|(id, _)| self.identity_keys.get(id).is_none_or(|row| row.keys.is_empty()));
+        without_keys.filter_map(|(id, _)| Some(self.sites.get(id)?.name.clone())).collect()
     }
 
-    /// Makes new agents and sites get ids above those that are in use: the meta state may be older than a shard.
+    /// Advances the ID counters of agents and sites past the IDs in use, because the meta state may be older than a
+    /// shard.
     pub fn advance_id_counters(&mut self, agent: u64, site: u32) {
         if let Some(cluster) = &mut self.cluster {
-            // An id above the limit is never reached by counting.
+            // The counters never reach an ID above the limit, so they need not pass it.
             cluster.next_agent = cluster.next_agent.max(agent.saturating_add(1).min(AGENT_MAX));
             cluster.next_site = cluster.next_site.max(site.saturating_add(1).min(NUMBER_MAX));
         }
@@ -140,22 +144,22 @@ mod tests {
         state
     }
 
-    fn fresh(cluster: u128) -> NewClusterParams {
+    fn params(cluster: u128) -> NewClusterParams {
         NewClusterParams {
             cluster,
             at_ms: 5,
             restored: false,
             admin_token: None,
             admin_password: None,
-            ends_credentials: false,
+            revokes_credentials: false,
         }
     }
 
     #[test]
-    fn a_cluster_that_starts_over_has_one_node_new_ids_and_its_old_name() {
+    fn reset_cluster_has_one_node_new_ids_and_its_old_name() {
         let mut state = founded();
         let old: Vec<ReplicaId> = state.replicas.keys().copied().collect();
-        let (node, replicas) = state.reset_for_restore(&fresh(8)).unwrap();
+        let (node, replicas) = state.reset_for_restore(&params(8)).unwrap();
         assert_eq!(node, NodeId(3));
         assert_eq!(state.members().map(|(id, _)| id).collect::<Vec<_>>(), [node]);
         assert!(replicas.values().all(|replica| !old.contains(replica)));
@@ -164,27 +168,27 @@ mod tests {
         }
         assert_eq!(state.name(), Some(ClusterId(7)));
         assert!(state.tokens.is_empty() && state.authorities.is_empty());
-        state.reset_for_restore(&fresh(9)).unwrap();
+        state.reset_for_restore(&params(9)).unwrap();
         assert_eq!(state.name(), Some(ClusterId(7)));
         assert_eq!(state.lineage.as_ref().map(|row| row.before.clone()), Some(vec![7, 8]));
         assert_eq!(state.members().map(|(id, _)| id).collect::<Vec<_>>(), [NodeId(4)]);
     }
 
     #[test]
-    fn the_whole_state_comes_back_from_its_rows() {
+    fn reset_state_reloads_from_its_rows() {
         let mut state = founded();
-        state.reset_for_restore(&fresh(8)).unwrap();
+        state.reset_for_restore(&params(8)).unwrap();
         state.advance_id_counters(300, 4);
-        let mut read = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            read.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!(read.cluster.as_ref().map(|row| (row.next_agent, row.next_site)), Some((301, 5)));
-        assert_eq!(read.rows(), state.rows());
+        assert_eq!(reloaded.cluster.as_ref().map(|row| (row.next_agent, row.next_site)), Some((301, 5)));
+        assert_eq!(reloaded.rows(), state.rows());
     }
 
     #[test]
-    fn a_restored_cluster_knows_a_new_password_and_no_credential_of_before() {
+    fn restore_sets_a_new_password_and_revokes_credentials() {
         let mut state = founded();
         let (token, name) = ([5; 32], "ci".to_owned());
         let role = proto::log::command::Role::Admin;
@@ -192,16 +196,16 @@ mod tests {
         let key =
             MetaCommand::CreateApiKey { key: [6; 32], site: SiteId(1), name, scopes: Vec::new(), expires_ms: None };
         state.apply(1, key);
-        let fresh = NewClusterParams { admin_password: Some("$argon2id$new".into()), ..fresh(8) };
-        state.reset_for_restore(&fresh).unwrap();
+        let params = NewClusterParams { admin_password: Some("$argon2id$new".into()), ..params(8) };
+        state.reset_for_restore(&params).unwrap();
         assert_eq!(state.cluster.as_ref().map(|row| row.admin_password.as_str()), Some("$argon2id$new"));
-        let ended = state.end_credentials();
-        assert_eq!((ended.api_tokens, ended.api_keys), (vec!["ci".to_owned()], vec!["demo/ci".to_owned()]));
+        let revoked = state.revoke_credentials();
+        assert_eq!((revoked.api_tokens, revoked.api_keys), (vec!["ci".to_owned()], vec!["demo/ci".to_owned()]));
         assert!(state.api_tokens.is_empty() && state.api_keys.is_empty());
     }
 
     #[test]
-    fn nothing_starts_over_without_a_cluster() {
-        assert!(MetaState::default().reset_for_restore(&fresh(8)).is_err());
+    fn reset_fails_without_a_cluster() {
+        assert!(MetaState::default().reset_for_restore(&params(8)).is_err());
     }
 }

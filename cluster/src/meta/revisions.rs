@@ -9,7 +9,7 @@ use proto::peer::MetaReply;
 /// No site has this number. The revision of the cluster's own settings is stored under it.
 pub const CLUSTER_SETTINGS: SiteId = SiteId(0);
 pub const STALE_REVISION: &str = "the configuration has changed: get it again, then retry";
-/// Requests that are remembered, so that one whose reply was lost with a leader does not look stale.
+/// Number of recent requests that are remembered, so that a retry after a leader change is not refused as stale.
 const REQUESTS_MAX: usize = 16;
 
 impl MetaState {
@@ -36,7 +36,7 @@ impl MetaState {
         if self.config_revision(site) != expected {
             return refused(STALE_REVISION);
         }
-        // A dry run on a copy of what the rules check, so that a refusal changes nothing.
+        // Do a dry run on a copy of the relevant state, so that a refusal changes nothing.
         let sites = self.sites.get(&site).map(|row| (site, row.clone())).into_iter().collect();
         let mut copy = MetaState { sites, settings: self.settings.clone(), ..MetaState::default() };
         if let refusal @ MetaReply::Refused { .. } = copy.change_config(now_ms, change.clone()) {

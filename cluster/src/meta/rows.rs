@@ -1,4 +1,5 @@
-//! The stored rows of the meta group's state. Invariant: the layout of a row never changes under its tag.
+//! The stored rows of the meta group's state.
+//! Invariant: the layout of a row never changes under its tag.
 
 use crate::config::SHARDS_MAX;
 use crate::raft::Halt;
@@ -10,7 +11,7 @@ use proto::model::email::EmailRules;
 use proto::model::webhook::WebhookRules;
 use proto::version::Versions;
 
-/// The cluster's own row: its id, credentials, version, and the next free numbers.
+/// The cluster's own row: its ID, credentials, version, and the next free numbers.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ClusterRow {
     pub cluster: u128,
@@ -23,24 +24,25 @@ pub struct ClusterRow {
     pub next_site: u32,
     pub next_agent: u64,
     pub next_webhook: u64,
-    /// The version in force, for commands and rows.
+    /// The active format version of commands and rows.
     pub version: u16,
 }
 
 impl ClusterRow {
-    /// Refuses impossibly high numbers: counting on from them would overflow or never end.
+    /// Refuses impossibly high numbers, which would cause overflows or endless loops.
     pub(super) fn checked(self) -> Result<ClusterRow, Halt> {
         let numbers = [self.next_node, self.next_replica, self.next_site];
-        let is_counted =
+        let is_in_range =
             numbers.into_iter().all(|next| next <= NUMBER_MAX) && self.next_agent.max(self.next_webhook) <= AGENT_MAX;
-        match is_counted && self.shards <= SHARDS_MAX && self.version < u16::MAX {
+        match is_in_range && self.shards <= SHARDS_MAX && self.version < u16::MAX {
             true => Ok(self),
             false => Err(Halt("the cluster row contains out-of-range numbers".into())),
         }
     }
 }
 
-/// Upper limit for numbers of nodes, replicas and sites. A machine that joined every second would need 68 years to reach it.
+/// Upper limit for numbers of nodes, replicas and sites. A machine that joined every second would need 68 years to
+/// reach it.
 pub(super) const NUMBER_MAX: u32 = 1 << 31;
 /// Upper limit for numbers of agents and webhooks.
 pub(super) const AGENT_MAX: u64 = 1 << 62;
@@ -165,22 +167,23 @@ pub struct TrustRow {
     pub certified: u32,
 }
 
-/// The versions that a node's build speaks.
+/// The versions that a node's build supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct VersionsRow {
     pub versions: Versions,
 }
 
-/// The history of a cluster that was recovered or restored. A cluster that was only founded has no such row.
+/// The history of a cluster that was recovered or restored. Other clusters have no such row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LineageRow {
-    /// The id with which the cluster was founded. Operators use it as the cluster's name, also after recoveries and restores.
+    /// The ID with which the cluster was founded. Operators use it as the cluster's name, also after recoveries and
+    /// restores.
     pub name: u128,
-    /// The previous ids of the cluster, oldest first.
+    /// The previous IDs of the cluster, oldest first.
     pub before: Vec<u128>,
     /// When it was last recovered or restored, in milliseconds since 1970.
     pub at_ms: u64,
-    /// True when restored from a backup, false when recovered from what its nodes had left.
+    /// True when restored from a backup, false when recovered from the remaining data directories.
     pub restored: bool,
 }
 
@@ -194,10 +197,10 @@ pub struct ApiTokenRow {
     pub expires_ms: Option<u64>,
 }
 
-/// What happened to the founder's token. A cluster of version 1 has no such row.
+/// The state of the founder's token. A cluster of version 1 has no such row.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FounderRow {
-    /// The node whose data directory contains the token; `None` when somebody created another one and keeps it.
+    /// The node whose data directory contains the token, or `None` if an operator has replaced the token.
     pub node: Option<NodeId>,
     /// Replaced tokens, oldest first.
     pub void: Vec<TokenHash>,
@@ -244,7 +247,7 @@ pub struct SiteConfigRow {
 pub struct SiteRulesRow {
     /// `None`: the default.
     pub logins: Option<LoginRules>,
-    /// When retention was last shortened, in milliseconds since 1970, and the number of days before; 0: for ever.
+    /// When retention was last shortened, in milliseconds since 1970, and the previous number of days. 0 means forever.
     pub retention_cut: Option<(u64, u32)>,
     /// A closed site accepts nothing from visitors, and no logins or requests of its agents and API keys.
     pub closed: bool,
@@ -252,7 +255,7 @@ pub struct SiteRulesRow {
     pub keeps_logins: bool,
 }
 
-/// For how many days an agent's login is valid; 0: for ever.
+/// How many days an agent's login is valid. 0 means forever.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LoginRules {
     /// Days without use.
@@ -266,7 +269,7 @@ impl Default for LoginRules {
     }
 }
 
-/// Whether and how a site sends e-mails.
+/// Whether and how a site sends emails.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct SiteEmailRow {
     pub rules: EmailRules,
@@ -278,7 +281,7 @@ pub struct IdentityKeysRow {
     pub keys: Vec<(String, SecretBytes)>,
 }
 
-/// A webhook: to which URL a site's events are sent.
+/// A webhook: a URL that receives a site's events.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WebhookRow {
     pub site: SiteId,
@@ -294,7 +297,7 @@ pub struct WebhookSecretRow {
     pub before: Option<(SecretBytes, u64)>,
 }
 
-/// A bot or an outside service of a site. Since version 4.
+/// A bot or an external service of a site. Since version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ConnectorRow {
     /// JSON.
@@ -342,7 +345,7 @@ pub struct AcmeRow {
     pub state: SecretBytes,
 }
 
-/// How visitors see an agent.
+/// The profile that visitors see for an agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AgentProfileRow {
     pub name: Option<String>,

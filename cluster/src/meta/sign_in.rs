@@ -1,4 +1,5 @@
-//! The rules for sign-in records. Invariant: only a writer that has seen the latest record can replace it.
+//! The rules for sign-in records.
+//! Invariant: only a writer that has seen the latest record can replace it.
 
 use super::state::{MetaState, refused};
 use super::stored::sign_in_id;
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_equal_changes_only_the_first_succeeds() {
+    fn only_the_first_write_of_a_revision_succeeds() {
         let mut state = with_agents();
         assert!(put(&mut state, ANN, 1, 1, None) && put(&mut state, ANN, 1, 1, None), "a retry succeeds");
         assert!(!put(&mut state, ANN, 1, 2, None) && !put(&mut state, ANN, 3, 2, None));

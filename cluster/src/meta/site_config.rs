@@ -1,4 +1,5 @@
-//! The rules for a site's settings: how long it keeps conversations, how its visitors prove their identity, and its e-mails.
+//! The rules for a site's settings: how long it keeps conversations, how its visitors prove their identity, and its
+//! emails.
 //! Invariant: at most two identity keys are valid at a time, so that a new key can replace an old one without a gap.
 
 use super::rows::{LoginRules, SiteEmailRow, SiteRulesRow};
@@ -8,16 +9,16 @@ use proto::log::command::{SecretBytes, SiteChange};
 use proto::model::email::EmailRules;
 use proto::peer::MetaReply;
 
-/// Longest retention in days, except 0 for ever.
+/// Maximum retention in days. A retention of 0 means forever.
 const RETENTION_DAYS_MAX: u32 = 36_500;
 /// Longest time that files stay in the shards before they are moved to the archive, in hours.
 const FILES_HOURS_MAX: u32 = 24 * RETENTION_DAYS_MAX;
 const DAY_MS: u64 = 86_400_000;
-/// Most identity keys that are valid at a time.
+/// Maximum number of identity keys that are valid at a time.
 const KEYS_MAX: usize = 2;
-/// Longest address, name or URL in the settings for e-mails, in bytes.
+/// Longest address, name or URL in the settings for emails, in bytes.
 const EMAIL_TEXT_BYTES_MAX: usize = 254;
-/// Longest time that an e-mail waits for more events before it is sent, in seconds.
+/// Longest time that an email waits for more events before it is sent, in seconds.
 const EMAIL_AFTER_S_MAX: u32 = 604_800;
 /// Length of an identity key in bytes.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 32..=64;
@@ -33,8 +34,8 @@ impl MetaState {
         self.site_rules.get(&site).is_some_and(|rules| rules.closed)
     }
 
-    /// For how many days the site keeps conversations; 0: for ever. A shorter time takes effect one day after it was set, so that it can be undone before
-    /// anything is erased. `day_ms`: the length of a day.
+    /// How many days the site keeps conversations; 0 means forever. A shorter retention takes effect one day after it
+    /// was set, so that it can be undone before anything is erased. `day_ms` is the length of a day.
     pub fn retention_days(&self, site: SiteId, now_ms: u64, day_ms: u64) -> u32 {
         let days = self.site_configs.get(&site).map_or(0, |config| config.retention_days);
         match self.site_rules.get(&site).and_then(|rules| rules.retention_cut) {
@@ -43,21 +44,24 @@ impl MetaState {
         }
     }
 
-    fn note_retention(&mut self, now_ms: u64, site: SiteId, days: u32) {
+    fn record_retention_change(&mut self, now_ms: u64, site: SiteId, days: u32) {
         if self.version() < 2 {
             return;
         }
-        let lasts = |days: u32| if days == 0 { u32::MAX } else { days };
+        let effective_days = |days: u32| if days == 0 { u32::MAX } else { days };
         let before = self.site_configs.get(&site).map_or(0, |config| config.retention_days);
         let rules = self.site_rules.entry(site).or_default();
-        // Keep the longest retention of the last day, so that a second cut does not make the first one take effect sooner.
+        // Keep the longest retention of the last day, so that a second cut does not make the first one take effect
+        // sooner.
         let longest = match rules.retention_cut {
-            Some((since_ms, longest)) if now_ms < since_ms.saturating_add(DAY_MS) && lasts(longest) > lasts(before) => {
+            Some((since_ms, longest))
+                if now_ms < since_ms.saturating_add(DAY_MS) && effective_days(longest) > effective_days(before) =>
+            {
                 longest
             }
             _ => before,
         };
-        let is_shorter = lasts(days) < lasts(longest);
+        let is_shorter = effective_days(days) < effective_days(longest);
         rules.retention_cut = is_shorter.then_some((now_ms, longest));
         self.changed(b'r', &site.0.to_be_bytes());
     }
@@ -69,7 +73,7 @@ impl MetaState {
         if let SiteChange::Retention { days } = change
             && days <= RETENTION_DAYS_MAX
         {
-            self.note_retention(now_ms, site, days);
+            self.record_retention_change(now_ms, site, days);
         }
         let config = self.site_configs.entry(site).or_default();
         match change {
@@ -156,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shorter_retention_counts_a_day_later_and_can_be_taken_back() {
+    fn shorter_retention_applies_after_a_day_and_can_be_undone() {
         let mut state = cluster();
         state.cluster.as_mut().unwrap().version = 2;
         let set = |state: &mut MetaState, at_ms: u64, days| {
@@ -164,20 +168,20 @@ mod tests {
         };
         let kept = |state: &MetaState, at_ms| state.retention_days(SITE, at_ms, DAY_MS);
         set(&mut state, 0, 30);
-        assert_eq!((kept(&state, 1), kept(&state, DAY_MS)), (0, 30), "it was for ever before");
+        assert_eq!((kept(&state, 1), kept(&state, DAY_MS)), (0, 30), "the previous retention was unlimited");
         let later = 10 * DAY_MS;
         set(&mut state, later, 1);
         set(&mut state, later + 5, 2);
         assert_eq!(kept(&state, later + 6), 30);
         assert_eq!(kept(&state, later + 5 + DAY_MS), 2);
         set(&mut state, later + 9, 30);
-        assert_eq!(kept(&state, later + 5 + DAY_MS), 30, "it was taken back");
+        assert_eq!(kept(&state, later + 5 + DAY_MS), 30, "the change was undone");
         set(&mut state, later + 10, 90);
-        assert_eq!(kept(&state, later + 11), 90, "a longer one counts at once");
+        assert_eq!(kept(&state, later + 11), 90, "a longer retention applies immediately");
     }
 
     #[test]
-    fn a_site_has_two_keys_at_most_and_keeps_what_it_says_it_keeps() {
+    fn site_config_is_validated_stored_and_limited_to_two_keys() {
         let mut state = cluster();
         let key = |name: &str, byte: Option<u8>| SiteChange::IdentityKey {
             name: name.to_owned(),
@@ -201,18 +205,18 @@ mod tests {
         configure(&mut state, SITE, SiteChange::Identity { mode: IdentityMode::Required });
         let long = SiteChange::Retention { days: RETENTION_DAYS_MAX + 1 };
         assert!(matches!(configure(&mut state, SITE, long), MetaReply::Refused { .. }));
-        let mut again = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            again.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!((&again.site_configs, &again.identity_keys), (&state.site_configs, &state.identity_keys));
-        assert_eq!(again.site_configs[&SITE].retention_days, 30);
-        assert_eq!(again.site_configs[&SITE].archive_days, 7);
-        assert_eq!(again.site_configs[&SITE].archive_files_hours, Some(0));
-        assert_eq!(again.identity_keys[&SITE].keys.len(), 2);
-        assert!(again.without_identity_keys().is_empty());
+        assert_eq!((&reloaded.site_configs, &reloaded.identity_keys), (&state.site_configs, &state.identity_keys));
+        assert_eq!(reloaded.site_configs[&SITE].retention_days, 30);
+        assert_eq!(reloaded.site_configs[&SITE].archive_days, 7);
+        assert_eq!(reloaded.site_configs[&SITE].archive_files_hours, Some(0));
+        assert_eq!(reloaded.identity_keys[&SITE].keys.len(), 2);
+        assert!(reloaded.without_identity_keys().is_empty());
         // A backup holds no keys.
-        again.identity_keys.clear();
-        assert_eq!(again.without_identity_keys(), [state.sites[&SITE].name.clone()]);
+        reloaded.identity_keys.clear();
+        assert_eq!(reloaded.without_identity_keys(), [state.sites[&SITE].name.clone()]);
     }
 }

@@ -1,4 +1,5 @@
-//! The rules of the meta group: pure, deterministic and without I/O. Invariant: a refused command changes nothing.
+//! The rules of the meta group: pure, deterministic and without I/O.
+//! Invariant: a refused command changes nothing.
 
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
@@ -20,19 +21,19 @@ use proto::peer::MetaReply;
 use proto::version::Versions;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most nodes of one cluster.
+/// Maximum number of nodes per cluster.
 const NODES_MAX: usize = 64;
-/// Most join tokens that are stored, used or not.
+/// Maximum number of stored join tokens, used or not.
 const TOKENS_MAX: usize = 1_000;
-/// Most sites of one cluster.
+/// Maximum number of sites per cluster.
 const SITES_MAX: usize = 10_000;
 /// Longest name of a site or agent, in bytes.
 const NAME_BYTES_MAX: usize = 64;
 /// The site that a new cluster starts with.
 const FIRST_SITE: &str = "demo";
 
-/// Row kinds (first bytes of their keys) that contain unencrypted secrets. Backups leave them out: a restored cluster creates its own, so that a copy of a
-/// cluster cannot act as the original.
+/// Row kinds (the first bytes of their keys) that contain unencrypted secrets. Backups omit them, and a restored
+/// cluster creates its own, so that a copy of a cluster cannot impersonate the original.
 pub const SECRET_KINDS: &[u8] = b"KXIshU";
 
 /// The whole state of the meta group. It is small enough to stay in memory.
@@ -89,8 +90,8 @@ pub(super) fn refused(reason: &str) -> MetaReply {
     MetaReply::Refused { reason: reason.to_string() }
 }
 
-/// Whether a site, an agent or a token may have this name: letters, digits and -_.@ only. A name of dots alone is refused: in a URL path it means
-/// the parent directory.
+/// Whether a site, an agent or a token may have this name: letters, digits and -_.@ only. A name of dots alone is
+/// refused: in a URL path it means the parent directory.
 pub fn is_valid_name(name: &str) -> bool {
     !name.chars().all(|c| c == '.')
         && name.len() <= NAME_BYTES_MAX
@@ -201,13 +202,13 @@ impl MetaState {
     }
 
     fn create_token(&mut self, now_ms: u64, token: TokenHash, expires_ms: u64) -> MetaReply {
-        let gone: Vec<TokenHash> = self
+        let expired: Vec<TokenHash> = self
             .tokens
             .iter()
             .filter(|(_, row)| row.spent.is_none() && row.expires_ms <= now_ms)
             .map(|(hash, _)| *hash)
             .collect();
-        for hash in gone {
+        for hash in expired {
             self.tokens.remove(&hash);
             self.dirty.insert(token_key(&hash));
         }
@@ -367,7 +368,7 @@ impl MetaState {
             return refused("replicas of the meta group cannot be moved, because every node has one");
         }
         match self.live(shard).find(|(_, row)| row.node == to).map(|(id, _)| id) {
-            Some(there) if leaving => return MetaReply::Replica { replica: there },
+            Some(existing) if leaving => return MetaReply::Replica { replica: existing },
             Some(_) => return refused("that node already has a replica of this shard"),
             None if leaving => return refused("this replica is already being moved"),
             None => {}

@@ -30,19 +30,19 @@ fn a_fresh_cluster_has_one_replica_per_group_and_the_demo_site() {
 }
 
 #[test]
-fn people_find_a_site_in_any_letter_case_and_the_log_keeps_its_outcomes() {
+fn site_lookup_ignores_case_but_log_commands_do_not() {
     let mut state = cluster();
     let site = |state: &MetaState, name: &str| state.site_by_name(name).map(|(site, _)| site);
     let demo = site(&state, "demo");
     assert_eq!((site(&state, "Demo"), site(&state, "demon")), (demo, None));
     let MetaReply::Site { site: other } = state.apply(1, MetaCommand::AddSite { name: "Demo".into() }) else {
-        panic!("an old log has added such a site");
+        panic!("an old log must be able to add this site");
     };
     assert_eq!((site(&state, "Demo"), site(&state, "demo")), (Some(other), demo));
 }
 
 #[test]
-fn a_join_token_serves_one_machine_until_it_expires() {
+fn join_token_admits_one_machine_until_it_expires() {
     let mut state = cluster();
     let join = |request| MetaCommand::Join { token: [7; 32], request, address: address() };
     assert!(matches!(state.apply(10, join(1)), MetaReply::Refused { .. }));
@@ -66,7 +66,7 @@ fn replica_ids_are_never_used_twice() {
 }
 
 #[test]
-fn the_state_survives_its_rows() {
+fn state_reloads_from_its_rows() {
     let mut state = cluster();
     state.apply(1, MetaCommand::CreateJoinToken { token: [7; 32], expires_ms: 100 });
     state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "li".into(), password: "p".into() });
@@ -85,9 +85,10 @@ fn a_node_row_of_version_1_is_an_active_node() {
     assert_eq!(state.nodes[&NodeId(2)], NodeRow::new(address()));
 }
 
-/// Found by the fuzz target `meta_state`: a cluster with four billion shards was planned shard by shard, and ids overflowed.
+/// Found by the fuzz target `meta_state`: a cluster with four billion shards was planned shard by shard, and IDs
+/// overflowed.
 #[test]
-fn numbers_that_no_cluster_gets_to_are_refused_and_never_counted_on() {
+fn out_of_range_numbers_are_refused() {
     let (admin_token, admin_password) = ([1; 32], String::new());
     let mut state = MetaState::default();
     let bootstrap =
@@ -115,7 +116,7 @@ fn numbers_that_no_cluster_gets_to_are_refused_and_never_counted_on() {
 
 /// Found by the fuzz target `meta_state`: an agent was added to a site although the cluster had no row.
 #[test]
-fn rows_without_the_clusters_own_are_refused_commands_and_no_panic() {
+fn commands_are_refused_without_a_cluster_row() {
     let mut state = cluster();
     state.nodes.insert(NodeId(2), NodeRow::new(address()));
     state.cluster = None;

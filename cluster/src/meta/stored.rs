@@ -1,4 +1,5 @@
-//! Converts the meta state to rows and back. Invariant: a row that this version does not know stops the replica.
+//! Converts the meta state to rows and back.
+//! Invariant: a row that this version does not know stops the replica.
 
 use super::rows::{ClusterRow, NUMBER_MAX, NodeRowV1, ReplicaRowV1, VersionsRow};
 use super::state::MetaState;
@@ -79,13 +80,13 @@ impl MetaState {
 
     /// Returns the whole state as rows.
     pub fn rows(&self) -> RowChanges {
-        let one = [vec![b'C'], vec![b'L'], vec![b'f'], vec![b'h']].into_iter();
+        let singletons = [vec![b'C'], vec![b'L'], vec![b'f'], vec![b'h']].into_iter();
         let nodes = self.nodes.keys().copied().map(node_key);
         let replicas = self.replicas.keys().copied().map(replica_key);
         let accounts = self.sites.keys().copied().map(site_key).chain(self.agents.keys().copied().map(agent_key));
-        let of_nodes = |kind, id: &NodeId| key(kind, &id.0.to_be_bytes());
-        let trust = self.trust.keys().map(|id| of_nodes(b'H', id));
-        let versions = self.versions.keys().map(|id| of_nodes(b'V', id));
+        let per_node = |kind, id: &NodeId| key(kind, &id.0.to_be_bytes());
+        let trust = self.trust.keys().map(|id| per_node(b'H', id));
+        let versions = self.versions.keys().map(|id| per_node(b'V', id));
         let authorities = self.authorities.keys().map(|number| key(b'K', &number.to_be_bytes()));
         let tokens = self.api_tokens.keys().map(|hash| key(b'P', hash));
         let settings = self.settings.keys().map(|name| key(b'G', name.as_bytes()));
@@ -93,11 +94,11 @@ impl MetaState {
         let webhooks = self.webhooks.keys().map(|id| key(b'W', &id.0.to_be_bytes()));
         let secrets = self.webhook_secrets.keys().map(|id| key(b'X', &id.0.to_be_bytes()));
         let api_keys = self.api_keys.keys().map(|hash| key(b'Y', hash));
-        let of_site = |kind, id: &SiteId| key(kind, &id.0.to_be_bytes());
-        let configs = self.site_configs.keys().map(|id| of_site(b'F', id));
-        let rules = self.site_rules.keys().map(|id| of_site(b'r', id));
-        let identity = self.identity_keys.keys().map(|id| of_site(b'I', id));
-        let emails = self.site_emails.keys().map(|id| of_site(b'm', id));
+        let per_site = |kind, id: &SiteId| key(kind, &id.0.to_be_bytes());
+        let configs = self.site_configs.keys().map(|id| per_site(b'F', id));
+        let rules = self.site_rules.keys().map(|id| per_site(b'r', id));
+        let identity = self.identity_keys.keys().map(|id| per_site(b'I', id));
+        let emails = self.site_emails.keys().map(|id| per_site(b'm', id));
         let erasures = self.erasures.keys().map(|id| key(b'e', &id.0.to_be_bytes()));
         let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
@@ -105,13 +106,13 @@ impl MetaState {
             self.connectors.keys().flat_map(|id| [b'c', b's', b'w'].map(|kind| key(kind, &connector_id(id))));
         let sign_ins = self.sign_ins.keys().flat_map(|id| [b'u', b'U'].map(|kind| key(kind, &sign_in_id(*id))));
         let chunks = self.module_chunks.keys().map(|id| key(b'M', &chunk_id(id)));
-        let revisions = self.revisions.keys().map(|id| of_site(b'v', id));
+        let revisions = self.revisions.keys().map(|id| per_site(b'v', id));
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
-        let tokens = tokens.chain(self.keyrings.keys().map(|id| of_site(b'q', id)));
-        let of_admin = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
+        let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(b'q', id)));
+        let admin_keys = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
-        let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(of_admin);
-        let keys = one.chain(nodes).chain(replicas).chain(self.tokens.keys().map(token_key)).chain(accounts);
+        let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
+        let keys = singletons.chain(nodes).chain(replicas).chain(self.tokens.keys().map(token_key)).chain(accounts);
         keys.filter_map(|key| Some((self.row(&key)?, key))).map(|(row, key)| (key, Some(row))).collect()
     }
 
@@ -127,8 +128,8 @@ impl MetaState {
             if value.first() == Some(&V1::TAG) { get::<V1>(value).map(Into::into) } else { get(value) }
         }
         let unknown = || Halt(format!("unknown meta row {key:?}"));
-        let is_counted = |number: &u32| *number <= NUMBER_MAX;
-        let number = |id: &[u8]| id.try_into().map(u32::from_be_bytes).ok().filter(is_counted).ok_or_else(unknown);
+        let is_in_range = |number: &u32| *number <= NUMBER_MAX;
+        let number = |id: &[u8]| id.try_into().map(u32::from_be_bytes).ok().filter(is_in_range).ok_or_else(unknown);
         let (kind, id) = key.split_first().ok_or_else(unknown)?;
         match kind {
             b'C' => self.cluster = Some(get::<ClusterRow>(value)?.checked()?),

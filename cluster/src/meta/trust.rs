@@ -1,4 +1,5 @@
-//! The rules for the cluster's certificate authorities: there are at most two, and the older one is removed once no node needs it.
+//! The rules for the cluster's certificate authorities: there are at most two, and the older one is removed once no
+//! node needs it.
 //! Invariant: the other members always trust a member's certificate.
 
 use super::rows::{AuthorityRow, TrustRow};
@@ -20,7 +21,8 @@ impl MetaState {
     /// The authority that signs new certificates.
     pub fn signing_authority(&self) -> Option<Authority> {
         let (newest, row) = self.newest_authority()?;
-        // The newest authority signs only once every member trusts it, because a joining machine must be accepted at once.
+        // The newest authority signs only once every member trusts it, because a joining machine must be accepted at
+        // once.
         let row = if self.is_trusted_by_all(newest) { row } else { self.authorities.values().next()? };
         Some(row.authority())
     }
@@ -90,13 +92,13 @@ mod tests {
     }
 
     #[test]
-    fn an_authority_goes_once_every_member_shows_a_certificate_of_the_newest() {
+    fn old_authority_is_dropped_once_all_members_use_the_new_one() {
         let mut state = cluster();
         state.apply(1, MetaCommand::CreateJoinToken { token: [7; 32], expires_ms: 100 });
         state.apply(2, MetaCommand::Join { token: [7; 32], request: 1, address: address() });
         assert_eq!(add(&mut state, 7), MetaReply::Done);
         assert_eq!(add(&mut state, 8), MetaReply::Done);
-        assert_eq!(add(&mut state, 8), MetaReply::Done, "a repeat");
+        assert_eq!(add(&mut state, 8), MetaReply::Done, "a retry");
         assert!(matches!(add(&mut state, 9), MetaReply::Refused { .. }));
         state.set_trust(NodeId(1), 2, 2);
         assert!(!state.is_trusted_by_all(2));
@@ -108,6 +110,6 @@ mod tests {
         assert_eq!(state.drop_authorities(), MetaReply::Done);
         assert_eq!(state.authorities.keys().collect::<Vec<_>>(), [&2]);
         assert_eq!(add(&mut state, 7), MetaReply::Done);
-        assert_eq!(state.newest_authority().map(|(number, _)| number), Some(3), "a number is never used again");
+        assert_eq!(state.newest_authority().map(|(number, _)| number), Some(3), "numbers are never reused");
     }
 }

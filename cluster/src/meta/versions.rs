@@ -1,5 +1,5 @@
-//! The rules by which a new version comes into force.
-//! Invariant: every member speaks the version in force, and it never decreases.
+//! The rules for activating a new format version.
+//! Invariant: every member supports the active version, and it never decreases.
 
 use super::state::{MetaState, refused};
 use proto::ids::NodeId;
@@ -7,28 +7,28 @@ use proto::peer::MetaReply;
 use proto::version::Versions;
 
 impl MetaState {
-    /// The version in force in the cluster; 0 while there is no cluster.
+    /// The cluster's active version, or 0 while there is no cluster.
     pub fn version(&self) -> u16 {
         self.cluster.as_ref().map_or(0, |row| row.version)
     }
 
-    /// The next version, if every member speaks it.
+    /// The next version, if every member supports it.
     pub fn next_version(&self) -> Option<u16> {
         let next = self.version() + 1;
         (self.cluster.is_some() && self.is_supported_by_all(next)).then_some(next)
     }
 
-    /// Members that do not speak the next version, or have not reported what they speak.
+    /// Members that do not support the next version, or have not reported their versions.
     pub fn behind(&self) -> Vec<NodeId> {
         let next = self.version() + 1;
-        self.members().map(|(node, _)| node).filter(|node| !self.speaks(*node, next)).collect()
+        self.members().map(|(node, _)| node).filter(|node| !self.node_supports(*node, next)).collect()
     }
 
     fn is_supported_by_all(&self, version: u16) -> bool {
-        self.members().all(|(node, _)| self.speaks(node, version))
+        self.members().all(|(node, _)| self.node_supports(node, version))
     }
 
-    fn speaks(&self, node: NodeId, version: u16) -> bool {
+    fn node_supports(&self, node: NodeId, version: u16) -> bool {
         self.versions.get(&node).is_some_and(|versions| versions.speaks(version))
     }
 
@@ -74,14 +74,14 @@ mod tests {
         let both = Versions { min: 1, max: 2 };
         assert_eq!(state.set_versions(NodeId(1), both), MetaReply::Done);
         assert_eq!((state.next_version(), state.behind()), (None, vec![NodeId(2)]));
-        assert!(matches!(state.finalize(2), MetaReply::Refused { .. }), "a node has not said what it speaks");
+        assert!(matches!(state.finalize(2), MetaReply::Refused { .. }), "a node has not reported its versions");
         state.set_versions(NodeId(2), Versions { min: 1, max: 1 });
         assert!(matches!(state.finalize(2), MetaReply::Refused { .. }));
         state.set_versions(NodeId(2), both);
         assert!(matches!(state.finalize(3), MetaReply::Refused { .. }), "one at a time");
         assert_eq!(state.next_version(), Some(2));
         assert_eq!(state.finalize(2), MetaReply::Done);
-        assert_eq!(state.finalize(2), MetaReply::Done, "a repeat");
+        assert_eq!(state.finalize(2), MetaReply::Done, "a retry");
         assert!(matches!(state.finalize(1), MetaReply::Refused { .. }));
         assert!(matches!(state.set_versions(NodeId(9), both), MetaReply::Refused { .. }));
     }

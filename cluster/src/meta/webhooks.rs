@@ -1,4 +1,4 @@
-//! The rules for webhooks and the secrets that sign their deliveries. The shards know how far deliveries have got.
+//! The rules for webhooks and the secrets that sign their deliveries. The shards track the delivery progress.
 //! Invariant: a webhook's number is never reused.
 
 use super::rows::{WebhookRow, WebhookSecretRow};
@@ -8,13 +8,13 @@ use proto::log::command::SecretBytes;
 use proto::model::webhook::WebhookRules;
 use proto::peer::MetaReply;
 
-/// Most webhooks of one site.
+/// Maximum number of webhooks per site.
 const PER_SITE_MAX: usize = 16;
-/// Most webhooks of one cluster.
+/// Maximum number of webhooks per cluster.
 const WEBHOOKS_MAX: usize = 1_000;
 /// Longest URL, in bytes.
 const URL_BYTES_MAX: usize = 2_048;
-/// Most event kinds that one webhook can select.
+/// Maximum number of event kinds that one webhook can select.
 const KINDS_MAX: usize = 32;
 /// Longest name of an event kind, in bytes.
 const KIND_BYTES_MAX: usize = 32;
@@ -53,15 +53,15 @@ impl MetaState {
         if let Some(webhook) = self.webhook_by_name(site, &name).map(|(id, _)| id) {
             self.webhooks.insert(webhook, WebhookRow { site, name, rules });
             self.changed(b'W', &webhook.0.to_be_bytes());
-            // When the creation of a webhook is repeated because its answer was lost, the secret is the stored one.
+            // If the creation is retried because its reply was lost, the secret equals the stored one.
             let is_new = self.webhook_secrets.get(&webhook).is_some_and(|row| row.secret == secret);
             return MetaReply::Webhook { webhook, is_new };
         }
         if !is_valid_name(&name) || secret.0.is_empty() || secret.0.len() > SECRET_BYTES_MAX {
             return refused("the webhook name must be 1 to 64 letters, digits or -_.@");
         }
-        let of_site = self.webhooks.values().filter(|row| row.site == site).count();
-        if of_site >= PER_SITE_MAX || self.webhooks.len() >= WEBHOOKS_MAX {
+        let site_webhooks = self.webhooks.values().filter(|row| row.site == site).count();
+        if site_webhooks >= PER_SITE_MAX || self.webhooks.len() >= WEBHOOKS_MAX {
             return refused("the webhook limit has been reached: remove unused webhooks");
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
@@ -121,12 +121,12 @@ mod tests {
     }
 
     #[test]
-    fn a_webhook_keeps_its_number_and_secret_when_it_is_changed_and_gives_up_both_when_it_goes() {
+    fn webhook_keeps_its_id_and_secret_until_it_is_removed() {
         let mut state = cluster();
         let first = WebhookId(1);
-        let made = MetaReply::Webhook { webhook: first, is_new: true };
+        let created = MetaReply::Webhook { webhook: first, is_new: true };
         for _ in 0..2 {
-            assert_eq!(put(&mut state, "crm", rules("https://a.example"), 1), made, "also when it is repeated");
+            assert_eq!(put(&mut state, "crm", rules("https://a.example"), 1), created, "a retry gets the same reply");
         }
         let changed = MetaReply::Webhook { webhook: first, is_new: false };
         assert_eq!(put(&mut state, "crm", rules("https://b.example"), 2), changed);
@@ -139,11 +139,11 @@ mod tests {
             let row = &state.webhook_secrets[&first];
             assert_eq!((&row.secret, row.before.as_ref()), (&secret(3), Some(&(secret(1), 9))));
         }
-        let mut again = MetaState::default();
+        let mut reloaded = MetaState::default();
         for (key, row) in state.rows() {
-            again.load(&key, &row.unwrap()).unwrap();
+            reloaded.load(&key, &row.unwrap()).unwrap();
         }
-        assert_eq!((&again.webhooks, &again.webhook_secrets), (&state.webhooks, &state.webhook_secrets));
+        assert_eq!((&reloaded.webhooks, &reloaded.webhook_secrets), (&state.webhooks, &state.webhook_secrets));
         state.apply(3, MetaCommand::RemoveWebhook { webhook: first });
         assert!(state.webhooks.is_empty() && state.webhook_secrets.is_empty());
         let second = MetaReply::Webhook { webhook: WebhookId(2), is_new: true };
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn webhooks_are_bounded_in_every_way() {
+    fn webhook_limits_are_enforced() {
         let mut state = cluster();
         let good = || rules("https://a.example");
         let kinds = |kinds: &[&str]| kinds.iter().map(|kind| (*kind).to_owned()).collect::<Vec<_>>();

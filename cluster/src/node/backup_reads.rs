@@ -1,4 +1,5 @@
-//! Lets backups read the rows of a group as they were at one moment (a cut). The group's leader keeps the cut open and sends it in chunks.
+//! Lets backups read a point-in-time snapshot of a group's rows, called a cut. The group's leader keeps the cut open
+//! and sends it in chunks.
 //! Invariant: a cut contains everything that was acknowledged before it was requested.
 
 use super::{ClusterNode, Running};
@@ -15,17 +16,17 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use storage::StateSnapshot;
 
-/// Most cuts that a node keeps open. Each one keeps deleted rows on its disk.
+/// Maximum number of open cuts per node. Each one keeps deleted rows on the disk.
 const CUTS_MAX: usize = 8;
 /// A cut that was not read for this long is closed: its backup has probably stopped.
-const UNUSED_MAX: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Size of a chunk in bytes. A single larger row makes a larger chunk.
 const CHUNK_BYTES: usize = 512 << 10;
-/// Time limit of one call for a cut or a chunk.
+/// Timeout for one call for a cut or a chunk.
 const CALL_WITHIN: Duration = Duration::from_secs(20);
 /// Pause before a call is repeated.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// Longest time to look for the group's leader.
+/// Timeout for finding the group's leader.
 const LEADER_WITHIN: Duration = Duration::from_secs(30);
 
 /// The open cuts of a node.
@@ -36,12 +37,12 @@ pub(crate) struct Cuts {
 
 #[derive(Default)]
 struct Open {
-    given: u64,
-    cuts: BTreeMap<u64, Held>,
+    last_id: u64,
+    cuts: BTreeMap<u64, CutEntry>,
 }
 
-struct Held {
-    used: Instant,
+struct CutEntry {
+    used_at: Instant,
     /// `None` while a chunk is being read.
     cut: Option<Cut>,
 }
@@ -55,36 +56,36 @@ struct Cut {
 }
 
 impl Cuts {
-    /// Closes cuts that no backup has read for `UNUSED_MAX`.
+    /// Closes cuts that no backup has read for `IDLE_TIMEOUT`.
     pub(crate) fn drop_unused(&self) {
-        self.open.lock().cuts.retain(|_, held| held.used.elapsed() < UNUSED_MAX);
+        self.open.lock().cuts.retain(|_, entry| entry.used_at.elapsed() < IDLE_TIMEOUT);
     }
 
-    /// Stores a cut and returns its id; `None` when too many are open.
-    fn hold(&self, rows: StateSnapshot, incarnation: u64) -> Option<u64> {
+    /// Stores a cut and returns its ID; `None` when too many are open.
+    fn insert(&self, rows: StateSnapshot, incarnation: u64) -> Option<u64> {
         let mut open = self.open.lock();
         if open.cuts.len() >= CUTS_MAX {
             return None;
         }
-        open.given += 1;
-        // The id contains the incarnation, so that ids from before a restart never match a new cut.
-        let id = incarnation << 32 | open.given;
+        open.last_id += 1;
+        // The ID contains the incarnation, so that IDs from before a restart never match a new cut.
+        let id = incarnation << 32 | open.last_id;
         let cut = Some(Cut { rows, next: 0, last: None });
-        open.cuts.insert(id, Held { used: Instant::now(), cut });
+        open.cuts.insert(id, CutEntry { used_at: Instant::now(), cut });
         Some(id)
     }
 
     fn take(&self, id: u64) -> Result<Cut, CutReply> {
         let failed = |reason: &str| CutReply::Failed { reason: reason.into() };
         let mut open = self.open.lock();
-        let held = open.cuts.get_mut(&id).ok_or_else(|| failed("the backup snapshot was closed or has expired"))?;
-        held.used = Instant::now();
-        held.cut.take().ok_or_else(|| failed("the backup snapshot is already being read"))
+        let entry = open.cuts.get_mut(&id).ok_or_else(|| failed("the backup snapshot was closed or has expired"))?;
+        entry.used_at = Instant::now();
+        entry.cut.take().ok_or_else(|| failed("the backup snapshot is already being read"))
     }
 
     fn put_back(&self, id: u64, cut: Cut) {
-        if let Some(held) = self.open.lock().cuts.get_mut(&id) {
-            *held = Held { used: Instant::now(), cut: Some(cut) };
+        if let Some(entry) = self.open.lock().cuts.get_mut(&id) {
+            *entry = CutEntry { used_at: Instant::now(), cut: Some(cut) };
         }
     }
 }
@@ -100,7 +101,7 @@ pub struct OpenCut {
     next: u32,
 }
 
-/// Why a cut cannot be opened or read. Start again with this group.
+/// Why a cut cannot be opened or read. Restart the backup of this group.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{shard}: {reason}")]
 pub struct CutError {
@@ -159,7 +160,7 @@ impl ClusterNode {
         Err(CutError { shard: cut.shard, reason: last })
     }
 
-    /// Closes a cut. If the call is lost, the cut is closed after `UNUSED_MAX`.
+    /// Closes a cut. If the call is lost, the cut is closed after `IDLE_TIMEOUT`.
     pub async fn close_cut(&self, cut: OpenCut) {
         let _ = self.call_cut(cut.node, cut.shard, CutCall::Close { cut: cut.id }).await;
     }
@@ -177,7 +178,7 @@ impl ClusterNode {
     /// Answers a call from a backup, which runs on this or another node.
     pub(crate) async fn serve_cut(&self, call: CutCall) -> CutReply {
         match call {
-            CutCall::Open { shard } => self.cut_now(shard).await,
+            CutCall::Open { shard } => self.open_local_cut(shard).await,
             CutCall::Next { cut, number } => self.read_cut(cut, number).await,
             CutCall::Close { cut } => {
                 self.cuts.open.lock().cuts.remove(&cut);
@@ -186,25 +187,28 @@ impl ClusterNode {
         }
     }
 
-    async fn cut_now(&self, shard: ShardId) -> CutReply {
+    async fn open_local_cut(&self, shard: ShardId) -> CutReply {
         let Some(Running { group, .. }) = self.running_of(shard) else { return CutReply::NotLeader { hint: None } };
         self.cuts.drop_unused();
         if self.cuts.open.lock().cuts.len() >= CUTS_MAX {
             return self.too_many_cuts();
         }
         let leadership = group.leadership();
-        // The barrier asks a quorum. After it, everything that was acknowledged before this call is applied here.
+        // The barrier confirms leadership with a quorum. After it, everything that was acknowledged before this call is
+        // applied here.
         if !leadership.serving || group.read_barrier().await.is_err() {
             return CutReply::NotLeader { hint: leadership.leader.map(|(_, node)| node) };
         }
-        let cut = crate::blocking(move || checkpointed(&group)).await;
+        let cut = crate::blocking(move || checkpoint_and_snapshot(&group)).await;
         let (rows, applied) = match cut.map_err(|error| error.to_string()).flatten() {
             Ok(cut) => cut,
             Err(reason) => return CutReply::Failed { reason },
         };
         let incarnation = self.identity.lock().incarnation;
         // Others may have been opened in the meantime.
-        self.cuts.hold(rows, incarnation).map_or_else(|| self.too_many_cuts(), |cut| CutReply::Opened { cut, applied })
+        self.cuts
+            .insert(rows, incarnation)
+            .map_or_else(|| self.too_many_cuts(), |cut| CutReply::Opened { cut, applied })
     }
 
     fn too_many_cuts(&self) -> CutReply {
@@ -216,8 +220,8 @@ impl ClusterNode {
             Ok(cut) => cut,
             Err(failed) => return failed,
         };
-        let again = cut.next.checked_sub(1) == Some(number);
-        if let Some(last) = cut.last.clone().filter(|_| again) {
+        let is_retry = cut.next.checked_sub(1) == Some(number);
+        if let Some(last) = cut.last.clone().filter(|_| is_retry) {
             self.cuts.put_back(id, cut);
             return CutReply::Chunk { rows: last.to_vec() };
         }
@@ -247,7 +251,7 @@ impl ClusterNode {
 }
 
 /// Writes a checkpoint and takes a snapshot of the rows. Waits for the disk.
-fn checkpointed(group: &Arc<Group>) -> Result<(StateSnapshot, AppliedRow), String> {
+fn checkpoint_and_snapshot(group: &Arc<Group>) -> Result<(StateSnapshot, AppliedRow), String> {
     group.core.checkpoint().map_err(|error| error.to_string())?;
     let rows = group.core.table.snapshot().map_err(|error| error.to_string())?;
     let header = rows.header().ok_or("no log entry has been applied yet")?;

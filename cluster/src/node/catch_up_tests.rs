@@ -39,7 +39,7 @@ async fn a_restarted_node_needs_no_snapshot_even_from_a_new_leader() {
     let snapshots = cluster.group(3).unwrap().core.table.generation();
     cluster.stop(3).await;
     cluster.write(400).await;
-    // Node 3 can only catch up from the log of the node that followed meanwhile.
+    // Node 3 can only catch up from the log of the node that was a follower in the meantime.
     let (leader, _) = until("the shard has a leader", || cluster.leader(SHARD)).await;
     cluster.stop(leader).await;
     cluster.run(3).await.unwrap();
@@ -48,7 +48,7 @@ async fn a_restarted_node_needs_no_snapshot_even_from_a_new_leader() {
 
     cluster.run(leader).await.unwrap();
     let is_purged =
-        |cluster: &TestCluster| (1..=3).all(|number| cluster.group(number).is_some_and(|of| purged(&of) > 400));
+        |cluster: &TestCluster| (1..=3).all(|number| cluster.group(number).is_some_and(|group| purged(&group) > 400));
     cluster.write_until("the logs are purged again", is_purged).await;
 }
 
@@ -73,7 +73,8 @@ async fn a_copy_waits_until_the_disk_has_room() {
     cluster.write(100).await;
     move_to_new_node(&mut cluster, 1_000).await;
     let has_no_room = |why: String| why.contains("no room");
-    until("the leader knows why", || copy_to(&cluster, 4)?.blocked.is_some_and(has_no_room).then_some(())).await;
+    until("the leader reports the reason", || copy_to(&cluster, 4)?.blocked.is_some_and(has_no_room).then_some(()))
+        .await;
     assert_eq!(cluster.group(4).unwrap().core.table.bytes(), 0);
     cluster.node(4).set_disk(Disk { bytes: 1 << 40, free_bytes: 1 << 30, reserved_bytes: 0 });
     until("node 4 catches up", || is_current(&cluster, 4).then_some(())).await;
@@ -107,14 +108,14 @@ async fn a_node_that_lost_its_database_is_not_ready_during_the_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_starts_cut_off_has_not_caught_up() {
+async fn node_that_starts_isolated_has_not_caught_up() {
     let mut cluster = TestCluster::start(3).await;
     for number in 1..=3 {
         cluster.stop(number).await;
     }
     cluster.run(3).await.unwrap();
     let is_silent = || (cluster.group(3)?.core.catch_up.silent_for() > LAG_MAX + Duration::from_secs(1)).then_some(());
-    until("node 3 has heard no leader for a while", is_silent).await;
+    until("node 3 has had no leader for a while", is_silent).await;
     assert!(!cluster.node(3).has_caught_up());
     cluster.run(1).await.unwrap();
     until("node 3 is ready", || cluster.node(3).has_caught_up().then_some(())).await;
@@ -148,7 +149,7 @@ async fn a_node_without_reports_is_not_chosen_over_the_preferred_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_snapshot_for_a_replica_that_has_not_started_is_refused_at_once() {
+async fn snapshot_for_an_unstarted_replica_is_refused_immediately() {
     let cluster = TestCluster::start(3).await;
     let peer = cluster.node(1).transport.peer(NodeId(2)).unwrap();
     let call = peer.start_call(Lane::Snapshot, MessageKind::Snapshot, SHARD.0, |out| out.extend(999_u32.to_le_bytes()));

@@ -1,4 +1,5 @@
-//! Renews this node's certificate in three steps: trust the newest authority, get a certificate from it, then remove the old authority.
+//! Renews this node's certificate in three steps: trust the newest authority, get a certificate from it, then remove
+//! the old authority.
 //! Invariant: a node uses a certificate only once every member trusts its authority.
 
 use super::{ClusterNode, StartError, on_disk};
@@ -31,14 +32,14 @@ impl ClusterNode {
 
     /// The number of the authority that signed each node's certificate; `None` when the node has not reported it yet.
     pub fn certificates(&self) -> Vec<(NodeId, Option<u32>)> {
-        let shown = |state: &MetaState| {
-            let shown = |node| state.trust.get(&node).map(|row| row.certified);
-            state.members().map(|(node, _)| (node, shown(node))).collect::<Vec<_>>()
+        let certified_by = |state: &MetaState| {
+            let certified_by = |node| state.trust.get(&node).map(|row| row.certified);
+            state.members().map(|(node, _)| (node, certified_by(node))).collect::<Vec<_>>()
         };
-        self.with_meta(shown).unwrap_or_default()
+        self.with_meta(certified_by).unwrap_or_default()
     }
 
-    /// Runs one round: does the next step that is due.
+    /// Runs one round of the renewal, which performs the next step that is due.
     pub(super) async fn reconcile_certificates(&self, leads_meta: bool) {
         self.submit_authority().await;
         if let Err(error) = self.follow_authorities().await {
@@ -55,11 +56,11 @@ impl ClusterNode {
         }
     }
 
-    /// Reports to the meta group which authorities this node trusts and which one signed its certificate. Only what is on this node's disk counts: the meta
-    /// group may already have a newer authority.
+    /// Reports to the meta group which authorities this node trusts and which one signed its certificate. Only what is
+    /// on this node's disk counts: the meta group may already have a newer authority.
     async fn report_trust(&self) {
         let node = self.me;
-        let news = self.with_meta(|state| {
+        let command_due = self.with_meta(|state| {
             state.newest_authority()?;
             let number = |certificate: &Vec<u8>| {
                 let same = state.authorities.iter().find(|(_, row)| row.certificate == *certificate);
@@ -68,12 +69,12 @@ impl ClusterNode {
             let credentials = self.credentials.lock();
             let trusts = credentials.trusted.iter().map(number).max().unwrap_or(0);
             let certified = number(&credentials.issuer);
-            let told = state.trust.get(&node).map(|row| (row.trusts, row.certified));
-            (told != Some((trusts, certified))).then_some(MetaCommand::SetNodeTrust { node, trusts, certified })
+            let reported = state.trust.get(&node).map(|row| (row.trusts, row.certified));
+            (reported != Some((trusts, certified))).then_some(MetaCommand::SetNodeTrust { node, trusts, certified })
         });
-        let Some(command) = news.flatten() else { return };
+        let Some(command) = command_due.flatten() else { return };
         if matches!(self.submit_to_meta(command).await, MetaReply::Refused { .. }) {
-            // This node was removed while it was down, and a peer that did not know it yet has linked to it.
+            // This node was removed while it was down, and a peer that did not know that yet has connected to it.
             self.ask_membership().await;
         }
     }
@@ -95,14 +96,15 @@ impl ClusterNode {
             }
             Some(true) => {
                 let kept = Credentials { authority: None, ..self.credentials.lock().clone() };
-                if let Err(error) = self.keep_credentials(kept).await {
+                if let Err(error) = self.save_credentials(kept).await {
                     tracing::error!(%error, "failed to save the certificate");
                 }
             }
         }
     }
 
-    /// Trusts all authorities of the meta group. Gets a certificate of the newest one once every member trusts it.
+    /// Trusts all authorities of the meta group, and gets a certificate from the newest one once every member trusts
+    /// it.
     async fn follow_authorities(&self) -> Result<(), StartError> {
         let known = self.credentials.lock().clone();
         let due = self.with_meta(|state| {
@@ -111,7 +113,7 @@ impl ClusterNode {
             Some((state.trusted(), is_due.then(|| row.authority())))
         });
         let Some((trusted, signing)) = due.flatten() else { return Ok(()) };
-        let fresh = match signing {
+        let updated = match signing {
             Some(signing) => {
                 tracing::info!(authority = ?signing, "renewing this node's certificate");
                 let authority = known.authority.clone();
@@ -119,18 +121,18 @@ impl ClusterNode {
             }
             None => Credentials { trusted, ..known.clone() },
         };
-        if fresh == known {
+        if updated == known {
             return Ok(());
         }
-        self.keep_credentials(fresh).await
+        self.save_credentials(updated).await
     }
 
     /// Writes the credentials to the disk, then uses them.
-    async fn keep_credentials(&self, fresh: Credentials) -> Result<(), StartError> {
-        let (dir, saved) = (self.data_dir.clone(), fresh.clone());
+    async fn save_credentials(&self, updated: Credentials) -> Result<(), StartError> {
+        let (dir, saved) = (self.data_dir.clone(), updated.clone());
         on_disk(move || saved.save(&dir)).await?;
-        self.tls.replace(&fresh)?;
-        *self.credentials.lock() = fresh;
+        self.tls.replace(&updated)?;
+        *self.credentials.lock() = updated;
         Ok(())
     }
 }

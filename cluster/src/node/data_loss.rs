@@ -1,6 +1,6 @@
-//! Refuses a data directory that has lost the parts by which a node knows what it once stored.
-//! Invariant: `identity` names a meta replica only after that replica has a watermark, and it is written before any replica exists.
-//! So each of the two reveals the loss of the other, in directories of every release.
+//! Refuses a data directory that has lost the files that record what the node once stored.
+//! Invariant: `identity` names a meta replica only after that replica has a watermark, and it is written before any
+//! replica exists. Each of the two therefore reveals the loss of the other, in directories of every release.
 
 use super::{Identity, StartError};
 use crate::atomic_file::{self, FileError};
@@ -13,7 +13,7 @@ use storage::{Engine, Family, Watermarks};
 /// This file exists while a first start writes the files that come before `identity`.
 const CREATING: &str = "creating";
 
-/// Without its marks, a node cannot tell a lost replica from a new one, and would vote with an empty log.
+/// Without its watermarks, a node cannot distinguish a lost replica from a new one, and would vote with an empty log.
 pub(super) fn check_watermarks(identity: Option<&Identity>, watermarks: &Watermarks) -> Result<(), StartError> {
     match identity.and_then(|identity| identity.meta_replica) {
         Some(replica) if !watermarks.contains(replica) && !Mutant::StartsWithoutWatermarks.is_on() => {
@@ -23,7 +23,8 @@ pub(super) fn check_watermarks(identity: Option<&Identity>, watermarks: &Waterma
     }
 }
 
-/// Checks that a directory without an identity was never a node's. Otherwise this start would create a second cluster, or join under the old ID.
+/// Checks that a directory without an identity was never a node's. Otherwise this start would create a second cluster,
+/// or join under the old ID.
 pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Watermarks) -> Result<(), StartError> {
     let mut has_rows = false;
     engine.scan(Family::Meta, &[], &[u8::MAX], &mut |_, _| {
@@ -59,7 +60,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_single_node_never_starts_without_its_data_whichever_parts_are_missing() {
-        // Without any of its parts, a directory is a new one.
+        // A directory that lacks all parts is simply a new one.
         for subset in 1..(1 << PARTS.len()) - 1 {
             let missing: Vec<&str> =
                 (0..PARTS.len()).filter(|bit| subset >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();

@@ -1,5 +1,5 @@
 //! Starts and stops replicas on this node, and writes their checkpoints. The reconciler decides which replicas run.
-//! Invariant: a replica that lost its log never starts again under its id.
+//! Invariant: a replica that lost its log never starts again under its ID.
 
 use super::{ClusterNode, Running, StartError};
 use crate::meta::MetaMachine;
@@ -15,10 +15,11 @@ use std::sync::Arc;
 use std::time::Instant;
 use storage::{LogOptions, Opened, RaftLog, StateTable, StorageError};
 
-/// With this many changed bytes, a shard does not wait for the next regular checkpoint. Apply waits while rows are collected, and the log while they
-/// are written, so small checkpoints keep those waits short.
+/// With this many changed bytes, a shard does not wait for the next regular checkpoint. Apply blocks while rows are
+/// collected, and the log blocks while they are written, so small checkpoints keep those pauses short.
 const DIRTY_BYTES_MAX: usize = 1 << 20;
-/// The replicas take so many turns with their checkpoints. All at once would hold up messages for as long as they take together.
+/// Checkpoints are staggered over this many turns. Running them all at once would delay messages for their combined
+/// duration.
 const CHECKPOINT_TURNS: u32 = 8;
 
 impl ClusterNode {
@@ -39,7 +40,8 @@ impl ClusterNode {
         founder: bool,
     ) -> Result<(), StartError> {
         let known_lost = self.amnesiac.lock().iter().any(|(lost, _, _)| *lost == replica);
-        // A node that stops takes its replicas out of `running` before they have ended. The reconciler must not start them a second time.
+        // A stopping node removes its replicas from `running` before they have stopped. The reconciler must not start
+        // them again.
         if known_lost || self.running.read().contains_key(&replica) || self.stop.is_cancelled() {
             return Ok(());
         }
@@ -112,7 +114,8 @@ impl ClusterNode {
         Shard::start(group, machine, self.hooks.clone(), (router, version), self.round.clone(), &self.tasks)
     }
 
-    /// The replicas on this node that lost data they had confirmed, each with the reason. They wait until the meta group replaces them.
+    /// The replicas on this node that lost data they had confirmed, each with the reason. They wait until the meta
+    /// group replaces them.
     pub fn lost_replicas(&self) -> Vec<(ReplicaId, String)> {
         self.amnesiac.lock().iter().map(|(replica, _, reason)| (*replica, reason.clone())).collect()
     }
@@ -147,25 +150,25 @@ impl ClusterNode {
         }
     }
 
-    /// Tells the router whenever this replica learns of a leader.
+    /// Notifies the router whenever this replica learns of a leader.
     async fn follow_leader(self: Arc<Self>, group: Arc<Group>) {
         let mut leadership = group.watch_leadership();
-        let mut has_known = false;
+        let mut has_seen_leader = false;
         loop {
             let now = *leadership.borrow_and_update();
             if group.shard != META_SHARD {
                 let leader = now.leader.map(|(_, node)| (node, now.epoch));
-                // A replica that has just started knows no leader. What peers announced is still valid.
-                has_known |= leader.is_some();
+                // A replica that has just started knows no leader, so the announcements of peers remain valid.
+                has_seen_leader |= leader.is_some();
                 // If this replica itself leads, that counts only once it serves.
-                if has_known && leader.is_none_or(|(node, _)| node != self.me || now.serving) {
+                if has_seen_leader && leader.is_none_or(|(node, _)| node != self.me || now.serving) {
                     self.router.set_leader(group.shard, leader);
                 }
                 if now.serving {
                     self.announce_to_all(group.shard, now.epoch);
                 }
             }
-            let is_over = tokio::select! {
+            let has_stopped = tokio::select! {
                 changed = leadership.changed() => changed.is_err(),
                 () = self.stop.cancelled() => return,
             };
@@ -173,26 +176,28 @@ impl ClusterNode {
                 // The replica was removed: the shard's leader announces itself to this node.
                 return;
             }
-            if is_over {
+            if has_stopped {
                 return self.check_halt(&group);
             }
         }
     }
 
-    /// Stops the process when a replica has halted by itself, so that it is not mistaken for a working one. The service manager restarts the process.
+    /// Stops the process when a replica has halted by itself, so that it is not mistaken for a working one. The service
+    /// manager restarts the process.
     fn check_halt(&self, group: &Group) {
         if let Some(reason) = group.halted() {
-            self.end(&format!("replica {} of {} has halted: {reason}", group.replica, group.shard));
+            self.request_shutdown(&format!("replica {} of {} has halted: {reason}", group.replica, group.shard));
         }
     }
 
-    /// Stops the process when a replica cannot be started. Otherwise its group would have one replica less, and nobody would notice.
+    /// Stops the process when a replica cannot be started. Otherwise its group would silently run with one replica
+    /// fewer.
     pub(super) fn fail_replica_start(&self, replica: ReplicaId, shard: ShardId, error: &StartError) {
-        // A start that was under way when the node began to stop finds the log writer gone. That is no fault.
+        // A start that was in progress when the node began to stop finds the log writer stopped. That is not a failure.
         if self.stop.is_cancelled() {
             return;
         }
-        self.end(&format!(
+        self.request_shutdown(&format!(
             "replica {replica} of {shard} failed to start: {error}. If this persists after a restart, rejoin the node with an empty data directory"
         ));
     }
@@ -251,7 +256,8 @@ impl ClusterNode {
     }
 }
 
-/// Checks that state, vote and log fit together. An error says which part is lost; the replica is then treated as if it had lost its log.
+/// Checks that state, vote and log are consistent. An error names the lost part, and the replica is then treated as if
+/// it had lost its log.
 fn check_consistency(log: &RaftLog, core: &Core) -> Result<(), String> {
     let known = log.state();
     let purged = known.purged.map(|(index, _)| index);

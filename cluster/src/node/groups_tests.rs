@@ -13,7 +13,7 @@ use std::time::Duration;
 use storage::{Batch, Durability, Family};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_stops_starts_no_replica_again_and_ends_well() {
+async fn stopped_node_starts_no_replica_and_reports_no_failure() {
     let data = tempfile::tempdir().unwrap();
     let node = start_alone(data.path(), Compaction::default()).await;
     let replica = node.meta_group().unwrap().replica;
@@ -21,7 +21,7 @@ async fn a_node_that_stops_starts_no_replica_again_and_ends_well() {
     node.start_replica(replica, META_SHARD, false).await.unwrap();
     assert!(node.running().iter().all(|running| running.group.replica != replica));
     node.fail_replica_start(replica, META_SHARD, &StartError::Invalid("the log writer has stopped".into()));
-    assert_eq!(*node.watch_end().borrow(), None);
+    assert_eq!(*node.watch_shutdown().borrow(), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,6 +62,6 @@ async fn a_panic_in_any_task_of_raft_ends_the_node() {
         } else {
             raft.external_state_machine_request(|_| panic!("in the state machine")).await.unwrap();
         }
-        assert_eq!(until("the node ends", || node.watch_end().borrow().clone()).await, PANIC_TEXT);
+        assert_eq!(until("the node stops", || node.watch_shutdown().borrow().clone()).await, PANIC_TEXT);
     }
 }

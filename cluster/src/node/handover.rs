@@ -1,5 +1,6 @@
-//! Moves the leadership of groups to other nodes, when this node stops or an operator asks.
-//! Invariant: only a voter that is linked and has caught up gets the leadership. Otherwise it stays here, and after the stop the others elect a leader.
+//! Transfers the leadership of groups to other nodes, when this node stops or an operator requests it.
+//! Invariant: leadership moves only to a voter that is connected and has caught up. Otherwise it stays here, and the
+//! others elect a leader after this node stops.
 
 use super::ClusterNode;
 use crate::meta::NodeRow;
@@ -13,29 +14,29 @@ use std::time::Duration;
 /// A replica may take over the leadership if it is at most this many entries behind.
 const LAG_MAX: u64 = 50;
 /// If a replica does not lead after this time, the next one is tried.
-const TAKEN_WITHIN: Duration = Duration::from_millis(500);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 /// Pause before all replicas are tried again. On a busy shard each may be a few entries too far behind at one moment.
-const TRY_AGAIN_AFTER: Duration = Duration::from_millis(20);
+const RETRY_AFTER: Duration = Duration::from_millis(20);
 
 /// An operator's transfer that takes longer than this is reported as failed.
-const TRANSFERRED_WITHIN: Duration = Duration::from_secs(3);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why a leadership was not transferred.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
-    /// Ask the node that leads now.
+    /// Send the request to the current leader.
     #[error("this node does not lead the shard")]
     NotLeader,
     #[error("that node has no voting replica of this shard")]
     NoVoter,
     #[error("that replica is not connected or has not caught up")]
     Behind,
-    /// Check who leads, and try again.
+    /// Check which node leads, and try again.
     #[error("timed out waiting for that replica to become leader")]
     NotTaken,
 }
 
-/// What happened to the groups that a node led.
+/// The outcome of handing over the groups that a node led.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HandedOver {
     pub moved: usize,
@@ -44,21 +45,22 @@ pub struct HandedOver {
 }
 
 impl ClusterNode {
-    /// Transfers every group that this node leads to another voter, all at once, and waits at most `within` until they are led there. Routers repeat unanswered
-    /// calls at the new leaders.
-    /// `at_any_cost`: if no other voter remains, use one on a node that should not get leaders, e.g. a draining one.
-    pub async fn hand_over(&self, within: Duration, at_any_cost: bool) -> HandedOver {
+    /// Transfers every group that this node leads to another voter, concurrently, and waits at most `within` for the
+    /// transfers to complete. Routers resend unanswered calls to the new leaders.
+    /// With `allow_any_voter`, the last resort is a voter on a node that should not get leaders, such as a draining
+    /// one.
+    pub async fn hand_over(&self, within: Duration, allow_any_voter: bool) -> HandedOver {
         let led = self.running().into_iter().map(|running| running.group).filter(|group| group.leadership().serving);
         let moves = led.map(|group| async move {
             let until_moved = async {
-                while !self.hand_over_group(&group, at_any_cost).await {
+                while !self.hand_over_group(&group, allow_any_voter).await {
                     if group.leadership().leader.is_some_and(|(leader, _)| leader != u64::from(group.replica.0)) {
                         return true;
                     }
-                    if self.successors(&group, at_any_cost).is_empty() {
+                    if self.successors(&group, allow_any_voter).is_empty() {
                         return false;
                     }
-                    tokio::time::sleep(TRY_AGAIN_AFTER).await;
+                    tokio::time::sleep(RETRY_AFTER).await;
                 }
                 true
             };
@@ -70,43 +72,46 @@ impl ClusterNode {
     }
 
     /// Tries each voter that can lead.
-    pub(super) async fn hand_over_group(&self, group: &Arc<Group>, at_any_cost: bool) -> bool {
-        let mut successors = self.successors(group, at_any_cost);
+    pub(super) async fn hand_over_group(&self, group: &Arc<Group>, allow_any_voter: bool) -> bool {
+        let mut successors = self.successors(group, allow_any_voter);
         let best = self.best_leader(group, successors.clone()).await;
         successors.sort_by_key(|replica| Some(*replica) != best);
         for target in successors {
-            if self.can_lead(group, target) && transfer_to(group, target, TAKEN_WITHIN).await.is_ok() {
+            if self.can_lead(group, target) && transfer_to(group, target, TAKEOVER_TIMEOUT).await.is_ok() {
                 return true;
             }
         }
         false
     }
 
-    /// The first candidate whose search index is not being rebuilt, or else the first one.
+    /// Returns the first candidate whose search index is not being rebuilt, or else the first candidate. A remote
+    /// candidate that sends no report is skipped too, unless it is the first.
     pub(super) async fn best_leader(&self, group: &Group, candidates: Vec<u64>) -> Option<u64> {
         let (_, members) = group.members();
         for replica in candidates.iter().filter(|_| group.shard != META_SHARD) {
-            let is_rebuilding = match members.get(replica) {
+            let should_skip = match members.get(replica) {
                 Some(node) if *node != self.me => {
                     // An older build sends no report, and would return the shard to the first candidate.
                     let report = self.hooks.replica_report(*node, group.shard).await;
-                    report.map_or(*replica != candidates[0], |of| of.is_index_rebuilding)
+                    report.map_or(*replica != candidates[0], |report| report.is_index_rebuilding)
                 }
                 _ => self.is_index_rebuilding(group.shard),
             };
-            if !is_rebuilding {
+            if !should_skip {
                 return Some(*replica);
             }
         }
         candidates.first().copied()
     }
 
-    /// The other voters that this node hears, in the order in which they are tried. The first one differs by shard, to spread the leaders.
-    fn successors(&self, group: &Group, at_any_cost: bool) -> Vec<u64> {
+    /// The other reachable voters, in the order in which they are tried. The first one differs by shard, to spread the
+    /// leaders.
+    fn successors(&self, group: &Group, allow_any_voter: bool) -> Vec<u64> {
         let (voters, members) = group.members();
-        let is_heard = |replica: &u64| members.get(replica).is_some_and(|node| self.is_reachable(*node));
-        let others = voters.into_iter().filter(|replica| *replica != u64::from(group.replica.0) && is_heard(replica));
-        // Otherwise two draining nodes would hand their leaders to each other for ever.
+        let is_connected = |replica: &u64| members.get(replica).is_some_and(|node| self.is_reachable(*node));
+        let others =
+            voters.into_iter().filter(|replica| *replica != u64::from(group.replica.0) && is_connected(replica));
+        // Otherwise two draining nodes would pass their leaders back and forth forever.
         let may_lead = |replica: &u64| {
             let node = members.get(replica);
             self.with_meta(|state| node.and_then(|node| state.nodes.get(node)).is_some_and(NodeRow::is_placeable))
@@ -115,7 +120,7 @@ impl ClusterNode {
         let (mut successors, rest): (Vec<u64>, Vec<u64>) = others.partition(may_lead);
         let count = successors.len().max(1);
         successors.rotate_left(group.shard.0 as usize % count);
-        if at_any_cost {
+        if allow_any_voter {
             successors.extend(rest);
         }
         successors
@@ -138,10 +143,11 @@ impl ClusterNode {
         if !self.can_lead(&group, target) {
             return Err(TransferError::Behind);
         }
-        transfer_to(&group, target, TRANSFERRED_WITHIN).await
+        transfer_to(&group, target, TRANSFER_TIMEOUT).await
     }
 
-    /// Whether a replica can take over a group that this node leads. A transfer to a dead or slow replica would block the group.
+    /// Whether a replica can take over a group that this node leads. A transfer to a dead or slow replica would block
+    /// the group.
     pub(super) fn can_lead(&self, group: &Group, replica: u64) -> bool {
         let (voters, members) = group.members();
         let peer = members.get(&replica).and_then(|node| self.transport.peer(*node));

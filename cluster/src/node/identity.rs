@@ -1,6 +1,6 @@
-//! Stores who a data directory belongs to: the cluster, the node, and the addresses of the other nodes.
-//! Invariant: the file is synced before the node uses it. It is separate from the database, so that a node whose write-ahead log was lost is still the same
-//! node and never founds another cluster.
+//! Stores the identity of a data directory: its cluster, its node, and the addresses of the other nodes.
+//! Invariant: the file is synced before the node uses it. It is separate from the database, so that a node whose
+//! write-ahead log was lost is still the same node and never founds another cluster.
 
 use crate::atomic_file::{self, FileError};
 use bincode::{Decode, Encode};
@@ -11,7 +11,8 @@ use std::path::Path;
 
 const FILE: &str = "identity";
 
-/// What a removed node is told by its own data directory and by the others. Nodes recognise this text, so it must never change.
+/// The error that a removed node gets from its own data directory and from its peers. Nodes match on this text, so it
+/// must never change.
 pub const REMOVED_TEXT: &str = "this node was removed from the cluster; with an empty data directory it can join anew";
 /// The meta group's first replica, with which a cluster is founded.
 pub const FOUNDING_REPLICA: ReplicaId = ReplicaId(1);
@@ -66,7 +67,7 @@ pub struct Identity {
     pub meta_replica: Option<ReplicaId>,
     /// Whether this node founded the cluster.
     pub founder: bool,
-    /// How often this node was started.
+    /// How many times this node has started.
     pub incarnation: u64,
     /// The addresses of all other nodes, as last known.
     pub peers: Vec<(NodeId, NodeAddress)>,
@@ -78,15 +79,15 @@ proto::frozen!(Identity = 70);
 pub type IdentityError = FileError;
 
 impl Identity {
-    /// `None`: a new directory.
+    /// Returns `None` for a new directory.
     /// # Errors
     /// The file cannot be read, or is damaged.
     pub fn load(data_dir: &Path) -> Result<Option<Identity>, IdentityError> {
         atomic_file::load(data_dir, FILE)
     }
 
-    /// Whether this start founds the cluster, or completes a founding that a crash interrupted. A node that lost its first replica or knows other nodes must
-    /// not found a second cluster, which it would lead alone.
+    /// Whether this start founds the cluster, or completes a founding that a crash interrupted. A node that lost its
+    /// first replica or knows other nodes must not found a second cluster, which it would lead alone.
     pub fn is_founding(&self) -> bool {
         self.founder && self.peers.is_empty() && self.meta_replica.is_none_or(|replica| replica == FOUNDING_REPLICA)
     }
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn an_identity_comes_back_as_it_was_and_is_replaced_whole() {
+    fn identity_round_trips_and_is_replaced_atomically() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(Identity::load(dir.path()).unwrap(), None);
         identity().save(dir.path()).unwrap();
@@ -139,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_identity_is_an_error_and_never_a_new_directory() {
+    fn damaged_identity_is_an_error_and_not_a_new_directory() {
         let dir = tempfile::tempdir().unwrap();
         identity().save(dir.path()).unwrap();
         let path = dir.path().join(FILE);

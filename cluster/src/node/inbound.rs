@@ -90,7 +90,7 @@ impl NodeInbound {
     }
 
     fn node_call(node: &Arc<ClusterNode>, caller: &Caller, message: Message) {
-        answer(node, caller, &message, Lane::App, node.hooks.asked(message.body.clone()));
+        answer(node, caller, &message, Lane::App, node.hooks.handle_node_call(message.body.clone()));
     }
 }
 
@@ -105,7 +105,7 @@ fn answer(
     let (caller, group, call) = (caller.clone(), message.group, message.call);
     node.tasks.spawn(async move {
         let bytes = bytes.await;
-        // If the link has broken, the caller asks again or reports that this node does not answer.
+        // If the link has broken, the caller retries or reports that this node is not responding.
         caller.answer(lane, MessageKind::Answer, group, call, |out| out.extend_from_slice(&bytes));
     });
 }
@@ -122,8 +122,8 @@ impl Inbound for NodeInbound {
                 | MessageKind::PreVote
                 | MessageKind::Transfer
                 | MessageKind::Lost => self.raft_message(&node, caller, message),
-                MessageKind::ShardCall => node.router.asked(caller, message),
-                MessageKind::ShardReply => node.router.answered(peer.node, &message),
+                MessageKind::ShardCall => node.router.handle_call(caller, message),
+                MessageKind::ShardReply => node.router.handle_reply(peer.node, &message),
                 MessageKind::MetaCall => Self::meta_call(&node, caller, message),
                 MessageKind::Pushes => match codec::decode::<Pushes>(&message.body) {
                     Ok(pushes) => node.hooks.pushes(peer.node, pushes),
@@ -144,13 +144,13 @@ impl Inbound for NodeInbound {
     fn link(&self, peer: &Arc<Peer>, link: u64, up: bool) {
         let Some(node) = self.node.upgrade() else { return };
         if !up {
-            self.feeds.lock().retain(|(of, _), _| *of != link);
+            self.feeds.lock().retain(|(feed_link, _), _| *feed_link != link);
             node.leader_links_broke(peer.node);
         }
         node.router.peer_changed(peer.node, up);
         if up {
             for local in node.router.locals() {
-                // The other peers were told in the same way, even if calls may still find the shard not ready.
+                // The other peers got the same announcement, even if calls may still find the shard not ready.
                 let now = local.group.leadership();
                 if now.serving {
                     announce(peer, local.id, now.epoch);
@@ -175,7 +175,7 @@ impl Inbound for NodeInbound {
 
     fn outdated(&self, version: u16) {
         if let Some(node) = self.node.upgrade() {
-            node.end(&version_text(version));
+            node.request_shutdown(&version_text(version));
         }
     }
 
@@ -187,7 +187,7 @@ impl Inbound for NodeInbound {
 
     fn refusal(&self, id: NodeId) -> Option<&'static str> {
         let Some(node) = self.node.upgrade() else { return Some("this node is stopping") };
-        match node.wanted_of(id) {
+        match node.desired_state_of(id) {
             Some(NodeState::Removed) => Some(REMOVED_TEXT),
             Some(_) => None,
             None if node.identity.lock().peers.iter().any(|(peer, _)| *peer == id) => None,
@@ -196,14 +196,15 @@ impl Inbound for NodeInbound {
     }
 }
 
-/// Tells a peer that this node leads a shard. Peers without a replica of the shard would not know otherwise.
+/// Announces to a peer that this node leads a shard. Peers without a replica of the shard have no other way to find
+/// out.
 fn announce(peer: &Peer, shard: ShardId, epoch: Epoch) {
-    // If the link is down, the peer is told when it is up again.
+    // If the link is down, the announcement is repeated when it comes back up.
     let _ = peer.send(Lane::Pulse, MessageKind::Leads, shard.0, epoch.0, |_| {});
 }
 
 impl ClusterNode {
-    /// Tells every peer that this node leads a shard.
+    /// Announces to every peer that this node leads a shard.
     pub(super) fn announce_to_all(&self, shard: ShardId, epoch: Epoch) {
         for peer in self.transport.peers() {
             announce(&peer, shard, epoch);
@@ -214,12 +215,12 @@ impl ClusterNode {
         self.running.read().get(&replica).map(|running| running.group.clone())
     }
 
-    /// Whether this node's own link to the group's leader is down or silent, or breaks within a moment.
+    /// Whether this node's own link to the group's leader is down or silent, or breaks shortly.
     async fn leader_link_down(&self, group: &Group) -> bool {
         match group.leadership().leader {
             Some((_, node)) if node != self.me => {
                 let peer = self.transport.peer(node);
-                // The node that asks noticed the silence first. This node would notice it very soon.
+                // The caller noticed the silence first, and this node would notice it very soon.
                 let silent = self.timings.election_max.saturating_sub(self.timings.heartbeat * 2);
                 peer.as_ref().is_some_and(|peer| peer.silent_for() >= silent) || wait_link_down(peer).await
             }
@@ -227,8 +228,8 @@ impl ClusterNode {
         }
     }
 
-    /// Treats a peer that was silent for an election timeout as if its links had broken: a suspended process keeps them open. The link stays, in case the
-    /// process resumes.
+    /// Treats a peer that was silent for an election timeout as if its links had broken: a suspended process keeps them
+    /// open. The link stays, in case the process resumes.
     pub(crate) fn suspect_silent_peers(self: &Arc<Self>) {
         for peer in self.transport.peers() {
             let silent = peer.is_up() && peer.silent_for() >= self.timings.election_max;
@@ -256,7 +257,8 @@ impl ClusterNode {
         }
     }
 
-    /// Starts a replica of the meta group that was assigned after this node joined. The meta leader already replicates to it.
+    /// Starts a replica of the meta group that was assigned after this node joined. The meta leader already replicates
+    /// to it.
     fn adopt_meta_replica(self: Arc<Self>, replica: ReplicaId) {
         if self.meta.read().is_some() {
             return;

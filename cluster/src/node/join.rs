@@ -1,5 +1,6 @@
-//! Lets a machine join an existing cluster: both the request and the answer.
-//! Invariant: the token is sent only to a cluster with the pinned key, and the certificate names only the node id that the meta group assigned.
+//! Implements both sides of joining an existing cluster.
+//! Invariant: the token is sent only to a cluster with the pinned key, and the certificate names only the node ID that
+//! the meta group assigned.
 
 use super::start::{Join, StartError};
 use super::{ClusterNode, Identity};
@@ -14,13 +15,13 @@ use sha2::Digest;
 use std::path::Path;
 use std::time::Duration;
 
-/// Attempts to reach a node that can let this one join, half a second apart.
+/// Number of attempts to reach a node of the cluster, half a second apart.
 const TRIES: u32 = 60;
 /// Longest wait for the meta group on behalf of a joining machine.
 const ADMIT_WITHIN: Duration = Duration::from_secs(8);
 /// When a member restarts with `--join`, longest time to check which cluster listens at that address.
 const VERIFY_CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
-/// What to give with `--join`.
+/// Explains the argument of `--join` in error messages.
 const PEER_ADDRESS: &str = "--join takes the --peer-listen address of an existing node (default port: 7080)";
 const NO_AUTHORITY: &str = "this node has not loaded the cluster's certificate authority yet: try again";
 
@@ -36,7 +37,7 @@ pub(super) async fn join_cluster(
     let Some(pins) = pins(&join.token) else {
         return refused("this is not a join token: copy the whole line that `everdesk token create` prints");
     };
-    let key = key_to_join(data_dir)?;
+    let key = load_or_create_join_key(data_dir)?;
     let hello = Hello::Enroll {
         token: join.token.clone(),
         request: request_number(&key),
@@ -60,8 +61,8 @@ pub(super) async fn join_cluster(
             Ok(HelloReply::Elsewhere { peer }) => target = peer,
             Ok(HelloReply::Linked { .. } | HelloReply::Joined { .. }) => return refused("unexpected response"),
             Err(HandshakeError::Tls(rustls::Error::InvalidCertificate(error))) => {
-                let told = "does not have the key that the token expects, so the token was not sent";
-                return refused(&format!("the address belongs to another cluster: {target} {told} ({error})"));
+                let problem = "does not have the key that the token expects, so the token was not sent";
+                return refused(&format!("the address belongs to another cluster: {target} {problem} ({error})"));
             }
             // Something other than a peer port answers, usually the port for clients.
             Err(HandshakeError::Magic | HandshakeError::Tls(rustls::Error::InvalidMessage(_))) => {
@@ -80,8 +81,8 @@ pub(super) async fn join_cluster(
     Err(StartError::JoinRefused(format!("{} is not responding ({last}): {PEER_ADDRESS}", join.address)))
 }
 
-/// Refuses to start when the data directory belongs to another cluster than the one that `--join` names. Otherwise the operator would unknowingly run a second
-/// cluster.
+/// Refuses to start when the data directory belongs to a different cluster than the one that `--join` names. Otherwise
+/// the operator would unknowingly run a second cluster.
 /// # Errors
 /// `OtherCluster`.
 pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -> Result<(), StartError> {
@@ -90,7 +91,7 @@ pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -
     if pins(&join.token).is_some_and(|named| named.iter().any(|pin| known.contains(pin))) {
         return Ok(());
     }
-    // After the authority was renewed, an old token has the pin of a removed key. The node at that address can tell.
+    // After the authority was renewed, an old token has the pin of a removed key, so check the node at that address.
     match tokio::time::timeout(VERIFY_CLUSTER_TIMEOUT, verify_cluster(&join.address, known)).await {
         Ok(Err(HandshakeError::Tls(rustls::Error::InvalidCertificate(_)))) => {
             Err(StartError::OtherCluster(join.address.clone()))
@@ -113,19 +114,20 @@ async fn verify_cluster(address: &str, known: Vec<Pin>) -> Result<(), HandshakeE
     Ok(())
 }
 
-/// The key with which this machine asks to join. It is on the disk once this returns, so that it stays the same after a crash.
-fn key_to_join(data_dir: &Path) -> Result<Vec<u8>, StartError> {
+/// Returns the key for this machine's join request. It is on the disk once this returns, so that it stays the same
+/// after a crash.
+fn load_or_create_join_key(data_dir: &Path) -> Result<Vec<u8>, StartError> {
     if let Some(known) = Credentials::load(data_dir)? {
         return Ok(known.key);
     }
     let (certificate, issuer, trusted) = (Vec::new(), Vec::new(), Vec::new());
-    let asking = Credentials { key: new_key()?, certificate, issuer, trusted, authority: None };
-    asking.save(data_dir)?;
-    Ok(asking.key)
+    let pending = Credentials { key: new_key()?, certificate, issuer, trusted, authority: None };
+    pending.save(data_dir)?;
+    Ok(pending.key)
 }
 
-/// The number of a join request, computed from the key. A machine that crashed after it was admitted repeats the request with the same number, and becomes the
-/// same node.
+/// The number of a join request, computed from the key. A machine that crashed after it was admitted repeats the
+/// request with the same number, and becomes the same node.
 fn request_number(key: &[u8]) -> u128 {
     let digest = sha2::Sha256::new_with_prefix(b"everdesk join").chain_update(key).finalize();
     u128::from_le_bytes(*digest.first_chunk().expect("SHA-256 has 32 bytes"))
@@ -198,12 +200,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_that_crashed_while_it_joined_asks_again_under_the_same_number() {
+    fn join_request_keeps_its_number_after_a_crash() {
         let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let key = key_to_join(dir.path()).unwrap();
-        assert_eq!(key_to_join(dir.path()).unwrap(), key);
+        let key = load_or_create_join_key(dir.path()).unwrap();
+        assert_eq!(load_or_create_join_key(dir.path()).unwrap(), key);
         assert!(check_request(&request(&key).unwrap()).is_ok());
-        assert_ne!(request_number(&key_to_join(other.path()).unwrap()), request_number(&key));
+        assert_ne!(request_number(&load_or_create_join_key(other.path()).unwrap()), request_number(&key));
     }
 
     #[test]

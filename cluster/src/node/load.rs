@@ -1,11 +1,12 @@
-//! Reports how loaded this node is, and takes the operator's limits.
+//! Reports this node's load and applies the operator's limits.
 
 use super::ClusterNode;
 use crate::raft::Disk;
 use std::time::Duration;
 
 impl ClusterNode {
-    /// The number of commands that this node has committed as a leader since the last call, and their p90 from queue to reply.
+    /// The number of commands that this node has committed as a leader since the last call, and their p90 from queue to
+    /// reply.
     pub fn take_commit_latency(&self) -> (usize, Duration) {
         self.round.latencies.take()
     }
@@ -25,7 +26,7 @@ impl ClusterNode {
         self.snapshot_limits.set_rate(bytes_per_s);
     }
 
-    /// Takes a measurement of the disk. It limits held logs and arriving snapshots.
+    /// Records a measurement of the disk, which limits retained logs and incoming snapshots.
     pub fn set_disk(&self, disk: Disk) {
         *self.snapshot_limits.disk.lock() = Some(disk);
     }

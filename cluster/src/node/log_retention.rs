@@ -1,6 +1,6 @@
 //! Purges the logs of this node's replicas, except for the entries that another member still needs.
-//! Invariant: within the limits on time and disk space, a member that returns needs no snapshot, and a new one needs one per leader.
-//! Holds are kept in memory only. Losing one costs a snapshot, never data.
+//! Invariant: within the limits on time and disk space, a member that returns needs no snapshot, and a new one needs
+//! one per leader. Holds are kept in memory only. Losing one costs a snapshot, never data.
 
 use super::ClusterNode;
 use crate::raft::{Disk, Group};
@@ -14,9 +14,9 @@ use tokio::time::Instant;
 
 /// The longest time for which a purge is postponed.
 const HOLD_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// All held logs together may take this share of the disk, or of the free space once the disk is almost full.
+/// All held logs together may use one part in this many of the disk, or of the free space once the disk is almost full.
 const DISK_SHARE: u64 = 10;
-/// A follower relies on its leader's last report for this long when no new one comes.
+/// A follower relies on its leader's last report for this long when no new one arrives.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(60);
 /// How often deleted rows are checked for disk space to reclaim.
 const RECLAIM_EVERY: Duration = Duration::from_secs(5);
@@ -27,9 +27,9 @@ pub(super) struct Holds(Mutex<BTreeMap<ReplicaId, Hold>>);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Hold {
-    /// When the purge point last moved or had no reason to.
+    /// When the purge point last advanced or had no reason to advance.
     since: Option<Instant>,
-    /// A limit was reached. Members that are down hold nothing until all are back.
+    /// Whether a limit was reached. Members that are down then hold no entries until all members are back.
     is_released: bool,
     /// The index after which the leader last needed the log, and when that was.
     reported: Option<(u64, Instant)>,
@@ -58,13 +58,13 @@ fn needed_after(members: &[Member], purged: u64, is_released: bool) -> u64 {
         Some(matched) if matched >= purged => Some(matched),
         // It will need a snapshot anyway.
         Some(_) if !member.is_up => None,
-        // It is getting a snapshot, which is never older than the purge point, or nothing is known about it.
+        // It is receiving a snapshot, which is never older than the purge point, or its position is unknown.
         _ => Some(purged),
     };
     members.iter().filter_map(need).min().unwrap_or(u64::MAX)
 }
 
-/// The most bytes that all held logs may take together.
+/// The maximum total size of all held logs, in bytes.
 fn held_bytes_max(disk: Disk) -> u64 {
     (if disk.free_bytes < disk.reserved_bytes { disk.free_bytes } else { disk.bytes }) / DISK_SHARE
 }
@@ -94,11 +94,14 @@ impl ClusterNode {
         (members, hold.is_released)
     }
 
-    /// A follower keeps what its leader keeps, because it may become the leader. Without a report, it keeps everything while a member is down.
-    async fn needed_of(&self, group: &Group) -> u64 {
+    /// A follower keeps what its leader keeps, because it may become the leader. Without a report, it keeps everything
+    /// while a member is down.
+    async fn index_to_keep_after(&self, group: &Group) -> u64 {
         let reported = match group.leadership().leader {
             Some((_, node)) if node == self.me => self.log_needed_after(group.shard),
-            Some((_, node)) => self.hooks.replica_report(node, group.shard).await.and_then(|of| of.log_needed_after),
+            Some((_, node)) => {
+                self.hooks.replica_report(node, group.shard).await.and_then(|report| report.log_needed_after)
+            }
             None => None,
         };
         let (members, is_released) = self.other_members(group);
@@ -122,13 +125,14 @@ impl ClusterNode {
         }
     }
 
-    /// Purges what is flushed and not needed. Returns the rest of what is flushed.
+    /// Purges the flushed entries that no member needs. Returns the postponed purge of the other flushed entries, if
+    /// any.
     async fn purge(&self, group: Arc<Group>) -> Option<Postponed> {
         let (purged, batch) = (purged_index(&group), self.compaction.flush_entries_min);
         let upto = group.flushed_index()?.saturating_sub(self.compaction.logs_kept);
         let is_due = upto >= purged + batch;
-        let is_free = !is_due || Mutant::PurgeIgnoresMembers.is_on();
-        let allowed = if is_free { upto } else { self.needed_of(&group).await.min(upto) };
+        let skips_holds = !is_due || Mutant::PurgeIgnoresMembers.is_on();
+        let allowed = if skips_holds { upto } else { self.index_to_keep_after(&group).await.min(upto) };
         if allowed >= purged + batch {
             // An error means that raft has stopped.
             let _ = group.raft.trigger().purge_log(allowed).await;
@@ -200,12 +204,12 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_kept_for_a_member_that_is_down_and_beyond_the_log() {
+    fn log_is_not_kept_for_a_down_member_that_needs_a_snapshot() {
         assert_eq!([need(Some(10), false, false), need(None, false, true)], [9_000; 2]);
     }
 
     #[test]
-    fn held_logs_take_a_tenth_of_the_disk_or_of_its_last_free_space() {
+    fn held_logs_are_limited_to_a_tenth_of_the_disk_or_free_space() {
         let limit = |free_bytes| held_bytes_max(Disk { bytes: 1_000, free_bytes, reserved_bytes: 50 });
         assert_eq!([limit(900), limit(50), limit(40)], [100, 100, 4]);
     }

@@ -1,5 +1,5 @@
-//! Follows the state of nodes: the meta leader detects dead nodes and removes leaving ones, and each node learns its own wanted state. `meta::plan` places the
-//! replicas.
+//! Tracks the state of nodes: the meta leader detects dead nodes and removes leaving ones, and each node follows its
+//! own desired state. `meta::plan` places the replicas.
 //! Invariant: a node is removed only when no data shard has a replica on it and it has no vote in the meta group.
 
 use super::identity::{REMOVED_TEXT, mark_removed};
@@ -12,41 +12,42 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// The setting after how many seconds an unreachable node counts as dead.
+/// The name of the setting for the number of seconds after which an unreachable node counts as dead.
 pub const DEAD_AFTER: &str = "dead_after_s";
-/// Time limit of one command to the meta group.
+/// Timeout for one command to the meta group.
 const META_COMMAND_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest text of a command in this node's log file, in characters.
 const COMMAND_CHARS_MAX: usize = 200;
-/// A removed node's links are cut after this time, whether it has stopped by itself or not.
+/// A removed node's links are closed after this time, whether or not it has stopped by itself.
 const REMOVAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(30);
-/// A node that lacked a link to a peer for this long asks whether it is still a member.
+/// A node that has had no link to a peer for this long checks whether it is still a member.
 const UNLINKED_MAX: Duration = Duration::from_secs(3);
-const ASK_EVERY: Duration = Duration::from_secs(2);
+const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Longest time that a draining node waits per round for its leaders to move.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
 
 impl ClusterNode {
-    /// Follows the wanted state of this node.
-    pub fn watch_wanted(&self) -> watch::Receiver<NodeState> {
-        self.wanted.subscribe()
+    /// Watches the desired state of this node.
+    pub fn watch_desired_state(&self) -> watch::Receiver<NodeState> {
+        self.desired_state.subscribe()
     }
 
-    /// The wanted state of a node; `None` while this node does not know it.
-    pub fn wanted_of(&self, node: NodeId) -> Option<NodeState> {
+    /// The desired state of a node, or `None` while this node does not know it.
+    pub fn desired_state_of(&self, node: NodeId) -> Option<NodeState> {
         self.with_meta(|state| state.nodes.get(&node).map(|row| row.state)).flatten()
     }
 
-    /// Reads the wanted state of this node, and hands over its leaders when it drains or leaves. Returns false when the node was removed.
+    /// Reads the desired state of this node, and hands over its leaders when it drains or leaves. Returns false when
+    /// the node was removed.
     pub(super) async fn follow_own_state(&self) -> bool {
-        let Some(wanted) = self.wanted_of(self.me) else { return true };
-        if wanted == NodeState::Removed
+        let Some(desired_state) = self.desired_state_of(self.me) else { return true };
+        if desired_state == NodeState::Removed
             && let Err(error) = mark_removed(&self.data_dir)
         {
             tracing::error!(%error, "failed to mark the data directory as removed; the other nodes will reject it");
         }
-        self.wanted.send_if_modified(|known| std::mem::replace(known, wanted) != wanted);
-        match wanted {
+        self.desired_state.send_if_modified(|known| std::mem::replace(known, desired_state) != desired_state);
+        match desired_state {
             NodeState::Active => true,
             NodeState::Draining | NodeState::Leaving => {
                 let led = self.running().iter().any(|running| running.group.leadership().serving);
@@ -63,26 +64,27 @@ impl ClusterNode {
         }
     }
 
-    /// A peer reports that this node was removed while it was down or cut off. A removal is never undone.
+    /// Handles a peer's report that this node was removed while it was down or partitioned. A removal is never undone.
     pub(super) fn on_removal_reported(&self) {
-        // This node already learnt of its removal from the meta group, and is shutting down in order.
-        if *self.wanted.borrow() == NodeState::Removed {
+        // This node has already learned of its removal from the meta group, and is shutting down gracefully.
+        if *self.desired_state.borrow() == NodeState::Removed {
             return;
         }
         if let Err(error) = mark_removed(&self.data_dir) {
             tracing::error!(%error, "failed to mark the data directory as removed; the other nodes will reject it again");
         }
-        self.end(REMOVED_TEXT);
+        self.request_shutdown(REMOVED_TEXT);
     }
 
     /// While a link to any peer is down, asks other nodes regularly whether this node is still a member.
     ///
-    /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then keeps that link.
-    pub(super) async fn ask_while_unlinked(self: std::sync::Arc<Self>) {
+    /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then
+    /// keeps that link.
+    pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>) {
         let mut linked_at = Instant::now();
         loop {
             tokio::select! {
-                () = tokio::time::sleep(ASK_EVERY) => {}
+                () = tokio::time::sleep(MEMBERSHIP_CHECK_INTERVAL) => {}
                 () = self.stop.cancelled() => return,
             }
             let is_up = |node: NodeId| self.transport.peer(node).is_some_and(|peer| peer.is_up());
@@ -97,7 +99,8 @@ impl ClusterNode {
         }
     }
 
-    /// Asks the nodes with lower ids whether this node is still a member. If one answers that it was removed, this node stops.
+    /// Asks the nodes with lower IDs whether this node is still a member. If one answers that it was removed, this node
+    /// stops.
     pub(super) async fn ask_membership(&self) {
         let peers = self.identity.lock().peers.clone();
         for (node, address) in peers.into_iter().filter(|(node, _)| *node < self.me) {
@@ -106,8 +109,9 @@ impl ClusterNode {
         }
     }
 
-    /// One round of the meta leader: marks nodes as dead or alive, and removes leaving ones. `unreached`: since when each node could not be reached from here.
-    pub(super) async fn update_node_liveness(&self, unreached: &mut BTreeMap<NodeId, Instant>) {
+    /// Runs one round on the meta leader: marks nodes as dead or alive, and removes leaving ones. `unreachable_since`
+    /// records when each node became unreachable from here.
+    pub(super) async fn update_node_liveness(&self, unreachable_since: &mut BTreeMap<NodeId, Instant>) {
         let members = self.with_meta(|state| {
             let member = |(id, row): (NodeId, &crate::meta::NodeRow)| (id, row.state, row.dead, state.holds_data(id));
             state.members().map(member).collect::<Vec<_>>()
@@ -116,11 +120,11 @@ impl ClusterNode {
         for (node, state, dead, holds_data) in members.unwrap_or_default() {
             let is_up = node == self.me || self.transport.peer(node).is_some_and(|peer| peer.is_up());
             if is_up {
-                unreached.remove(&node);
+                unreachable_since.remove(&node);
             } else {
-                unreached.entry(node).or_insert_with(Instant::now);
+                unreachable_since.entry(node).or_insert_with(Instant::now);
             }
-            let is_dead = unreached.get(&node).is_some_and(|since| since.elapsed() >= dead_after);
+            let is_dead = unreachable_since.get(&node).is_some_and(|since| since.elapsed() >= dead_after);
             if dead && is_up || is_dead && !dead {
                 self.submit_to_meta(MetaCommand::SetNodeDead { node, dead: is_dead }).await;
             }
@@ -142,17 +146,17 @@ impl ClusterNode {
         voters.iter().any(|replica| members.get(replica) == Some(&node))
     }
 
-    /// Sends a command to the meta group. If it is refused or its outcome is open, a later round tries again.
+    /// Sends a command to the meta group. If it is refused or its outcome is unknown, a later round tries again.
     pub(super) async fn submit_to_meta(&self, command: MetaCommand) -> MetaReply {
         let reply = self.meta_propose(command.clone(), META_COMMAND_TIMEOUT).await;
         let command = format!("{command:?}");
-        // Certificates are lists of numbers: long, and of no use in a log file.
+        // Certificates print as long lists of numbers, which are useless in a log file.
         let command: String = command.chars().take_while(|c| *c != '[').take(COMMAND_CHARS_MAX).collect();
         tracing::info!(command, ?reply, "proposed a cluster change to the meta group");
         reply
     }
 
-    /// Whether a node was removed but is still linked. It must learn of its removal before its link is cut.
+    /// Whether a node was removed but is still connected. It must learn of its removal before its link is closed.
     pub(super) fn is_awaiting_removal_notice(&self, state: &MetaState, node: NodeId) -> bool {
         let removed = state.nodes.get(&node).is_some_and(|row| row.state == NodeState::Removed);
         let since = || *self.removals.lock().entry(node).or_insert_with(Instant::now);

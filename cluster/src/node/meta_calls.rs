@@ -15,12 +15,12 @@ use std::time::{Duration, Instant};
 use storage::{LogOptions, RaftLog};
 use tokio::sync::oneshot;
 
-/// Time limit of one attempt.
+/// Timeout for one attempt.
 const TRY_WITHIN: Duration = Duration::from_secs(3);
 /// Pause between tries.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
-/// The answer to requests for something that nodes of the version in force cannot read.
+/// The error for requests that need a newer version than the active one.
 pub const UPGRADE_PENDING_TEXT: &str =
     "the cluster is being upgraded: this feature is available after `everdesk admin upgrade finalize`";
 
@@ -37,7 +37,8 @@ impl ClusterNode {
         reply
     }
 
-    /// Waits until this node's meta state includes everything that was acknowledged before the call. Returns false if this could not be proved.
+    /// Waits until this node's meta state includes everything that was acknowledged before the call. Returns false if
+    /// that cannot be confirmed.
     pub async fn meta_catch_up(&self, within: Duration) -> bool {
         let until = Instant::now() + within;
         let MetaReply::At { index } = self.meta_call(MetaCall::Barrier, within).await else { return false };
@@ -145,7 +146,7 @@ async fn propose(group: &Arc<Group>, command: MetaCommand) -> MetaReply {
     let (tx, rx) = oneshot::channel();
     let body = codec::encode(&MetaBatch { now_ms: now_ms(), commands: vec![command] });
     let done = move |result| {
-        // The caller may have stopped waiting. The command is carried out anyway.
+        // The caller may have stopped waiting. The command is applied anyway.
         let _ = tx.send(result);
     };
     group.propose(group.leadership().epoch, body.into(), done).await;

@@ -1,5 +1,6 @@
-//! Runs this node's part of the cluster: storage, links, replicas, and the tasks that keep them as the meta group wants them.
-//! Invariant: a replica runs here only under the id that the meta group assigned to this node.
+//! Runs this node's part of the cluster: storage, links, replicas, and the tasks that keep them in the state that the
+//! meta group specifies.
+//! Invariant: a replica runs here only under the ID that the meta group assigned to this node.
 
 mod backup_reads;
 #[cfg(test)]
@@ -60,7 +61,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// Why a node ends after a panic in a task that its replicas need.
+/// The shutdown reason after a panic in a task that the replicas need.
 pub const PANIC_TEXT: &str = "a replication task has panicked";
 
 /// A replica that runs on this node.
@@ -91,8 +92,8 @@ pub struct ClusterNode {
     /// The version that the data directory is marked with.
     pub(crate) marked: AtomicU16,
     /// Why this node must stop; `None` while it may run.
-    pub(crate) ended: watch::Sender<Option<String>>,
-    /// When this node learnt of the removal of each removed node.
+    pub(crate) shutdown_reason: watch::Sender<Option<String>>,
+    /// When this node learned of the removal of each removed node.
     pub(crate) removals: Mutex<BTreeMap<NodeId, Instant>>,
     pub(crate) running: RwLock<BTreeMap<ReplicaId, Running>>,
     pub(crate) meta: RwLock<Option<Arc<MetaMachine>>>,
@@ -100,10 +101,11 @@ pub struct ClusterNode {
     pub(crate) amnesiac: Mutex<Vec<(ReplicaId, ShardId, String)>>,
     /// Peers that were silent for longer than an election timeout, and for whose groups elections were started.
     pub(crate) suspects: Mutex<BTreeSet<NodeId>>,
-    /// When the meta group's leader has not reached a node for this long, the node counts as dead and its replicas are replaced.
+    /// When the meta group's leader has not reached a node for this long, the node counts as dead and its replicas are
+    /// replaced.
     pub(crate) dead_after: Duration,
-    /// The state that the meta group wants for this node, e.g. draining.
-    pub(crate) wanted: watch::Sender<NodeState>,
+    /// The state that the meta group specifies for this node, e.g. draining.
+    pub(crate) desired_state: watch::Sender<NodeState>,
     /// Whether this start founded the cluster.
     pub(crate) founded: AtomicBool,
     /// Snapshots of rows that backups are reading.
@@ -113,7 +115,7 @@ pub struct ClusterNode {
     holds: log_retention::Holds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,
-    /// Since when this node has reached the leader of some shard, while it is catching up.
+    /// Since when this node has been able to reach the leader of some shard. Only updated while it is catching up.
     connected_since: Mutex<Option<tokio::time::Instant>>,
     pub(crate) tasks: TaskTracker,
     /// The loops that write checkpoints and flush. [`ClusterNode::stop`] waits for them.
@@ -127,10 +129,10 @@ impl ClusterNode {
         self.meta.read().as_ref().map(|machine| machine.with(read))
     }
 
-    /// Sends pushes to a node. For this node itself they are handed over directly. Pushes that are lost with a link are repaired by the subscribers, which read
-    /// on from their cursor.
+    /// Sends pushes to a node, or delivers them directly if it is this node. If pushes are lost with a link,
+    /// subscribers recover them by reading on from their cursor.
     /// # Errors
-    /// Returns the pushes when too many already wait for that node.
+    /// Returns the pushes when the queue for that node is full.
     pub fn push(&self, to: NodeId, pushes: Pushes) -> Result<(), Pushes> {
         if to == self.me {
             self.hooks.pushes(self.me, pushes);
@@ -147,12 +149,12 @@ impl ClusterNode {
         }
     }
 
-    /// Asks a node, possibly this one, a question that only that node can answer.
+    /// Sends a request to a node, possibly this one, that only that node can answer.
     /// # Errors
     /// There is no link to the node, or it does not answer in time.
     pub async fn ask_node(&self, to: NodeId, question: Vec<u8>, within: Duration) -> Result<Bytes, CallError> {
         if to == self.me {
-            return Ok(self.hooks.asked(question.into()).await.into());
+            return Ok(self.hooks.handle_node_call(question.into()).await.into());
         }
         let peer = self.transport.peer(to).ok_or(CallError::Down)?;
         let pending = peer.start_call(Lane::App, MessageKind::NodeCall, META_SHARD.0, |out| {
@@ -166,18 +168,18 @@ impl ClusterNode {
         self.meta.read().as_ref().map(|machine| machine.watch())
     }
 
-    /// Follows whether this node must stop, and why.
-    pub fn watch_end(&self) -> watch::Receiver<Option<String>> {
-        self.ended.subscribe()
+    /// Watches whether this node must stop, and why.
+    pub fn watch_shutdown(&self) -> watch::Receiver<Option<String>> {
+        self.shutdown_reason.subscribe()
     }
 
-    pub(crate) fn end(&self, reason: &str) {
-        let is_news = self.ended.send_if_modified(|known| {
-            let is_news = known.is_none();
+    pub(crate) fn request_shutdown(&self, reason: &str) {
+        let is_first = self.shutdown_reason.send_if_modified(|known| {
+            let is_first = known.is_none();
             known.get_or_insert_with(|| reason.to_owned());
-            is_news
+            is_first
         });
-        if is_news {
+        if is_first {
             tracing::error!(reason, "this node must shut down");
         }
     }
@@ -192,10 +194,10 @@ impl ClusterNode {
         self.tasks.spawn(async move { stop.run_until_cancelled(work).await });
     }
 
-    /// Runs `work`, and ends this node if it panics, or one of the Raft tasks that it starts.
+    /// Runs `work`, and shuts this node down if `work` or one of the Raft tasks that it starts panics.
     fn vital<F: Future>(self: &Arc<Self>, work: F) -> impl Future<Output = F::Output> + use<F> {
         let node = Arc::downgrade(self);
-        let on_panic = move || node.upgrade().map_or((), |node| node.end(PANIC_TEXT));
+        let on_panic = move || node.upgrade().map_or((), |node| node.request_shutdown(PANIC_TEXT));
         crate::vital::watched(Some(Arc::new(on_panic)), work)
     }
 
@@ -240,11 +242,11 @@ impl ClusterNode {
     }
 
     /// For fault drills: makes every sync of this node's log take `delay` longer, for a while.
-    pub fn slow_disk(&self, delay: Duration, for_how_long: Duration) {
-        self.writer.slow_down(delay, for_how_long);
+    pub fn slow_disk(&self, delay: Duration, duration: Duration) {
+        self.writer.slow_down(delay, duration);
     }
 
-    /// The slowest sync of the log that ended since the last call, or the one under way if that takes longer.
+    /// Returns the duration of the slowest log sync since the last call, including one that is still in progress.
     pub fn take_slowest_sync(&self) -> Duration {
         self.writer.take_slowest_sync()
     }
@@ -254,7 +256,8 @@ impl ClusterNode {
         self.writer.fsyncs()
     }
 
-    /// Runs a checkpoint or a flush on a thread for blocking work. A failure is logged, and one of the disk ends the process.
+    /// Runs a checkpoint or a flush on a thread for blocking work. Failures are logged, and a disk failure stops the
+    /// process.
     async fn maintain(&self, what: &str, work: impl FnOnce() -> Result<(), StorageError> + Send + 'static) {
         match crate::blocking(work).await {
             Ok(Ok(())) => {}
@@ -279,7 +282,7 @@ impl ClusterNode {
                 tracing::warn!(%error, "last checkpoint failed, the log will be replayed");
             }
         }
-        // A flush that outlived this call would take the removal of the data directory for a broken disk.
+        // A flush that outlived this call would mistake the removal of the data directory for a broken disk.
         self.maintenance.close();
         self.maintenance.wait().await;
         let engine = self.engine.clone();

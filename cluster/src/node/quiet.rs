@@ -1,10 +1,10 @@
-//! Releases the memory of write buffers and log caches while this node writes next to nothing.
-//! Only writes displace what is in them, so a node would keep the rows of its last busy hour all night.
+//! Releases the memory of write buffers and log caches while this node is almost idle. Only new writes evict their
+//! contents, so a node would otherwise keep the rows of its last busy hour all night.
 
 use super::ClusterNode;
 use std::sync::Arc;
 
-/// A node is quiet when its log writer syncs at most so many times a second.
+/// A node is quiet when its log writer syncs at most this many times per second.
 const QUIET_SYNCS_MAX: u64 = 1;
 /// Bytes of each log's newest entries that stay cached: a follower may not have applied them yet.
 const TAIL_BYTES_KEPT: usize = 16 << 10;

@@ -1,6 +1,6 @@
-//! Decides whether this node should get clients.
-//! Invariant: a node that has started is not ready before its replicas have caught up, so a rolling update waits for it.
-//! After that, a shard without a quorum does not make it unready while another shard works.
+//! Decides whether this node is ready for clients.
+//! Invariant: a node that has started is not ready before its replicas have caught up, so a rolling update waits for
+//! it. After that, a shard without a quorum does not make it unready while another shard works.
 
 use super::ClusterNode;
 use crate::meta::{missing_replicas, replicas_on};
@@ -32,10 +32,11 @@ impl ClusterNode {
         if self.caught_up.load(Ordering::Acquire) {
             return true;
         }
-        // A node that is cut off sees every group without a leader, and must not conclude that it has nothing to wait for.
-        let is_connected = self.connected_for() > LAG_MAX;
+        // An isolated node sees every group without a leader, and must not conclude that it has nothing to wait for.
+        let has_stable_connection = self.connected_for() > LAG_MAX;
         // Nothing is compared before the meta replica is current, because an old meta state lists other replicas.
-        let Some(meta) = self.meta_group().filter(|meta| self.is_done(Some(meta.replica), META_SHARD, is_connected))
+        let Some(meta) =
+            self.meta_group().filter(|meta| self.is_done(Some(meta.replica), META_SHARD, has_stable_connection))
         else {
             return false;
         };
@@ -51,25 +52,27 @@ impl ClusterNode {
         let lost = self.lost_replicas();
         let is_here = |id: ReplicaId| self.writer.watermarks().contains(id) && lost.iter().all(|(lost, _)| *lost != id);
         let can_wait = |replica: Option<ReplicaId>| replica.is_some_and(is_here) || meta.core.catch_up.was_current();
-        let is_done = |(replica, shard): &(_, _)| !can_wait(*replica) || self.is_done(*replica, *shard, is_connected);
+        let is_done =
+            |(replica, shard): &(_, _)| !can_wait(*replica) || self.is_done(*replica, *shard, has_stable_connection);
         let has_caught_up = own.flatten().is_some_and(|own| own.iter().all(is_done));
         self.caught_up.fetch_or(has_caught_up, Ordering::AcqRel) || has_caught_up
     }
 
-    /// For how long this node has reached the leader of some shard.
+    /// How long this node has been able to reach the leader of some shard without interruption.
     fn connected_for(&self) -> Duration {
-        let is_connected = self.reaches_any_shard();
+        let reaches_any_shard = self.reaches_any_shard();
         let mut since = self.connected_since.lock();
-        *since = is_connected.then(|| since.unwrap_or_else(Instant::now));
+        *since = reaches_any_shard.then(|| since.unwrap_or_else(Instant::now));
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Whether a replica has caught up, or cannot because its group has had no leader for a while.
-    fn is_done(&self, replica: Option<ReplicaId>, shard: ShardId, is_connected: bool) -> bool {
+    /// Whether a replica has caught up, or cannot because its group has had no leader for a while. The second case
+    /// counts only with `has_stable_connection`: this node has reached some shard for longer than `LAG_MAX`.
+    fn is_done(&self, replica: Option<ReplicaId>, shard: ShardId, has_stable_connection: bool) -> bool {
         let group = replica.and_then(|id| self.group_of(id));
         let progress = group.as_ref().map(|group| &group.core.catch_up);
         let is_silent = progress.is_none_or(|progress| progress.silent_for() > LAG_MAX);
         progress.is_some_and(|progress| progress.was_current())
-            || is_connected && is_silent && !self.is_available(shard)
+            || has_stable_connection && is_silent && !self.is_available(shard)
     }
 }

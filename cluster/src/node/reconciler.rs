@@ -1,5 +1,5 @@
-//! Runs the loop that brings this node to the state the meta group wants: its replicas, and the members and leaders of the groups it leads. `meta::plan` makes
-//! the decisions.
+//! Runs the loop that brings this node to the state that the meta group specifies: its replicas, and the members and
+//! leaders of the groups that it leads. `meta::plan` makes the decisions.
 //! Invariant: every step is idempotent and checked, so that two reconcilers at once do no harm.
 
 use super::ClusterNode;
@@ -25,13 +25,13 @@ const CATCH_UP_WITHIN: Duration = Duration::from_secs(1);
 /// The epoch of a shard's first leader.
 const FIRST_EPOCH: Epoch = Epoch(1);
 /// A shard keeps its leader for at least this long before it moves to the preferred one.
-const SETTLE: Duration = Duration::from_secs(5);
+const LEADER_TENURE_MIN: Duration = Duration::from_secs(5);
 
 impl ClusterNode {
     pub(crate) async fn supervise(self: Arc<Self>, address: NodeAddress, zone: String) {
         let mut led_since: BTreeMap<ReplicaId, Instant> = BTreeMap::new();
-        let mut unreached = BTreeMap::new();
-        let mut spoken = None;
+        let mut unreachable_since = BTreeMap::new();
+        let mut ready_since = None;
         let mut last_transfer = Instant::now();
         loop {
             if !self.follow_own_state().await {
@@ -42,17 +42,17 @@ impl ClusterNode {
             self.sync_replicas().await;
             self.has_caught_up();
             self.report_log_loss().await;
-            self.report_place(&address, &zone).await;
+            self.report_address_and_zone(&address, &zone).await;
             let leads_meta = self.meta_group().is_some_and(|group| group.leadership().serving);
             self.reconcile_certificates(leads_meta).await;
             self.reconcile_version().await;
             if leads_meta {
-                self.finalize_when_due(&mut spoken).await;
-                self.update_node_liveness(&mut unreached).await;
+                self.finalize_when_due(&mut ready_since).await;
+                self.update_node_liveness(&mut unreachable_since).await;
                 self.allocate_replicas().await;
             } else {
-                unreached.clear();
-                spoken = None;
+                unreachable_since.clear();
+                ready_since = None;
             }
             for running in self.running() {
                 let group = running.group;
@@ -63,10 +63,11 @@ impl ClusterNode {
                 led_since.entry(group.replica).or_insert_with(Instant::now);
                 let Some(plan) = self.with_meta(|state| GroupPlan::of(state, group.shard)) else { continue };
                 self.reconcile_members(&group, &plan).await;
-                // In a new cluster the founder leads everything. No shard can move to and fro there, so its first move waits for nothing.
+                // In a new cluster, the founder leads everything. Leadership cannot bounce back and forth yet, so a
+                // shard's first move is not delayed.
                 let is_first = group.leadership().epoch == FIRST_EPOCH;
-                let is_settled = led_since.get(&group.replica).is_some_and(|since| since.elapsed() > SETTLE);
-                let may_move = is_first || is_settled && last_transfer.elapsed() > SETTLE / 5;
+                let is_settled = led_since.get(&group.replica).is_some_and(|since| since.elapsed() > LEADER_TENURE_MIN);
+                let may_move = is_first || is_settled && last_transfer.elapsed() > LEADER_TENURE_MIN / 5;
                 if may_move && self.transfer_to_preferred(&group, &plan).await {
                     last_transfer = Instant::now();
                 }
@@ -106,7 +107,8 @@ impl ClusterNode {
         }
         let identity = {
             let mut identity = self.identity.lock();
-            // A new replica of the meta group does not know all nodes yet, so only removed nodes are deleted from the list.
+            // A new replica of the meta group does not know all nodes yet, so only removed nodes are deleted from the
+            // list.
             let mut all: BTreeMap<NodeId, NodeAddress> = identity.peers.iter().cloned().collect();
             all.retain(|id, _| !removed.contains_key(id));
             all.extend(peers);
@@ -127,22 +129,24 @@ impl ClusterNode {
         let retired: Vec<ReplicaId> = {
             let running = self.running.read();
             self.with_meta(|state| {
-                let gone = |id: &ReplicaId| state.replicas.get(id).is_some_and(|row| row.retired);
-                running.keys().filter(|id| gone(id)).copied().collect()
+                let is_retired = |id: &ReplicaId| state.replicas.get(id).is_some_and(|row| row.retired);
+                running.keys().filter(|id| is_retired(id)).copied().collect()
             })
             .unwrap_or_default()
         };
         for replica in retired {
             self.stop_replica(replica).await;
         }
-        // A meta state that is behind can list a replica that this node has deleted. If the database was lost since, nothing here shows
-        // that, and a founder's replica would start as a second, empty group. So only a current meta state may create replicas.
+        // A stale meta state can list a replica that this node has deleted. If the database has been lost since then,
+        // nothing records the deletion, and a founder's replica would start as a second, empty group. Only a current
+        // meta state may therefore create replicas.
         if self.start_assigned_replicas(false).await && self.meta_catch_up(CATCH_UP_WITHIN).await {
             self.start_assigned_replicas(true).await;
         }
     }
 
-    /// Starts this node's replicas. Without `may_create` it skips those that are not on the disk, and returns whether there are any.
+    /// Starts this node's replicas. Without `may_create`, it skips those that are not on the disk. Returns whether it
+    /// skipped any.
     async fn start_assigned_replicas(self: &Arc<Self>, may_create: bool) -> bool {
         let mut has_skipped = false;
         for (replica, shard, founder) in self.with_meta(|state| replicas_on(state, self.me)).unwrap_or_default() {
@@ -177,7 +181,7 @@ impl ClusterNode {
     }
 
     /// Reports this node's addresses and zone to the meta group.
-    async fn report_place(&self, address: &NodeAddress, zone: &str) {
+    async fn report_address_and_zone(&self, address: &NodeAddress, zone: &str) {
         let known =
             self.with_meta(|state| state.nodes.get(&self.me).map(|row| (row.address.clone(), row.zone.clone())));
         let Some((known_address, known_zone)) = known.flatten() else { return };
@@ -202,7 +206,8 @@ impl ClusterNode {
         }
     }
 
-    /// Brings a led group one step closer to its plan: adds learners, then changes the voters, then removes old members.
+    /// Brings a led group one step closer to its plan: adds learners, then changes the voters, then removes old
+    /// members.
     async fn reconcile_members(&self, group: &Arc<Group>, plan: &GroupPlan) {
         let (voters, members) = group.members();
         let missing = plan.members.iter().find(|(id, _)| !members.contains_key(id));
@@ -238,7 +243,8 @@ impl ClusterNode {
             return;
         }
         if plan.excess.contains(&group.replica) {
-            // This replica leads as a learner because another one replaced it. It must hand over the leadership before it is stopped.
+            // This replica leads as a learner because another one replaced it. It must hand over the leadership before
+            // it is stopped.
             self.hand_over_group(group, false).await;
             return;
         }
@@ -247,14 +253,15 @@ impl ClusterNode {
         }
     }
 
-    /// Transfers a shard to its preferred leader if that replica is alive and has caught up. Returns whether the transfer was started.
+    /// Transfers a shard to its preferred leader if that replica is alive and has caught up. Returns whether the
+    /// transfer was started.
     async fn transfer_to_preferred(&self, group: &Arc<Group>, plan: &GroupPlan) -> bool {
         if Some(&group.members().0) != plan.voters.as_ref() {
             return false;
         }
         let preferred = self.with_meta(|state| preferred_leaders(state).get(&group.shard).copied()).flatten();
         let Some(preferred) = preferred else { return false };
-        // A new leader would start a snapshot over.
+        // A new leader would restart the snapshot from the beginning.
         let is_copying = |id: &u64| group.snapshots.progress(*id).is_some_and(|copy| copy.blocked.is_none());
         if plan.members.keys().any(is_copying) {
             return false;
@@ -268,7 +275,8 @@ impl ClusterNode {
     }
 }
 
-/// Waits for a change of members, but with a time limit: without a quorum it never ends, and this loop also serves other groups.
+/// Waits for a membership change with a timeout. Without a quorum the change never completes, and this loop also serves
+/// other groups.
 async fn await_membership_change<T, E: std::fmt::Display>(
     change: impl Future<Output = Result<T, E>>,
 ) -> Result<(), String> {

@@ -43,7 +43,8 @@ pub struct NodeConfig {
     pub data_dir: PathBuf,
     /// The addresses at which others reach this node.
     pub address: NodeAddress,
-    /// The cluster to join when the data directory is empty. Otherwise the directory must already belong to that cluster.
+    /// The cluster to join when the data directory is empty. Otherwise the directory must already belong to that
+    /// cluster.
     pub join: Option<Join>,
     /// Number of data shards, if a cluster is founded now. It can never be changed.
     pub shards: u32,
@@ -51,7 +52,7 @@ pub struct NodeConfig {
     pub compaction: Compaction,
     /// A node that was unreachable for this long counts as dead.
     pub dead_after: Duration,
-    /// Where this machine stands, e.g. its rack; empty if unknown.
+    /// The location of this machine, e.g. its rack. Empty if unknown.
     pub zone: String,
     /// The operator's token, if a cluster is founded now.
     pub admin_token: TokenHash,
@@ -108,8 +109,8 @@ pub enum StartError {
 
 impl ClusterNode {
     /// Starts the node. Returns once its storage is open, its links are served and its replicas run.
-    /// `storage`: RocksDB in the data directory if it is `None`. `admin_password` is called only if a cluster is founded now. It returns an argon2id hash in
-    /// PHC form, which is slow on purpose.
+    /// If `storage` is `None`, RocksDB is opened in the data directory. `admin_password` is called only if this start
+    /// founds a cluster, because it returns an argon2id hash in PHC form, which is deliberately slow to compute.
     /// # Errors
     /// `StartError`; nothing was acknowledged to anyone by then.
     pub async fn start(
@@ -145,7 +146,7 @@ impl ClusterNode {
             }
             None => match &config.join {
                 Some(join) => join_cluster(join, &config.address, &config.data_dir).await?,
-                None => found(&config)?,
+                None => found_cluster(&config)?,
             },
         };
         FailPoint::BeforeIdentitySaved.pass();
@@ -207,16 +208,16 @@ impl ClusterNode {
                 Ok(())
             }
             MetaReply::Refused { reason } if self.identity.lock().incarnation == 1 => Err(StartError::Invalid(reason)),
-            // Either the outcome is open, or an earlier start had already logged this. The next start checks again.
+            // Either the outcome is unknown, or an earlier start had already logged this. The next start checks again.
             _ => Ok(()),
         }
     }
 
-    /// Puts the newest version in force: a new cluster has no nodes with older builds to wait for.
+    /// Activates the newest version, because a new cluster has no nodes with older builds to wait for.
     async fn finalize_alone(&self) {
         let within = Duration::from_secs(10);
-        let said = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::MINE };
-        self.meta_propose(said, within).await;
+        let report = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::MINE };
+        self.meta_propose(report, within).await;
         // One version at a time, until the command is refused. An operator can repeat this at any time.
         while self.finalize(within).await == MetaReply::Done {}
     }
@@ -239,12 +240,12 @@ impl ClusterNode {
         self.spawn(self.vital(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
-        self.tasks.spawn(self.clone().ask_while_unlinked());
+        self.tasks.spawn(self.clone().check_membership_while_unlinked());
         self.tasks.spawn(self.vital(self.clone().wake_log_writer()));
     }
 
-    /// Wakes the log writer after the tasks that are ready have run, so that the appends of all groups share a sync. When the node stops,
-    /// `LogWriter::stop` writes what is left.
+    /// Wakes the log writer after the tasks that are ready have run, so that the appends of all groups share a sync.
+    /// When the node stops, `LogWriter::stop` writes what is left.
     async fn wake_log_writer(self: Arc<Self>) {
         let queued = Arc::new(tokio::sync::Notify::new());
         let for_writer = queued.clone();
@@ -263,7 +264,7 @@ impl ClusterNode {
 async fn open_storage(config: &NodeConfig, known: Option<Identity>) -> Result<Storage, StartError> {
     let dir = config.data_dir.clone();
     let open = move || {
-        // The watermarks come first: they must tell a new directory from one whose database was deleted.
+        // Open the watermarks first, because they distinguish a new directory from one whose database was deleted.
         let watermarks = Watermarks::open(&dir)?;
         check_watermarks(known.as_ref(), &watermarks)?;
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
@@ -281,7 +282,7 @@ pub(super) fn random_u128() -> Result<u128, StartError> {
     Ok(u128::from_le_bytes(bytes))
 }
 
-fn found(config: &NodeConfig) -> Result<(Identity, Credentials, u16), StartError> {
+fn found_cluster(config: &NodeConfig) -> Result<(Identity, Credentials, u16), StartError> {
     let identity = Identity {
         cluster: random_u128()?,
         node: NodeId(1),
@@ -345,14 +346,14 @@ fn assemble(
             credentials: Mutex::new(credentials),
             tls,
             marked: AtomicU16::new(version),
-            ended: watch::channel(None).0,
+            shutdown_reason: watch::channel(None).0,
             removals: Mutex::default(),
             running: RwLock::default(),
             meta: RwLock::default(),
             amnesiac: Mutex::default(),
             suspects: Mutex::default(),
             dead_after: config.dead_after,
-            wanted: watch::channel(NodeState::Active).0,
+            desired_state: watch::channel(NodeState::Active).0,
             founded: AtomicBool::new(false),
             cuts: Default::default(),
             creating_meta: Default::default(),

@@ -1,4 +1,4 @@
-//! Collects what an operator sees of the cluster from this node.
+//! Collects the cluster status that operators see on this node.
 //! Invariant: a value that this node cannot know is left out, never guessed.
 
 use super::{ClusterNode, Running};
@@ -20,7 +20,7 @@ pub struct NodeStatus {
     pub address: NodeAddress,
     /// See [`ClusterNode::is_reachable`].
     pub up: bool,
-    /// The state that the operator wants, e.g. draining.
+    /// The desired state, e.g. draining.
     pub state: NodeState,
     /// The meta leader has not reached this node for a long time.
     pub dead: bool,
@@ -38,7 +38,7 @@ pub struct ReplicaStatus {
     pub lag: Option<u64>,
     /// Whether it answers the leader and stores entries in time. False unless this node leads.
     pub is_in_sync: bool,
-    /// The snapshot that this node is sending it.
+    /// The snapshot that this node is sending to the replica.
     pub copy: Option<CopyProgress>,
 }
 
@@ -54,7 +54,8 @@ pub struct ShardStatus {
     pub state_hash: Option<u64>,
     /// This node leads the group and serves it.
     pub serving: bool,
-    /// The leader is reachable: this node has a link to it, or leads itself and a majority answers it. A leader without a majority serves nobody.
+    /// Whether the leader is reachable: this node has a link to it, or is the leader and gets responses from a
+    /// majority. A leader without a majority cannot serve requests.
     pub is_led: bool,
     /// This node has a replica that applies entries in time.
     pub is_current: bool,
@@ -71,14 +72,15 @@ pub struct ClusterStatus {
 }
 
 impl ClusterNode {
-    /// The status of this node's own replicas, each with the approximate size of its rows and its log on the disk, in bytes.
+    /// The status of this node's own replicas, each with the approximate size of its rows and its log on the disk, in
+    /// bytes.
     pub fn own_shards(&self) -> Vec<(ShardStatus, (u64, u64))> {
         let bytes = |group: &Group| (group.core.table.bytes(), group.log.bytes());
         let held = self.running().into_iter();
         held.map(|running| (self.with_leader_check(replica_status(&running)), bytes(&running.group))).collect()
     }
 
-    /// What other nodes need to know about this node's replica of a group. May wait for the disk.
+    /// Returns the report that other nodes need about this node's replica of a group. May wait for the disk.
     pub fn replica_report(&self, shard: ShardId) -> Option<ReplicaReport> {
         let state_bytes = self.running_of(shard)?.group.core.table.bytes();
         let (log_needed_after, is_index_rebuilding) = (self.log_needed_after(shard), self.is_index_rebuilding(shard));
@@ -89,14 +91,15 @@ impl ClusterNode {
         self.router.local(shard).is_some_and(|shard| self.hooks.is_index_rebuilding(&shard))
     }
 
-    /// Whether a node is this one, or has a link and was heard of lately. A node that hangs keeps its link for some seconds.
+    /// Whether a node is this one, or has a link and has sent data recently. A hung node keeps its link for a few
+    /// seconds.
     pub fn is_reachable(&self, node: NodeId) -> bool {
         let silence_max = self.timings.election_max + self.timings.heartbeat * 2;
-        let is_heard = |peer: Arc<Peer>| peer.is_up() && peer.silent_for() < silence_max;
-        node == self.me || self.transport.peer(node).is_some_and(is_heard)
+        let is_responsive = |peer: Arc<Peer>| peer.is_up() && peer.silent_for() < silence_max;
+        node == self.me || self.transport.peer(node).is_some_and(is_responsive)
     }
 
-    /// The other nodes of the cluster that this one does not hear.
+    /// The other nodes of the cluster that this node cannot reach.
     pub fn unreachable_nodes(&self) -> Vec<NodeId> {
         let members = self.with_meta(|state| state.members().map(|(id, _)| id).collect::<Vec<_>>());
         members.unwrap_or_default().into_iter().filter(|node| !self.is_reachable(*node)).collect()
@@ -118,7 +121,7 @@ impl ClusterNode {
         ClusterStatus { node: self.me, nodes, shards }
     }
 
-    /// The unreachable nodes because of which a shard has no majority. Empty while it has one, as far as this node knows.
+    /// The unreachable nodes that cost a shard its majority. Empty while the shard has one, as far as this node knows.
     pub fn missing_for(&self, shard: ShardId) -> Vec<NodeId> {
         let known = self.running_of(shard).map(|running| running.group.members());
         let voters: Vec<NodeId> = match known.filter(|(voters, _)| !voters.is_empty()) {
@@ -141,14 +144,17 @@ impl ClusterNode {
         self.running_of(shard).is_some_and(|running| running.group.has_recent_quorum(self.silence_max()))
     }
 
-    /// A leader that no majority has answered for this long serves nobody. Another replica has had time to be elected.
+    /// A leader without responses from a majority for this long counts as not serving. Another replica has had time to
+    /// be elected.
     fn silence_max(&self) -> Duration {
         self.timings.election_max * 3
     }
 
     fn shard_status(&self, shard: ShardId) -> ShardStatus {
         let running = self.running_of(shard);
-        self.with_leader_check(running.map_or_else(|| self.shard_elsewhere(shard), |running| replica_status(&running)))
+        self.with_leader_check(
+            running.map_or_else(|| self.remote_shard_status(shard), |running| replica_status(&running)),
+        )
     }
 
     /// Sets `is_led`. Raft keeps reporting the last leader until there is a new one, even if it is dead.
@@ -158,7 +164,7 @@ impl ClusterNode {
     }
 
     /// The status of a shard without a replica on this node, from the meta state and the leader's announcements.
-    fn shard_elsewhere(&self, shard: ShardId) -> ShardStatus {
+    fn remote_shard_status(&self, shard: ShardId) -> ShardStatus {
         let replicas = self
             .with_meta(|state| {
                 let replica = |(id, row): (ReplicaId, &crate::meta::ReplicaRow)| ReplicaStatus {

@@ -1,4 +1,4 @@
-//! Runs a cluster with one shard in this process, on disks in memory. It purges its logs several times a second.
+//! Runs a cluster with one shard in this process, on in-memory disks. It purges its logs several times per second.
 
 use super::test_node::{TestHooks, config, until};
 use super::{ClusterNode, Join, NodeConfig, StartError, Storage};
@@ -135,8 +135,9 @@ impl TestCluster {
     /// Writes until every running replica has flushed this many more entries than the leader has now.
     pub async fn write(&mut self, entries: u64) {
         let goal = until("the shard has a leader", || self.leader(SHARD)).await.1.core.applied_index() + entries;
-        let has_flushed =
-            |node: &Arc<ClusterNode>| node.running_of(SHARD).is_none_or(|of| of.group.flushed_index() >= Some(goal));
+        let has_flushed = |node: &Arc<ClusterNode>| {
+            node.running_of(SHARD).is_none_or(|running| running.group.flushed_index() >= Some(goal))
+        };
         self.write_until("the entries are flushed", |cluster| cluster.nodes().all(has_flushed)).await;
     }
 }

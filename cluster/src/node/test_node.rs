@@ -41,20 +41,20 @@ impl Hooks for TestHooks {
     fn pushes(&self, _: NodeId, _: Pushes) {}
     fn leader_changed(&self, _: ShardId, _: NodeId) {}
     fn peer_changed(&self, _: NodeId, _: bool) {}
-    fn asked(&self, _: Bytes) -> BoxFuture<'static, Vec<u8>> {
+    fn handle_node_call(&self, _: Bytes) -> BoxFuture<'static, Vec<u8>> {
         Box::pin(async { Vec::new() })
     }
-    fn archived(&self, _: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+    fn fetch_archived(&self, _: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
         Box::pin(async { None })
     }
-    fn lost(&self, _: &str) {}
+    fn report_lost_object(&self, _: &str) {}
 }
 
-/// Calls `look` until it returns something, and panics with `what` after 30 s.
-pub(crate) async fn until<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
+/// Calls `check` until it returns something, and panics with `what` after 30 s.
+pub(crate) async fn until<T>(what: &str, check: impl Fn() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(30);
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = check() {
             return found;
         }
         assert!(Instant::now() < deadline, "{what}");

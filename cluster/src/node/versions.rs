@@ -1,5 +1,6 @@
-//! This node's part in upgrades: marks its data directory with the version, reports which versions it speaks, and puts new ones in force.
-//! Invariant: a build never uses a data directory whose version it does not speak.
+//! Handles upgrades on this node: marks the data directory with the version, reports the supported versions, and
+//! activates new ones.
+//! Invariant: a build never uses a data directory whose version it does not support.
 
 use super::{ClusterNode, Running, StartError, on_disk};
 use crate::atomic_file::{self, FileError};
@@ -13,29 +14,30 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// The file holds one line of text, readable for people and for builds of any age.
+/// The file holds one line of text, which people and all builds can read.
 const FILE: &str = "version";
-const BEFORE: &str = "everdesk data directory, version ";
+const PREFIX: &str = "everdesk data directory, version ";
 
-/// The setting that puts a new version in force automatically, this many seconds after every node speaks it. 0 or unset: only an operator does it.
+/// The name of the setting that activates a new version automatically, this many seconds after every node supports it.
+/// If it is 0 or unset, only an operator can activate a version.
 pub const FINALIZE_AFTER: &str = "finalize_after_s";
 
 /// The state of an upgrade, for operators.
 #[derive(Debug, Clone)]
 pub struct UpgradeStatus {
-    /// The version in force in the cluster.
+    /// The cluster's active version.
     pub version: u16,
-    /// The versions that each node's build speaks; `None` when the node has not reported them yet.
+    /// The versions that each node's build supports; `None` when the node has not reported them yet.
     pub nodes: Vec<(NodeId, Option<Versions>)>,
-    /// The version in force for each replica on this node.
+    /// The active version of each replica on this node.
     pub shards: Vec<(ShardId, u16)>,
-    /// The version that could be put in force now.
+    /// The version that could be activated now.
     pub next: Option<u16>,
 }
 
 /// Reads the version of a data directory; `None` when it has no mark yet.
 /// # Errors
-/// The mark cannot be read or contains no version, or `Version`: this build does not speak it.
+/// The mark cannot be read or contains no version, or `Version` if this build does not support it.
 pub fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
     let text = match std::fs::read_to_string(data_dir.join(FILE)) {
         Ok(text) => text,
@@ -51,26 +53,26 @@ pub fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
 
 /// The version in the text of a mark.
 pub(crate) fn marked(text: &str) -> Option<u16> {
-    text.trim_end().strip_prefix(BEFORE)?.parse().ok()
+    text.trim_end().strip_prefix(PREFIX)?.parse().ok()
 }
 
 /// Writes the mark. It is on the disk once this returns.
 pub(crate) fn put_mark(data_dir: &Path, version: u16) -> Result<(), FileError> {
-    atomic_file::replace(data_dir, FILE, &[format!("{BEFORE}{version}\n").as_bytes()])
+    atomic_file::replace(data_dir, FILE, &[format!("{PREFIX}{version}\n").as_bytes()])
 }
 
 impl ClusterNode {
-    /// The version in force in the cluster, as far as this node knows.
+    /// The cluster's active version, as far as this node knows.
     pub fn version(&self) -> u16 {
-        let told = self.with_meta(|state| state.version()).unwrap_or(0);
-        told.max(VERSION_MIN).max(self.marked.load(Ordering::Acquire))
+        let active = self.with_meta(|state| state.version()).unwrap_or(0);
+        active.max(VERSION_MIN).max(self.marked.load(Ordering::Acquire))
     }
 
     pub fn upgrade_status(&self) -> UpgradeStatus {
         let (nodes, next) = self
             .with_meta(|state| {
-                let said = |node: &NodeId| state.versions.get(node).copied();
-                let nodes = state.members().map(|(node, _)| (node, said(&node))).collect();
+                let reported = |node: &NodeId| state.versions.get(node).copied();
+                let nodes = state.members().map(|(node, _)| (node, reported(&node))).collect();
                 (nodes, state.next_version())
             })
             .unwrap_or_default();
@@ -80,7 +82,8 @@ impl ClusterNode {
         UpgradeStatus { version: self.version(), nodes, shards, next }
     }
 
-    /// Puts the next version in force, if every node speaks it. From then on, no node can go back to a build that does not speak it.
+    /// Activates the next version if every node supports it. Afterwards, no node can return to a build that does not
+    /// support it.
     pub async fn finalize(&self, within: Duration) -> MetaReply {
         // Read the newest reports first: a node may just have returned with another build.
         self.meta_catch_up(within).await;
@@ -100,26 +103,28 @@ impl ClusterNode {
         format!("these nodes support no version newer than {version} and must be upgraded first: {}", names.join(", "))
     }
 
-    /// One round of the meta leader. `spoken`: the version that could be put in force in the last round, and since when.
-    pub(super) async fn finalize_when_due(&self, spoken: &mut Option<(u16, Instant)>) {
+    /// Runs one round on the meta leader. `ready_since` holds the version that was ready for activation in the last
+    /// round, and since when.
+    pub(super) async fn finalize_when_due(&self, ready_since: &mut Option<(u16, Instant)>) {
         let due = self.with_meta(|state| {
             let after = state.setting(FINALIZE_AFTER)?.parse().ok().filter(|after| *after > 0)?;
             Some((state.next_version()?, Duration::from_secs(after)))
         });
         let Some((version, after)) = due.flatten() else {
-            *spoken = None;
+            *ready_since = None;
             return;
         };
-        let since = match *spoken {
+        let since = match *ready_since {
             Some((before, since)) if before == version => since,
-            _ => spoken.insert((version, Instant::now())).1,
+            _ => ready_since.insert((version, Instant::now())).1,
         };
         if since.elapsed() >= after {
             self.submit_to_meta(MetaCommand::Finalize { version }).await;
         }
     }
 
-    /// One round: marks the directory, reports which versions this build speaks, and raises led shards to the version in force.
+    /// Runs one round: marks the directory, reports the versions that this build supports, and upgrades the shards that
+    /// this node leads to the active version.
     pub(super) async fn reconcile_version(&self) {
         let version = self.version();
         if version > self.marked.load(Ordering::Acquire) {
@@ -130,9 +135,10 @@ impl ClusterNode {
             }
         }
         let node = self.me;
-        let said = self.with_meta(|state| state.nodes.contains_key(&node).then(|| state.versions.get(&node).copied()));
-        if let Some(Some(said)) = said
-            && said != Some(Versions::MINE)
+        let reported =
+            self.with_meta(|state| state.nodes.contains_key(&node).then(|| state.versions.get(&node).copied()));
+        if let Some(Some(reported)) = reported
+            && reported != Some(Versions::MINE)
         {
             self.submit_to_meta(MetaCommand::SetNodeVersions { node, versions: Versions::MINE }).await;
         }

@@ -1,8 +1,9 @@
 //! Chooses the data to keep when a quorum is permanently lost: the replica with the newest log of each group.
 //! Invariant: a damaged log is never used unless the operator accepted it for that shard.
 //!
-//! Why the newest log is the best one, voter or not: of two logs, the one with the higher (term, index) of its last entry contains every committed entry that
-//! the other one contains. Source: Raft dissertation, sections 3.5 and 3.6.
+//! The newest log is the best one, whether or not its replica is a voter: of two logs, the one whose last entry has the
+//! higher (term, index) contains every committed entry that the other one contains. Source: Raft dissertation, sections
+//! 3.5 and 3.6.
 
 use super::OfflineError;
 use crate::meta::{MetaState, NewClusterParams};
@@ -53,11 +54,11 @@ struct Survivor {
     identity: Identity,
     disk: StoppedNode,
     meta: Option<MetaState>,
-    replicas: Vec<Left>,
+    replicas: Vec<SurvivingReplica>,
 }
 
 /// One replica in the data directory of a surviving node.
-struct Left {
+struct SurvivingReplica {
     survey: SalvagedReplica,
     applied: Option<LogPoint>,
     membership: MembershipRow,
@@ -74,18 +75,19 @@ pub struct Survivors {
 impl Survivors {
     /// Reads the directories. This takes about a second per GiB of log.
     /// # Errors
-    /// `Refused` when the directories belong to different clusters or hold no replica of the meta group; `Storage`, `Identity`.
+    /// `Refused` when the directories belong to different clusters or hold no replica of the meta group; `Storage`,
+    /// `Identity`.
     pub fn read(dirs: &[PathBuf]) -> Result<Survivors, OfflineError> {
         let mut survivors: Vec<Survivor> = Vec::new();
         for dir in dirs {
             let found = Survivor::read(dir)?;
-            if let Some(other) = survivors.iter().find(|one| one.identity.cluster != found.identity.cluster) {
+            if let Some(other) = survivors.iter().find(|known| known.identity.cluster != found.identity.cluster) {
                 let (a, b) = (other.dir.display(), dir.display());
                 return Err(OfflineError::Refused(format!(
                     "{a} and {b} belong to different clusters: pass directories from one cluster only"
                 )));
             }
-            if let Some(other) = survivors.iter().find(|one| one.identity.node == found.identity.node) {
+            if let Some(other) = survivors.iter().find(|known| known.identity.node == found.identity.node) {
                 let (node, a, b) = (found.identity.node, other.dir.display(), dir.display());
                 return Err(OfflineError::Refused(format!(
                     "{a} and {b} both belong to {node}: pass only the newer one"
@@ -100,7 +102,7 @@ impl Survivors {
         };
         let first = survivors.first().ok_or_else(|| OfflineError::Refused("no directory was specified".into()))?;
         let (shards, cluster) = (first.identity.shards, first.identity.cluster);
-        let mut names = survivors.iter().filter_map(|one| one.meta.as_ref()?.name());
+        let mut names = survivors.iter().filter_map(|known| known.meta.as_ref()?.name());
         let name = names.next_back().ok_or_else(no_meta)?;
         tracing::debug!(%name, cluster = %ClusterId(cluster), "read the surviving data directories");
         Ok(Survivors { survivors, name, shards })
@@ -114,30 +116,32 @@ impl Survivors {
     /// The best replica of a group; `None` when no directory has a readable one.
     pub fn choose(&self, shard: ShardId) -> Option<Choice> {
         let mut all: Vec<Choice> = Vec::new();
-        let mut here = BTreeSet::new();
+        let mut present = BTreeSet::new();
         for (from, survivor) in self.survivors.iter().enumerate() {
-            for left in &survivor.replicas {
-                here.insert(u64::from(left.survey.replica.0));
-                if self.shard_of(left.survey.replica, survivor) == Some(shard) {
-                    all.extend(left.choice(from, survivor.identity.node));
+            for surviving in &survivor.replicas {
+                present.insert(u64::from(surviving.survey.replica.0));
+                if self.shard_of(surviving.survey.replica, survivor) == Some(shard) {
+                    all.extend(surviving.choice(from, survivor.identity.node));
                 }
             }
         }
-        let rank = |one: &Choice| (one.damage.is_none(), one.last.term, one.last.index, one.is_voter);
+        let rank = |choice: &Choice| (choice.damage.is_none(), choice.last.term, choice.last.index, choice.is_voter);
         let mut best = all.into_iter().max_by_key(rank)?;
-        let left = self.survivors[best.from].replicas.iter().find(|left| left.survey.replica == best.replica)?;
-        let voters: BTreeSet<u64> = left.membership.configs.iter().flatten().copied().collect();
+        let surviving =
+            self.survivors[best.from].replicas.iter().find(|surviving| surviving.survey.replica == best.replica)?;
+        let voters: BTreeSet<u64> = surviving.membership.configs.iter().flatten().copied().collect();
         best.voters = voters.len();
-        best.missing = voters.difference(&here).count();
+        best.missing = voters.difference(&present).count();
         Some(best)
     }
 
-    /// The group of a replica. Replica ids are never reused, so every meta state that knows the replica gives the same answer.
-    fn shard_of(&self, replica: ReplicaId, of: &Survivor) -> Option<ShardId> {
-        if of.identity.meta_replica == Some(replica) {
+    /// The group of a replica. Replica IDs are never reused, so every meta state that knows the replica gives the same
+    /// answer.
+    fn shard_of(&self, replica: ReplicaId, survivor: &Survivor) -> Option<ShardId> {
+        if survivor.identity.meta_replica == Some(replica) {
             return Some(META_SHARD);
         }
-        let mut metas = self.survivors.iter().filter_map(|one| one.meta.as_ref());
+        let mut metas = self.survivors.iter().filter_map(|other| other.meta.as_ref());
         metas.find_map(|meta| meta.replicas.get(&replica).map(|row| row.shard))
     }
 
@@ -169,34 +173,35 @@ impl Survivors {
         Ok(())
     }
 
-    /// Creates a cluster of one node in `into` from the best replica of each group. The given directories are not changed.
+    /// Creates a cluster of one node in `into` from the best replica of each group. The given directories are not
+    /// changed.
     /// # Errors
     /// Those of [`Survivors::check`]; `Refused` when `into` is not empty; `Storage`, `Shard`.
     pub fn recover(
         &self,
         into: &Path,
         accepted: &Accepted,
-        fresh: &NewClusterParams,
+        params: &NewClusterParams,
     ) -> Result<RestoreSummary, OfflineError> {
         self.check(accepted)?;
         let meta = self.choose(META_SHARD).ok_or_else(|| OfflineError::Refused("no meta group".into()))?;
         let disk = &self.survivors[meta.from].disk;
         let state = read_meta(disk, &meta.survey, meta.applied)?;
-        let mut draft = Draft::begin(into, state, meta.last, fresh)?;
+        let mut draft = Draft::begin(into, state, meta.last, params)?;
         for shard in draft.data_shards() {
-            let mut filling = draft.shard(shard)?;
+            let mut shard_draft = draft.shard(shard)?;
             let Some(best) = self.choose(shard) else {
-                draft.filled(filling, None)?;
+                draft.filled(shard_draft, None)?;
                 continue;
             };
             let disk = &self.survivors[best.from].disk;
             let mut failed = None;
-            disk.rows(&best.survey, &mut |key, value| until_error(&mut failed, filling.put(key, value)))?;
+            disk.rows(&best.survey, &mut |key, value| until_error(&mut failed, shard_draft.put(key, value)))?;
             failed.take().map_or(Ok(()), Err)?;
             let first = next_index(best.applied);
-            disk.entries(&best.survey, first, &mut |entry| until_error(&mut failed, filling.replay(&entry.body)))?;
+            disk.entries(&best.survey, first, &mut |entry| until_error(&mut failed, shard_draft.replay(&entry.body)))?;
             failed.map_or(Ok(()), Err)?;
-            draft.filled(filling, Some(best.last))?;
+            draft.filled(shard_draft, Some(best.last))?;
         }
         draft.finish()
     }
@@ -215,18 +220,18 @@ impl Survivor {
         let mut replicas = Vec::new();
         let mut meta = None;
         for replica in disk.replicas()? {
-            let left = Left::read(&disk, replica)?;
-            if identity.meta_replica == Some(replica) && left.is_usable() {
-                meta = Some(read_meta(&disk, &left.survey, left.applied)?);
+            let surviving = SurvivingReplica::read(&disk, replica)?;
+            if identity.meta_replica == Some(replica) && surviving.is_usable() {
+                meta = Some(read_meta(&disk, &surviving.survey, surviving.applied)?);
             }
-            replicas.push(left);
+            replicas.push(surviving);
         }
         Ok(Survivor { dir: dir.to_owned(), identity, disk, meta, replicas })
     }
 }
 
-impl Left {
-    fn read(disk: &StoppedNode, replica: ReplicaId) -> Result<Left, OfflineError> {
+impl SurvivingReplica {
+    fn read(disk: &StoppedNode, replica: ReplicaId) -> Result<SurvivingReplica, OfflineError> {
         let mut membership = None;
         let mut newest = Vec::new();
         let survey = disk.survey(replica, &mut |_, _, body| match body.first() {
@@ -246,7 +251,7 @@ impl Left {
             _ => codec::decode::<MetaBatch>(&newest).ok().map(|batch| batch.now_ms),
         };
         let membership = membership.unwrap_or(header.membership);
-        Ok(Left { survey, applied: header.applied, membership, last_ms })
+        Ok(SurvivingReplica { survey, applied: header.applied, membership, last_ms })
     }
 
     /// Whether the stored state reaches the start of the log.
@@ -259,10 +264,10 @@ impl Left {
         if !self.is_usable() {
             return None;
         }
-        let of_log = self.survey.last.map(|(index, term)| LogPoint { term, index });
+        let last_logged = self.survey.last.map(|(index, term)| LogPoint { term, index });
         // A damaged log may end before the last applied entry.
         let furthest = |a: LogPoint, b: LogPoint| if (b.term, b.index) > (a.term, a.index) { b } else { a };
-        let last = match (of_log, self.applied) {
+        let last = match (last_logged, self.applied) {
             (Some(log), Some(applied)) => furthest(log, applied),
             (one, other) => one.or(other)?,
         };

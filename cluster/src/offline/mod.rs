@@ -1,8 +1,9 @@
-//! Works on clusters that are not running: reads the data directories that nodes left, and writes the data directory of a new cluster of one node.
+//! Works on clusters that are not running: reads the remaining data directories, and writes the data directory of a new
+//! single-node cluster.
 //! Invariant: existing data directories are never written to.
 //!
-//! Restoring a backup and recovering without a quorum share one way: the rows are read from somewhere, a [`Draft`] makes a cluster of one node from them, and
-//! the cluster grows again by ordinary joins.
+//! Restoring a backup and recovering without a quorum use the same steps: the rows are read from their source, a
+//! [`Draft`] builds a single-node cluster from them, and the cluster grows again through ordinary joins.
 
 mod best_replicas;
 mod new_cluster;
@@ -15,7 +16,7 @@ pub use shard_draft::{Erasure, ErasureOutcome, ShardDraft};
 use proto::ids::ShardId;
 use storage::StorageError;
 
-/// Why no cluster was made. A directory that was begun has no file `identity`, so no node starts from it.
+/// Why no cluster was created. A partly written directory has no `identity` file, so no node starts from it.
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
     #[error("{0}")]
@@ -24,7 +25,7 @@ pub enum OfflineError {
     Identity(#[from] crate::node::IdentityError),
     #[error("{shard}: {reason}")]
     Shard { shard: ShardId, reason: String },
-    /// Give other directories or flags.
+    /// Retry with other directories or flags.
     #[error("{0}")]
     Refused(String),
 }

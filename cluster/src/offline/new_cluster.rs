@@ -2,8 +2,8 @@
 //! Invariant: `identity` is written last, when everything else is on the disk. No node starts without it.
 
 use super::OfflineError;
-use super::shard_draft::{NOWHERE, ShardDraft};
-use crate::meta::{Ended, MetaState, NewClusterParams};
+use super::shard_draft::{EMPTY_SHARD_POSITION, ShardDraft};
+use crate::meta::{MetaState, NewClusterParams, RevokedCredentials};
 use crate::node::{Identity, UNFINISHED, put_mark};
 use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
@@ -21,7 +21,7 @@ use storage::{
     Watermarks, WriterOptions,
 };
 
-/// Most changed rows that are written at once while shards are reconciled.
+/// Maximum number of changed rows that are written at once while shards are reconciled.
 const WRITE_BATCH_ROWS: usize = 10_000;
 
 /// A new cluster that is being written.
@@ -38,7 +38,7 @@ pub struct Draft {
     shards: u32,
     node: NodeId,
     replicas: BTreeMap<ShardId, ReplicaId>,
-    ends_credentials: bool,
+    revokes_credentials: bool,
     filled: BTreeMap<ShardId, (Arc<StateTable>, LogPoint)>,
 }
 
@@ -49,31 +49,32 @@ pub struct RestoreSummary {
     /// The name that operators use for the cluster.
     pub name: ClusterId,
     pub node: NodeId,
-    pub told: Reconciled,
+    pub reconciled: Reconciled,
     /// Old credentials that are no longer valid.
-    pub ended: Ended,
+    pub revoked: RevokedCredentials,
     /// Sites that accept only visitors with a signed identity, and whose keys for that were lost with the old cluster.
     pub without_identity_keys: Vec<String>,
-    /// Agents that appear in a shard but have no account, because the meta group's data was older. Nobody can log in as them.
+    /// Agents that appear in a shard but have no account, because the meta group's data was older. They cannot log in.
     pub unknown_agents: Vec<AgentId>,
 }
 
 impl Draft {
-    /// Starts a new cluster in `dir`, which must be new or empty. `meta` is the state of the old cluster, as of `meta_at`.
+    /// Starts a new cluster in `dir`, which must be new or empty. `meta` is the state of the old cluster, as of
+    /// `meta_at`.
     /// # Errors
     /// `Refused` when the directory is not empty or `meta` contains no cluster; `Storage`.
     pub fn begin(
         dir: &Path,
         mut meta: MetaState,
         meta_at: LogPoint,
-        fresh: &NewClusterParams,
+        params: &NewClusterParams,
     ) -> Result<Draft, OfflineError> {
         check_empty(dir)?;
-        let (node, replicas) = meta.reset_for_restore(fresh).map_err(OfflineError::Refused)?;
+        let (node, replicas) = meta.reset_for_restore(params).map_err(OfflineError::Refused)?;
         let shards = replicas.len() as u32 - 1;
         let watermarks = Watermarks::open(dir)?;
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
-        // Every write here is waited for, and an error ends the work.
+        // Every write here is awaited, and an error aborts the operation.
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|_| ());
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
         Ok(Draft {
@@ -82,13 +83,13 @@ impl Draft {
             writer,
             meta,
             meta_at,
-            cluster: fresh.cluster,
-            act: act_of(fresh),
-            at_ms: fresh.at_ms,
+            cluster: params.cluster,
+            act: audit_entry(params),
+            at_ms: params.at_ms,
             shards,
             node,
             replicas,
-            ends_credentials: fresh.ends_credentials,
+            revokes_credentials: params.revokes_credentials,
             filled: BTreeMap::new(),
         })
     }
@@ -107,12 +108,12 @@ impl Draft {
         Ok(ShardDraft::new(id, self.shards, table))
     }
 
-    /// Takes a shard that was filled completely. Its rows include the log up to `at`; `None` when the shard is empty.
+    /// Accepts a completely filled shard. Its rows include the log up to `at`, which is `None` when the shard is empty.
     /// # Errors
     /// `Storage`, `Shard`.
     pub fn filled(&mut self, mut shard: ShardDraft, at: Option<LogPoint>) -> Result<(), OfflineError> {
         shard.settle()?;
-        self.filled.insert(shard.id, (shard.table, at.unwrap_or(NOWHERE)));
+        self.filled.insert(shard.id, (shard.table, at.unwrap_or(EMPTY_SHARD_POSITION)));
         Ok(())
     }
 
@@ -123,11 +124,11 @@ impl Draft {
         if let Some(missing) = self.data_shards().find(|shard| !self.filled.contains_key(shard)) {
             return Err(OfflineError::of(missing, "no data was written for this shard"));
         }
-        let (told, unknown_agents) = self.reconcile()?;
+        let (reconciled, unknown_agents) = self.reconcile()?;
         let without_identity_keys = self.meta.without_identity_keys();
-        let mut ended = Ended::default();
-        if self.ends_credentials {
-            ended = Ended { agents: told.logins, ..self.meta.end_credentials() };
+        let mut revoked = RevokedCredentials::default();
+        if self.revokes_credentials {
+            revoked = RevokedCredentials { agents: reconciled.logins, ..self.meta.revoke_credentials() };
         }
         let meta_replica = self.replicas[&META_SHARD];
         let (table, _) = StateTable::open(self.engine.clone(), meta_replica)?;
@@ -136,7 +137,7 @@ impl Draft {
         for (shard, (table, at)) in &self.filled {
             table.checkpoint(Vec::new(), self.header(self.replicas[shard], *at))?;
         }
-        // State before logs: a log may be purged only up to state that is on the disk.
+        // Flush the state first, because a log may be purged only up to state that is on the disk.
         self.engine.flush_state()?;
         for (shard, (_, at)) in &self.filled {
             self.write_log(self.replicas[shard], *at)?;
@@ -151,7 +152,7 @@ impl Draft {
             incarnation: 0,
             peers: Vec::new(),
         };
-        // The first start must write in the version that is in force.
+        // The first start must write data in the active version.
         put_mark(&self.dir, self.meta.version().max(VERSION_MIN))?;
         identity.save(&self.dir)?;
         let name = self.meta.name().expect("start_over() found a cluster");
@@ -159,45 +160,45 @@ impl Draft {
             cluster: ClusterId(self.cluster),
             name,
             node: self.node,
-            told,
-            ended,
+            reconciled,
+            revoked,
             without_identity_keys,
             unknown_agents,
         })
     }
 
-    /// Makes the shards consistent with each other: their data may be from different moments.
+    /// Makes the shards consistent with each other, because their data may be from different points in time.
     fn reconcile(&mut self) -> Result<(Reconciled, Vec<AgentId>), OfflineError> {
         let mut all = Reconciliation::new(self.shards);
-        if self.ends_credentials {
+        if self.revokes_credentials {
             all.end_logins();
         }
         for (shard, (table, _)) in &self.filled {
             all.read(&TableRows(table)).map_err(|error| OfflineError::of(*shard, error))?;
         }
-        let mut told = Reconciled::default();
+        let mut reconciled = Reconciled::default();
         for (shard, (table, _)) in &self.filled {
             let name = |id| self.meta.agents.get(&id).map(|row| row.name.clone());
             let changes = all.changes(*shard, &TableRows(table), &name);
-            let (changes, of_shard) = changes.map_err(|error| OfflineError::of(*shard, error))?;
-            told.sessions = of_shard.sessions;
-            told.assigned += of_shard.assigned;
-            told.waiting += of_shard.waiting;
-            told.mails += of_shard.mails;
-            told.logins += of_shard.logins;
+            let (changes, shard_counts) = changes.map_err(|error| OfflineError::of(*shard, error))?;
+            reconciled.sessions = shard_counts.sessions;
+            reconciled.assigned += shard_counts.assigned;
+            reconciled.waiting += shard_counts.waiting;
+            reconciled.mails += shard_counts.mails;
+            reconciled.logins += shard_counts.logins;
             let mut changes = changes.into_iter().peekable();
             while changes.peek().is_some() {
                 table.checkpoint(changes.by_ref().take(WRITE_BATCH_ROWS).collect(), Vec::new())?;
             }
             if *shard == Target::Desk(OPERATORS).shard(self.shards) {
-                let told = chat::audit_offline(&TableRows(table), OPERATORS, self.at_ms, self.act.clone());
-                table.checkpoint(told.map_err(|error| OfflineError::of(*shard, error))?, Vec::new())?;
+                let audit_rows = chat::audit_offline(&TableRows(table), OPERATORS, self.at_ms, self.act.clone());
+                table.checkpoint(audit_rows.map_err(|error| OfflineError::of(*shard, error))?, Vec::new())?;
             }
         }
         let ids = all.ids();
         self.meta.advance_id_counters(ids.agent, ids.site);
         let unknown = all.agents().filter(|agent| !self.meta.agents.contains_key(agent)).collect();
-        Ok((told, unknown))
+        Ok((reconciled, unknown))
     }
 
     /// The header row of a group with one voter, this node.
@@ -220,19 +221,19 @@ impl Draft {
     }
 }
 
-/// The audit entry. Anyone who may write the directory may do this, so no person is named.
-fn act_of(fresh: &NewClusterParams) -> AuditAct {
-    let words = if fresh.restored { "everdesk backup restore" } else { "everdesk recover" };
+/// Builds the audit entry. It names no person, because anyone with write access to the directory can run the command.
+fn audit_entry(params: &NewClusterParams) -> AuditAct {
+    let command = if params.restored { "everdesk backup restore" } else { "everdesk recover" };
     AuditAct {
-        act: fresh.cluster,
+        act: params.cluster,
         phase: AuditPhase::Told { status: 200 },
         who: "command-line".into(),
         role: String::new(),
         address: String::new(),
         node: String::new(),
         method: String::new(),
-        route: words.into(),
-        target: format!("cluster {}", ClusterId(fresh.cluster)),
+        route: command.into(),
+        target: format!("cluster {}", ClusterId(params.cluster)),
         body: None,
     }
 }
@@ -246,7 +247,8 @@ fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)
 }
 
-/// Checks that the directory is new, or contains only this process's lock file, its data keys and the mark that it is being filled.
+/// Checks that the directory is new, or contains only this process's lock file, its data keys and the mark that it is
+/// being filled.
 fn check_empty(dir: &Path) -> Result<(), OfflineError> {
     let refused = |why: &str| Err(OfflineError::Refused(format!("{} {why}", dir.display())));
     let Ok(entries) = std::fs::read_dir(dir) else {

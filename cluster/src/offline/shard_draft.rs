@@ -1,4 +1,4 @@
-//! Fills the table of one data shard: first with rows as they were, then by applying newer log entries.
+//! Fills the table of one data shard: first with the stored rows, then by applying newer log entries.
 //! Invariant: entries are applied by the same rules as on a running node.
 
 use super::OfflineError;
@@ -17,7 +17,8 @@ const WRITE_BYTES: usize = 4 << 20;
 /// Changed state is written as rows once it has this many bytes.
 const DIRTY_BYTES_MAX: usize = 16 << 20;
 
-/// When a session was erased, relative to the backup that is restored. A visitor can come back after an erasure, and what they wrote then must stay.
+/// When a session was erased, relative to the backup that is restored. A visitor can return after an erasure, and their
+/// later messages must be kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Erasure {
     /// After the backup had finished. Everything in the backup is erased.
@@ -64,9 +65,10 @@ impl ShardDraft {
         if self.bytes >= WRITE_BYTES { self.write_rows() } else { Ok(()) }
     }
 
-    /// Applies one log entry. Call it after the last row, in the order of the log. Blank entries and membership changes are skipped.
+    /// Applies one log entry. Call it after the last row, in the order of the log. Blank entries and membership changes
+    /// are skipped.
     /// # Errors
-    /// `Shard` when the entry or a row cannot be understood.
+    /// `Shard` if the entry or a row cannot be decoded.
     pub fn replay(&mut self, body: &[u8]) -> Result<(), OfflineError> {
         if body.first() != Some(&Batch::TAG) {
             return Ok(());
@@ -87,7 +89,7 @@ impl ShardDraft {
 
     /// Repeats the erasure of a session. Call it after the last row.
     /// # Errors
-    /// `Shard` when a row cannot be understood.
+    /// `Shard` if a row cannot be decoded.
     pub fn erase(&mut self, session: SessionId, erasure: Erasure, now_ms: u64) -> Result<ErasureOutcome, OfflineError> {
         self.write_rows()?;
         let (id, rows) = (self.id, TableRows(&self.table));
@@ -156,7 +158,7 @@ fn draft_header() -> Vec<u8> {
 }
 
 /// The log position of a shard that starts empty.
-pub(super) const NOWHERE: LogPoint = LogPoint { term: 1, index: 1 };
+pub(super) const EMPTY_SHARD_POSITION: LogPoint = LogPoint { term: 1, index: 1 };
 
 #[cfg(test)]
 #[path = "shard_draft_tests.rs"]

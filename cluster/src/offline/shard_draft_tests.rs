@@ -13,8 +13,8 @@ fn send(n: u64, text: &str) -> Command {
     Command::Send { session: SESSION, from: Party::Visitor, device, n, cid, text, reply_to: None, attachments: vec![] }
 }
 
-/// Restores a visitor who wrote "old" at 100 ms and "new" at 300 ms. With `is_applied`, the backup includes an erasure at 200 ms.
-/// Returns the outcome and the messages that are left.
+/// Restores a visitor who wrote "old" at 100 ms and "new" at 300 ms. With `is_applied`, the backup includes an erasure
+/// at 200 ms. Returns the outcome and the messages that are left.
 fn restore(is_applied: bool, erasure: Erasure) -> (ErasureOutcome, String) {
     let dir = tempfile::tempdir().unwrap();
     let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();

@@ -36,10 +36,10 @@ pub struct GroupConfig {
     pub limits: Arc<SnapshotLimits>,
 }
 
-/// How often a quorum is asked for one read, while only answers to earlier calls come in.
+/// Maximum number of quorum rounds for one read, while only answers to earlier calls arrive.
 const READ_ROUNDS_MAX: usize = 5;
 
-/// Who leads a group, as seen by one replica.
+/// The leadership of a group, as seen by one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Leadership {
     pub leader: Option<(u64, NodeId)>,
@@ -144,7 +144,8 @@ impl Group {
         let _ = write.responder(callback).await;
     }
 
-    /// Why this replica's raft stopped by itself, e.g. because a checkpoint could not be written. `None` while it runs, or when it was told to stop.
+    /// Why this replica's raft stopped by itself, e.g. because a checkpoint could not be written. `None` while it runs,
+    /// or after a requested shutdown.
     pub fn halted(&self) -> Option<String> {
         let metrics = self.raft.metrics();
         let state = metrics.borrow_watched().running_state.clone();
@@ -154,13 +155,15 @@ impl Group {
         }
     }
 
-    /// Asks a quorum, then waits until reads here include everything that was acknowledged before the call.
+    /// Confirms leadership with a quorum, then waits until reads here include everything that was acknowledged before
+    /// the call.
     /// # Errors
     /// This replica does not lead, or lost its quorum.
     pub async fn read_barrier(&self) -> Result<(), String> {
         let since = Instant::now();
         for _ in 0..READ_ROUNDS_MAX {
-            // ReadIndex, never the lease: an election after a broken link may overlap the old leader's lease (ADR 0005).
+            // ReadIndex, never the lease: an election after a broken link may overlap the old leader's lease (ADR
+            // 0005).
             let linearizer = self.raft.get_read_linearizer(openraft::ReadPolicy::ReadIndex).await;
             let linearizer = linearizer.map_err(|error| error.to_string())?;
             if self.answers.has_quorum_since(since, u64::from(self.replica.0), &self.voter_sets()) {
@@ -191,8 +194,8 @@ impl Group {
             .collect()
     }
 
-    /// Whether a majority has answered this leader within the given time; `false` for a replica that does not lead. A leader that is cut off learns late of its
-    /// successor, and commits nothing until then.
+    /// Whether a majority has answered this leader within the given time; `false` for a replica that does not lead. A
+    /// partitioned leader learns of its successor late, and commits nothing until then.
     pub fn has_recent_quorum(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -205,7 +208,8 @@ impl Group {
         is_alone || acked()
     }
 
-    /// For a leader: the index up to which each member's log is known to match. `None` before the member has confirmed an entry.
+    /// For a leader: the index up to which each member's log is known to match. `None` before the member has confirmed
+    /// an entry.
     pub fn matched(&self) -> BTreeMap<u64, Option<u64>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -235,7 +239,7 @@ impl Group {
         vote.is_committed().then_some(vote)
     }
 
-    /// The last log id on this replica, flushed or not.
+    /// The last log ID on this replica, flushed or not.
     pub fn last_log(&self) -> Option<LogId> {
         let state = self.log.state();
         state.last.map(|(index, term)| super::types::log_id(proto::peer::LogPoint { term, index }))
@@ -246,13 +250,14 @@ fn raft_config(config: &GroupConfig) -> Config {
     let ms = |duration: std::time::Duration| duration.as_millis() as u64;
     Config {
         cluster_name: config.shard.to_string(),
-        // Half a step less: otherwise a heartbeat that was sent late in one tick would miss the tick that is due one heartbeat later.
+        // Subtract half a grid step. Otherwise, a heartbeat that was sent late in one tick would miss the tick that is
+        // due one heartbeat later.
         heartbeat_interval: ms(config.timings.heartbeat.saturating_sub(GRID / 2)),
         election_timeout_min: ms(config.timings.election_min),
         election_timeout_max: ms(config.timings.election_max),
         enable_pre_vote: Some(true),
-        // A leader that reaches some voters but no quorum regularly pauses its heartbeats. Otherwise they would keep those voters from voting for a candidate
-        // that has a quorum. openraft refuses pauses shorter than two leases.
+        // A leader that reaches some voters but no quorum regularly pauses its heartbeats. Otherwise they would keep
+        // those voters from voting for a candidate that has a quorum. openraft refuses pauses shorter than two leases.
         quorum_loss_probe_interval: Some(2 * ms(config.timings.election_max)),
         max_payload_entries: 256,
         // Snapshots are triggered by the checkpointer, which knows what is flushed.
@@ -261,7 +266,8 @@ fn raft_config(config: &GroupConfig) -> Config {
         max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: u64::MAX / 2,
         install_snapshot_timeout: 300_000,
-        // A restarted leader becomes a candidate like every other replica, so serving always begins with a new term's blank entry.
+        // A restarted leader becomes a candidate like every other replica, so serving always begins with a new term's
+        // blank entry.
         enable_leader_restore: Some(false),
         api_channel_size: Some(4096),
         notification_channel_size: Some(4096),
@@ -269,7 +275,7 @@ fn raft_config(config: &GroupConfig) -> Config {
     }
 }
 
-/// Publishes who leads whenever raft's view or the last applied blank entry changes.
+/// Publishes the leadership whenever raft's view or the last applied blank entry changes.
 async fn follow_leadership(
     raft: Raft<TypeConfig, StateMachine>,
     core: Arc<Core>,
@@ -297,11 +303,11 @@ async fn follow_leadership(
             *current = next;
             changed
         });
-        let is_over = tokio::select! {
+        let has_stopped = tokio::select! {
             changed = servers.changed() => changed.is_err(),
             changed = blank.changed() => changed.is_err(),
         };
-        if is_over {
+        if has_stopped {
             // A stopped raft leads nothing, whatever it reported last.
             leadership.send_replace(Leadership::default());
             return;
@@ -314,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn raft_takes_the_settings_of_fast_and_slow_clusters() {
+    fn raft_accepts_the_timings_of_fast_and_slow_clusters() {
         for factor in [1, 10] {
             let RaftTimings { heartbeat, election_min, election_max } = RaftTimings::default();
             let timings = RaftTimings {
@@ -323,11 +329,11 @@ mod tests {
                 election_max: election_max * factor,
             };
             let group = GroupConfig { shard: ShardId(0), replica: ReplicaId(1), timings, limits: Arc::default() };
-            let config = raft_config(&group).validate().expect("openraft takes them");
-            let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum falls silent");
+            let config = raft_config(&group).validate().expect("openraft accepts the timings");
+            let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum pauses");
             assert!(
                 silence >= 2 * config.election_timeout_max,
-                "voters have no time to vote for another: {silence} ms"
+                "voters have no time to elect another leader: {silence} ms"
             );
         }
     }

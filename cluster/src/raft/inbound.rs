@@ -1,5 +1,5 @@
 //! Handles raft's calls from peers.
-//! Invariant: the appends that one link brings for one group reach raft in the order in which they were sent.
+//! Invariant: the appends that arrive over one link for one group reach raft in the order in which they were sent.
 
 use super::group::Group;
 use super::types::point;
@@ -16,12 +16,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Most appends of one group that may wait for raft. A leader never has more under way.
+/// Maximum number of appends per group that wait for raft. A leader never has more in flight.
 const APPENDS_WAITING_MAX: usize = 256;
 /// How long a voter waits for its own link to the leader to break before it answers that the leader is alive.
-const LOST_WITHIN: Duration = Duration::from_millis(40);
+const LINK_DOWN_TIMEOUT: Duration = Duration::from_millis(40);
 
-/// Removes and returns the replica id at the start of every raft call.
+/// Removes and returns the replica ID at the start of every raft call.
 pub fn take_replica(message: &mut Message) -> Option<u32> {
     (message.body.len() >= 4).then(|| message.body.get_u32_le())
 }
@@ -51,17 +51,17 @@ impl AppendFeed {
 }
 
 async fn feed(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>) {
-    let mut under_way: FuturesUnordered<BoxFuture<'static, ()>> = FuturesUnordered::new();
+    let mut in_flight: FuturesUnordered<BoxFuture<'static, ()>> = FuturesUnordered::new();
     loop {
         tokio::select! {
             // The order of polling hands each append to raft's queue before the next one is taken.
             biased;
-            Some(()) = under_way.next(), if !under_way.is_empty() => {}
+            Some(()) = in_flight.next(), if !in_flight.is_empty() => {}
             next = waiting.recv() => match next {
                 Some((caller, message)) => {
                     let mut call: BoxFuture<'static, ()> = Box::pin(append(group.clone(), caller, message));
                     if futures_util::poll!(call.as_mut()).is_pending() {
-                        under_way.push(call);
+                        in_flight.push(call);
                     }
                 }
                 None => return,
@@ -131,9 +131,9 @@ async fn vote_call(group: &Group, caller: &Caller, message: &Message) -> Result<
 
 async fn transfer(group: &Group, caller: &Caller, message: &Message) -> Result<(), String> {
     let call: TransferCall = codec::decode(&message.body).map_err(|error| error.to_string())?;
-    let taken = group.raft.handle_transfer_leader(wire::transfer_request(&call)).await;
-    let taken = matches!(taken, Ok(Ok(())));
-    caller.answer(Lane::Pulse, MessageKind::Answer, message.group, message.call, |out| out.push(u8::from(taken)));
+    let accepted = group.raft.handle_transfer_leader(wire::transfer_request(&call)).await;
+    let accepted = matches!(accepted, Ok(Ok(())));
+    caller.answer(Lane::Pulse, MessageKind::Answer, message.group, message.call, |out| out.push(u8::from(accepted)));
     Ok(())
 }
 
@@ -145,10 +145,10 @@ fn lost(group: &Group, caller: &Caller, message: &Message, leader_link_down: boo
     Ok(())
 }
 
-/// Waits up to `LOST_WITHIN` for this node's link to the leader to break too. When a node is killed, its links close within milliseconds of each other, but not
-/// at the same instant.
+/// Waits up to `LINK_DOWN_TIMEOUT` for this node's link to the leader to break too. When a node is killed, its links
+/// close within milliseconds of each other, but not at the same instant.
 pub async fn wait_link_down(leader: Option<Arc<Peer>>) -> bool {
     let Some(leader) = leader else { return false };
     let mut link = leader.watch_link();
-    tokio::time::timeout(LOST_WITHIN, link.wait_for(Option::is_none)).await.is_ok_and(|found| found.is_ok())
+    tokio::time::timeout(LINK_DOWN_TIMEOUT, link.wait_for(Option::is_none)).await.is_ok_and(|found| found.is_ok())
 }

@@ -14,9 +14,11 @@ use std::sync::Arc;
 use storage::{RaftLog, StorageError};
 use tokio::sync::oneshot;
 
-/// Most bytes of entries in one append call to a follower. It bounds the frame and the follower's batch.
+/// Maximum size of the entries in one append call to a follower, in bytes. It bounds the frame and the follower's
+/// batch.
 const READ_BYTES_MAX: usize = 1 << 20;
-/// The same for entries that are no longer in memory. Their follower is far behind, and live traffic waits behind each of its appends.
+/// The same limit for entries that are no longer in memory. Their follower is far behind, and live traffic waits behind
+/// each of its appends.
 const BACKLOG_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Clone)]
@@ -61,7 +63,8 @@ fn bounds(range: &impl RangeBounds<u64>) -> Range<u64> {
     start..end
 }
 
-/// Waits for the thread of the log writer. A lost callback means that the writer has stopped, so the replica must stop too.
+/// Waits for the thread of the log writer. A lost callback means that the writer has stopped, so the replica must stop
+/// too.
 async fn flushed(waiting: oneshot::Receiver<Result<(), StorageError>>) -> io::Result<()> {
     match waiting.await {
         Ok(result) => result.map_err(io_error),
@@ -72,7 +75,7 @@ async fn flushed(waiting: oneshot::Receiver<Result<(), StorageError>>) -> io::Re
 fn signal() -> (storage::Done, oneshot::Receiver<Result<(), StorageError>>) {
     let (tx, rx) = oneshot::channel();
     let done = Box::new(move |result| {
-        // The receiver is dropped only when raft has shut down, and then nobody waits.
+        // The receiver is dropped only when raft has shut down and no longer needs the result.
         let _ = tx.send(result);
     });
     (done, rx)

@@ -30,14 +30,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Most append calls of one stream that may be under way.
+/// Maximum number of append calls in flight per stream.
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
-/// An append that is unanswered after this time is sent again. Well above the time in which a slow disk flushes.
+/// An append that is unanswered after this time is sent again. This is well above the time that a slow disk needs to
+/// flush.
 const APPEND_WITHIN: Duration = Duration::from_secs(2);
-/// The same for the backlog of a follower, which may have a slow link.
+/// The append timeout for the backlog of a follower, which may have a slow link.
 const BACKLOG_WITHIN: Duration = Duration::from_secs(10);
-/// The same for heartbeats. A leader sends the next heartbeat only after the last one was answered or timed out, so this must end before followers miss it.
-const PULSE_WITHIN: Duration = Duration::from_millis(500);
+/// The timeout for heartbeats. A leader sends the next heartbeat only after the last one was answered or timed out, so
+/// this must expire before followers miss it.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(500);
 /// An answer to a vote that takes longer is useless: by then the candidate has usually started a new election.
 const VOTE_WITHIN: Duration = Duration::from_millis(500);
 /// Pause before a failed replica is tried again.
@@ -57,13 +59,13 @@ impl RaftNetworkFactory<TypeConfig> for Networks {
 
     async fn new_client(&mut self, replica: u64, node: &NodeId) -> Network {
         let (shard, transport, answers) = (self.shard, self.transport.clone(), self.answers.clone());
-        let (node, append_within, taken) = (*node, APPEND_WITHIN, Arc::default());
+        let (node, append_timeout, accepted_link) = (*node, APPEND_WITHIN, Arc::default());
         let (followers, snapshots) = (self.followers.clone(), self.snapshots.clone());
-        Network { shard, replica, node, transport, answers, followers, snapshots, append_within, taken }
+        Network { shard, replica, node, transport, answers, followers, snapshots, append_timeout, accepted_link }
     }
 
     async fn new_heartbeat_client(&mut self, replica: u64, node: &NodeId) -> Network {
-        Network { append_within: PULSE_WITHIN, ..self.new_client(replica, node).await }
+        Network { append_timeout: HEARTBEAT_TIMEOUT, ..self.new_client(replica, node).await }
     }
 }
 
@@ -77,9 +79,9 @@ pub struct Network {
     answers: Arc<Answers>,
     followers: Arc<Followers>,
     snapshots: Arc<SnapshotSender>,
-    append_within: Duration,
+    append_timeout: Duration,
     /// For a mutant in tests: the link over which the replica has accepted entries.
-    taken: Arc<AtomicU64>,
+    accepted_link: Arc<AtomicU64>,
 }
 
 type Rpc<T> = Result<T, RPCError<TypeConfig>>;
@@ -99,7 +101,8 @@ impl Network {
         link.unwrap_or(0)
     }
 
-    /// Queues the call at once and returns a future for its answer, so that callers decide how many calls are under way.
+    /// Queues the call at once and returns a future for its answer, so that callers decide how many calls are in
+    /// flight.
     fn start(
         &self,
         lane: Lane,
@@ -110,7 +113,7 @@ impl Network {
         let peer = self.transport.peer(self.node).filter(|_| !self.transport.is_muted(self.shard));
         let pending = peer.map(|peer| {
             peer.start_call(lane, kind, self.shard.0, |out| {
-                // The replica id comes first, because the node may have replaced its replica since.
+                // The replica ID comes first, because the node may have replaced its replica since.
                 out.extend_from_slice(&(self.replica as u32).to_le_bytes());
                 body(out);
             })
@@ -130,21 +133,21 @@ impl Network {
             FailPoint::BeforeAppendSent.pass();
         }
         let sent_at = Instant::now();
-        let within = if is_backlog(request) { BACKLOG_WITHIN } else { self.append_within };
+        let within = if is_backlog(request) { BACKLOG_WITHIN } else { self.append_timeout };
         let answer = self.start(lane, MessageKind::Append, within, |out| wire::put_append(request, out));
         let is_early = Mutant::AckBeforeCommit.is_on() && !request.entries.is_empty();
-        let (taken, link) = (self.taken.clone(), if is_early { self.link() } else { 0 });
-        if is_early && link != 0 && taken.load(Ordering::Relaxed) == link {
+        let (accepted_link, link) = (self.accepted_link.clone(), if is_early { self.link() } else { 0 });
+        if is_early && link != 0 && accepted_link.load(Ordering::Relaxed) == link {
             return Box::pin(std::future::ready(Ok(AppendEntriesResponse::Success)));
         }
         let (answers, replica) = (self.answers.clone(), self.replica);
         Box::pin(async move {
             let reply: AppendReply = decode(&answer.await?)?;
             if !matches!(reply, AppendReply::HigherVote(_) | AppendReply::Gone) {
-                answers.note(replica, sent_at);
+                answers.record(replica, sent_at);
             }
             if is_early && reply == AppendReply::Success {
-                taken.store(link, Ordering::Relaxed);
+                accepted_link.store(link, Ordering::Relaxed);
             }
             wire::append_response(reply).ok_or_else(|| unreachable(Text("the peer has no such replica".into())))
         })
@@ -165,8 +168,9 @@ impl Network {
     }
 }
 
-/// openraft tells each commit at once, with a call of its own if there is no entry to take it along. At one message after the other these were half of all
-/// calls. Followers serve nobody, so they may learn of it from a later entry or heartbeat.
+/// Drops appends that only announce a commit. openraft announces each commit immediately, in a separate call if there
+/// is no entry to carry it. With one message at a time, these were half of all calls. Followers serve no clients, so
+/// they can learn of the commit from a later entry or heartbeat.
 fn without_commit_notices(
     appends: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
 ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin {
@@ -201,7 +205,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
     {
         let network = self.clone();
         let follower = Follower::new(self.followers.clone());
-        // Every node acts on its own replica of the meta group, so nothing of that is held back.
+        // Every node acts on its own replica of the meta group, so that group's appends are never delayed.
         let appends = if self.shard == META_SHARD {
             input.left_stream()
         } else {
@@ -212,8 +216,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
             .map(move |request| {
                 let prev = request.prev_log_id;
                 let last = request.entries.last().map(|entry| entry.log_id).or(prev);
-                // Appends without entries use the same lane. On a faster one they could overtake the entries they refer to, and the leader would believe that
-                // the follower had lost these.
+                // Appends without entries use the same lane. On a faster one they could overtake the entries they refer
+                // to, and the leader would believe that the follower had lost these.
                 let answer = network.start_append(Lane::Append, &request);
                 let (follower, has_entries) = (follower.clone(), !request.entries.is_empty());
                 let backlog = is_backlog(&request).then(|| (window.clone(), Instant::now()));

@@ -1,4 +1,5 @@
-//! Tells whether a replica keeps up with its group. Lag is measured in time, because entries differ in size and rate.
+//! Determines whether a replica keeps up with its group. Lag is measured in time, because entries differ in size and
+//! rate.
 //! Invariant: a replica counts as caught up only if it has what was committed [`LAG_MAX`] ago.
 
 use parking_lot::Mutex;
@@ -8,7 +9,8 @@ use tokio::time::Instant;
 
 /// A replica that takes longer than this to get a committed entry is behind.
 pub const LAG_MAX: Duration = Duration::from_secs(3);
-/// A follower must apply each goal within this time. Its lag can reach twice as much before it misses one.
+/// A follower must apply each goal (a commit index) within this time. Its lag can reach twice this value before it
+/// misses one.
 const GOAL_WITHIN: Duration = Duration::from_secs(2);
 /// The resolution of the history of applied indexes.
 const STEP: Duration = Duration::from_millis(250);
@@ -51,7 +53,7 @@ impl ApplyHistory {
 pub struct CatchUp(Mutex<State>);
 
 struct State {
-    heard_at: Instant,
+    last_append_at: Instant,
     /// A commit index, and when it arrived.
     goal: Option<(u64, Instant)>,
     is_current: bool,
@@ -60,15 +62,15 @@ struct State {
 
 impl Default for CatchUp {
     fn default() -> CatchUp {
-        CatchUp(Mutex::new(State { heard_at: Instant::now(), goal: None, is_current: false, was_current: false }))
+        CatchUp(Mutex::new(State { last_append_at: Instant::now(), goal: None, is_current: false, was_current: false }))
     }
 }
 
 impl CatchUp {
-    /// Takes the commit index of an append that this replica accepted. A leader passes its own applied index.
+    /// Records the commit index of an append that this replica accepted. A leader passes its own applied index.
     pub fn record(&self, committed: u64, applied: u64) {
         let (mut state, now) = (self.0.lock(), Instant::now());
-        state.heard_at = now;
+        state.last_append_at = now;
         let goal = if applied >= committed { Some((committed, now)) } else { state.goal };
         match goal.map(|(index, at)| (applied >= index, now - at <= GOAL_WITHIN)) {
             Some((false, true)) => return,
@@ -79,13 +81,13 @@ impl CatchUp {
         state.goal = Some((committed, now));
     }
 
-    /// A snapshot is about to replace the state.
+    /// Resets the progress, because a snapshot is about to replace the state.
     pub fn reset(&self) {
         let mut state = self.0.lock();
         (state.goal, state.is_current, state.was_current) = (None, false, false);
     }
 
-    /// Whether the replica applied entries in time when it last heard from a leader.
+    /// Whether the replica was applying entries in time when the last append from a leader arrived.
     pub fn is_current(&self) -> bool {
         self.0.lock().is_current
     }
@@ -97,7 +99,7 @@ impl CatchUp {
 
     /// The time since the last append of a leader, or since the start.
     pub fn silent_for(&self) -> Duration {
-        self.0.lock().heard_at.elapsed()
+        self.0.lock().last_append_at.elapsed()
     }
 }
 

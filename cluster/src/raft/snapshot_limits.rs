@@ -1,4 +1,5 @@
-//! The limits that all snapshots of a node share: the sending rate, the free disk space, and one arriving snapshot at a time.
+//! The limits that all snapshots of a node share: the sending rate, the free disk space, and one incoming snapshot at a
+//! time.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -16,7 +17,8 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// The free space that must remain after a snapshot of this size. A small one may use the reserve, so that an almost full node can still heal.
+    /// The free space that must remain after a snapshot of this size. A small one may use the reserve, so that an
+    /// almost full node can still heal.
     pub fn margin(self, snapshot_bytes: u64) -> u64 {
         self.reserved_bytes.min(snapshot_bytes)
     }
@@ -56,7 +58,7 @@ impl SnapshotLimits {
         Duration::from_secs_f64(rate.ahead_bytes / rate.bytes_per_s)
     }
 
-    /// The right to receive a snapshot; `None` while another one is arriving.
+    /// Returns the permit to receive a snapshot, or `None` while another one is being received.
     pub(super) fn try_receive(&self) -> Option<OwnedSemaphorePermit> {
         self.receiving.clone().try_acquire_owned().ok()
     }
@@ -67,7 +69,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn senders_share_the_rate_and_save_nothing_while_idle() {
+    async fn senders_share_the_rate_and_build_no_credit_while_idle() {
         let limits = SnapshotLimits::default();
         limits.set_rate(1_000);
         assert_eq!([500, 500].map(|bytes| limits.charge(bytes).as_millis()), [500, 1_000]);

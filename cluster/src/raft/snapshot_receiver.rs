@@ -1,5 +1,6 @@
 //! Receives the snapshots of one group.
-//! Invariant: a node receives one snapshot of a data shard at a time, and only if it fits on the disk beside the old rows.
+//! Invariant: a node receives one snapshot of a data shard at a time, and only if it fits on the disk beside the old
+//! rows.
 
 use super::group::Group;
 use super::inbound::answer;
@@ -27,14 +28,14 @@ const IDLE_MAX: Duration = CHUNK_WITHIN.saturating_mul(3);
 /// Longest wait for compactions before a chunk is stored anyway.
 const COMPACTION_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// Receives the snapshots that one link brings for one group.
+/// Receives the snapshots that arrive over one link for one group.
 pub struct SnapshotFeed {
     queue: mpsc::Sender<(Caller, Message)>,
 }
 
 impl SnapshotFeed {
     pub fn start(group: Arc<Group>, hooks: Arc<dyn Hooks>, tasks: &tokio_util::task::TaskTracker) -> Self {
-        // The sender waits for each answer, so only one part is under way.
+        // The sender waits for each answer, so only one part is in flight.
         let (queue, waiting) = mpsc::channel(4);
         tasks.spawn(receive(group, hooks, waiting));
         SnapshotFeed { queue }
@@ -62,7 +63,7 @@ async fn receive(group: Arc<Group>, hooks: Arc<dyn Hooks>, mut waiting: mpsc::Re
     while let Some((caller, message)) = next_part(&group, &mut waiting, &mut arriving).await {
         let size = async { Some(hooks.replica_report(caller.peer.node, group.shard).await?.state_bytes) };
         // The sender logs a failure, and reports it to operators.
-        let (next, reply) = take_part(&group, arriving.take(), message.body.clone(), size)
+        let (next, reply) = handle_part(&group, arriving.take(), message.body.clone(), size)
             .await
             .unwrap_or_else(|reason| (None, SnapshotReply::Failed { reason }));
         arriving = next;
@@ -90,8 +91,8 @@ async fn next_part<T>(
     waiting.recv().await
 }
 
-/// `size` asks the sender how much disk space its rows take. Older builds do not say.
-async fn take_part(
+/// `size` requests the disk size of the sender's rows. Older builds do not report it.
+async fn handle_part(
     group: &Arc<Group>,
     arriving: Option<PartialSnapshot>,
     body: Bytes,
@@ -110,7 +111,7 @@ async fn take_part(
                 META_SHARD => None,
                 _ => Some(group.limits.try_receive().ok_or("the node is copying another shard first")?),
             };
-            check_room(group, size.await.unwrap_or(0), 0)?;
+            check_free_space(group, size.await.unwrap_or(0), 0)?;
             let table = group.core.table.clone();
             let installer = blocking(move || table.install()).await?;
             FailPoint::SnapshotBegins.pass();
@@ -121,7 +122,7 @@ async fn take_part(
         }
         (SnapshotCall::Chunk { number, rows }, Some(mut arriving)) if number == arriving.chunks => {
             arriving.bytes += rows.len() as u64;
-            check_room(group, 0, arriving.bytes)?;
+            check_free_space(group, 0, arriving.bytes)?;
             wait_for_compactions(group).await;
             let arriving = blocking(move || {
                 arriving.installer.put_chunk(&rows)?;
@@ -145,16 +146,17 @@ async fn take_part(
     }
 }
 
-/// Checks that the bytes that are still to come fit on the disk, with a margin.
-fn check_room(group: &Group, left_bytes: u64, received_bytes: u64) -> Result<(), String> {
+/// Checks that the remaining bytes fit on the disk, with a margin.
+fn check_free_space(group: &Group, remaining_bytes: u64, received_bytes: u64) -> Result<(), String> {
     let Some(disk) = *group.limits.disk.lock() else { return Ok(()) };
-    if disk.free_bytes >= left_bytes + disk.margin(left_bytes + received_bytes) {
+    if disk.free_bytes >= remaining_bytes + disk.margin(remaining_bytes + received_bytes) {
         return Ok(());
     }
     Err("the node's disk has no room for the copy: free up space or enlarge the disk".into())
 }
 
-/// Slows the sender while compactions are behind. Otherwise the database would slow all writes of this node, including those of other shards.
+/// Slows the sender while compactions are behind. Otherwise the database would slow all writes of this node, including
+/// those of other shards.
 async fn wait_for_compactions(group: &Group) {
     let since = Instant::now();
     while since.elapsed() < COMPACTION_WAIT_MAX {
@@ -189,7 +191,7 @@ mod tests {
         let new = VoteRow { term: old.term + 1_000, replica: old.replica + 1, committed: true };
         let begin = |vote| {
             let body = codec::encode(&SnapshotCall::Begin { vote, applied: AppliedRow::default() });
-            take_part(&group, None, body.into(), async { None })
+            handle_part(&group, None, body.into(), async { None })
         };
         let (mut arriving, _) = begin(old).await.unwrap();
         assert!(begin(new).await.is_err(), "the partial snapshot holds the installer");
@@ -213,13 +215,13 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_node_receives_one_data_shard_at_a_time_and_the_meta_group_beside_it() {
+    async fn node_receives_one_data_shard_at_a_time_plus_the_meta_group() {
         let cluster = TestCluster::start(1).await;
         let (data, meta) = (cluster.group(1).unwrap(), cluster.node(1).meta_group().unwrap());
         let vote = VoteRow { term: 1_000, replica: 99, committed: true };
         let body = Bytes::from(codec::encode(&SnapshotCall::Begin { vote, applied: AppliedRow::default() }));
         let begin =
-            async |group| take_part(group, None, body.clone(), async { None }).await.map(|(partial, _)| partial);
+            async |group| handle_part(group, None, body.clone(), async { None }).await.map(|(partial, _)| partial);
         let other_shard = data.limits.try_receive().unwrap();
         assert!(begin(&data).await.is_err_and(|why| why.contains("another shard")));
         assert!(begin(&meta).await.is_ok());

@@ -1,4 +1,5 @@
-//! Sends snapshots to the followers of one group, slowly enough for live traffic, and keeps their progress for operators.
+//! Sends snapshots to the followers of one group, throttled to protect live traffic, and tracks their progress for
+//! operators.
 //! Invariant: a snapshot is abandoned once the log after it is purged, because its receiver would need another one.
 
 use super::network::Network;
@@ -17,11 +18,11 @@ use tokio::time::Instant;
 
 /// Bytes of rows in one chunk.
 const CHUNK_BYTES: usize = 256 << 10;
-/// Time limit for the first answer. Older builds do not answer while their replica has not started.
+/// Timeout for the first answer. Older builds do not answer while their replica has not started.
 const BEGIN_WITHIN: Duration = Duration::from_secs(3);
-/// Time limit for storing one chunk.
+/// Timeout for storing one chunk.
 pub(super) const CHUNK_WITHIN: Duration = Duration::from_secs(30);
-/// Time limit for the switch to the new rows. It is long, because a timeout repeats the whole snapshot.
+/// Timeout for the switch to the new rows. It is long, because a timeout repeats the whole snapshot.
 const END_WITHIN: Duration = Duration::from_secs(300);
 /// Pause after a failure, and the longest pause before the rate is read again.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -61,7 +62,7 @@ impl SnapshotSender {
         SnapshotSender { shard, core, log, limits, attempts: Mutex::default() }
     }
 
-    /// The snapshot that a replica is getting or waiting for.
+    /// The progress of the snapshot that a replica is receiving or waiting for.
     pub fn progress(&self, replica: u64) -> Option<CopyProgress> {
         match self.attempts.lock().get(&replica)? {
             &Attempt::Running { began, sent_bytes, total_bytes } => {
@@ -80,7 +81,7 @@ impl SnapshotSender {
         }
     }
 
-    /// Forgets the attempt for a replica, because it is over.
+    /// Removes the finished or cancelled attempt for a replica.
     pub(super) fn forget(&self, replica: u64) {
         self.attempts.lock().remove(&replica);
     }
@@ -139,8 +140,8 @@ impl SnapshotSender {
                 let chunk = rows.next_chunk(CHUNK_BYTES);
                 (rows, chunk)
             };
-            let (back, chunk) = crate::blocking(read).await.map_err(|error| error.to_string())?;
-            rows = back;
+            let (returned_rows, chunk) = crate::blocking(read).await.map_err(|error| error.to_string())?;
+            rows = returned_rows;
             let Some(chunk) = chunk.map_err(|error| error.to_string())? else {
                 return to.send_part(&SnapshotCall::End { vote: vote_row(&from), chunks }, END_WITHIN).await;
             };
@@ -158,7 +159,8 @@ impl SnapshotSender {
         Ok(reply)
     }
 
-    /// Waits for the rate limit, and at least as long as the last chunk took. A link or disk that is slower than the limit thus stays half free.
+    /// Waits for the rate limit, and at least as long as the last chunk took. A link or disk that is slower than the
+    /// limit thus stays half free.
     async fn pause(&self, took: Duration) {
         let earliest = Instant::now() + took;
         while !self.is_urgent() {

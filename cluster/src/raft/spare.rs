@@ -1,6 +1,8 @@
-//! Saves the followers of a busy shard work that no message waits for (ADR 0035). A follower is spare when its last answer came after those entries were
-//! applied. It then gets one append per tick of raft, with all that is new. Every follower learns of commits once per tick, and applies them in one go.
-//! Invariant: this only delays what raft sends, entries until the next tick at most. Raft alone decides what is committed.
+//! Reduces the work of a busy shard's followers where no message waits for it (ADR 0035).
+//! A follower is spare when its last answer arrived after those entries were already applied. It then gets one append
+//! per raft tick, with all new entries. Every follower learns of commits once per tick, and applies them in one batch.
+//! Invariant: this only delays what raft sends, and entries at most until the next tick. Raft alone decides what is
+//! committed.
 
 use super::timers::{GRID, next_multiple};
 use super::types::{LogId, TypeConfig};
@@ -12,10 +14,11 @@ use tokio::time::Instant;
 
 type Append = openraft::raft::AppendEntriesRequest<TypeConfig>;
 
-/// Spare followers do not wait for the tick after so many entries. With a larger lag they could not take over the leadership.
+/// After this many entries, spare followers do not wait for the tick. With a larger lag they could not take over the
+/// leadership.
 const HELD_ENTRIES_MAX: u64 = 32;
 
-/// What the followers of one group share at their leader.
+/// The leader's state that all followers of one group share.
 pub struct Followers {
     /// Reads the index of the last entry that the leader has applied.
     applied: Box<dyn Fn() -> u64 + Send + Sync>,
@@ -29,23 +32,23 @@ impl Followers {
         Arc::new(Followers { applied: Box::new(applied), stored: AtomicU64::new(0), flush: Notify::new() })
     }
 
-    /// Sends spare followers now what is held back for them.
+    /// Immediately sends the entries that are held back for spare followers.
     pub fn flush(&self) {
         self.flush.notify_waiters();
     }
 }
 
-/// One follower, for as long as a stream of appends to it lasts. A new one is not spare.
+/// One follower, for the lifetime of a stream of appends to it. A new follower is not spare.
 #[derive(Clone)]
 pub struct Follower {
     all: Arc<Followers>,
     is_spare: watch::Sender<bool>,
 }
 
-/// What a follower was sent so far.
+/// Tracks what has been sent to a follower.
 #[derive(Default)]
 struct Sent {
-    /// The commit that it was told of, and the tick after that.
+    /// The last commit that was announced, and the tick after that announcement.
     commit: Option<(Option<LogId>, Instant)>,
     /// The tick after the last append; `None` while the follower is catching up.
     hold_until: Option<Instant>,
@@ -56,7 +59,8 @@ impl Follower {
         Follower { all, is_spare: watch::Sender::new(false) }
     }
 
-    /// Passes `appends` on, each when it is due. openraft builds an append when it is taken, so one that is taken later has more entries.
+    /// Forwards each append when it is due. openraft builds an append when the stream is polled, so a later one has
+    /// more entries.
     pub fn pace(self, appends: impl Stream<Item = Append> + Unpin) -> impl Stream<Item = Append> {
         stream::unfold((self, appends, Sent::default()), |(follower, mut appends, mut sent)| async move {
             if let Some(tick) = sent.hold_until {
@@ -67,28 +71,29 @@ impl Follower {
             let is_up_to_date = append.entries.last().is_some_and(|last| Some(last.log_id) >= append.leader_commit);
             sent.hold_until = is_up_to_date.then_some(tick);
             match sent.commit {
-                Some((told, until)) if Instant::now() < until => append.leader_commit = told,
+                Some((announced, until)) if Instant::now() < until => append.leader_commit = announced,
                 _ => sent.commit = Some((append.leader_commit, tick)),
             }
             Some((append, (follower, appends, sent)))
         })
     }
 
-    /// The follower has stored the entries up to `index`. Call this before raft gets the answer.
+    /// Records that the follower has stored the entries up to `index`. Call this before raft gets the answer.
     pub async fn answered(&self, index: u64) {
         let by_others = self.all.stored.fetch_max(index, Ordering::Relaxed);
         if index / HELD_ENTRIES_MAX > by_others / HELD_ENTRIES_MAX {
             self.all.flush();
         }
         if by_others >= index && (self.all.applied)() < index {
-            // Two answers came together. Raft gets the first one alone, which shows whether it needs the second.
+            // Two answers arrived together. Let raft process the first one alone, which shows whether it needs the
+            // second.
             tokio::task::yield_now().await;
         }
         let is_spare = index <= (self.all.applied)();
         self.is_spare.send_if_modified(|was| std::mem::replace(was, is_spare) != is_spare);
     }
 
-    /// Waits until `tick` if the follower is spare, and for no longer than it is.
+    /// Waits until `tick`, but only while the follower is spare.
     async fn hold(&self, tick: Instant) {
         let mut is_spare = self.is_spare.subscribe();
         tokio::select! {

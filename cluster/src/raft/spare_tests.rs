@@ -1,4 +1,4 @@
-//! Tests when appends leave for a follower, on a clock that only the test moves.
+//! Tests when appends are sent to a follower, on a paused clock.
 
 use super::*;
 use crate::raft::types::{Entry, log_id, vote};
@@ -6,7 +6,8 @@ use futures_util::FutureExt;
 use futures_util::stream::BoxStream;
 use proto::peer::{LogPoint, VoteRow};
 
-/// A follower whose leader has applied the entries up to 10, and its appends of one entry each from 11 on. `commit` gives the commit for an entry's index.
+/// A follower whose leader has applied the entries up to 10, and a stream of single-entry appends starting at 11.
+/// `commit` maps an entry's index to the commit index.
 fn follower(commit: fn(u64) -> u64) -> (Follower, BoxStream<'static, Append>) {
     let id = |index| log_id(LogPoint { term: 1, index });
     let appends = (11..).map(move |index| Append {
@@ -19,41 +20,41 @@ fn follower(commit: fn(u64) -> u64) -> (Follower, BoxStream<'static, Append>) {
     (follower.clone(), follower.pace(stream::iter(appends)).boxed())
 }
 
-/// How many appends leave without a wait, up to 5.
-fn leave_now(appends: &mut BoxStream<'static, Append>) -> usize {
+/// Counts the appends that are sent without waiting, up to 5.
+fn count_ready(appends: &mut BoxStream<'static, Append>) -> usize {
     (0..5).take_while(|_| appends.next().now_or_never().is_some()).count()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_spare_follower_gets_one_append_per_tick_until_a_commit_needs_it() {
+async fn spare_follower_gets_one_append_per_tick_until_it_is_needed() {
     let (follower, mut appends) = follower(|index| index - 1);
     follower.answered(10).await;
-    assert_eq!(leave_now(&mut appends), 1);
+    assert_eq!(count_ready(&mut appends), 1);
     tokio::time::sleep(GRID).await;
-    assert_eq!(leave_now(&mut appends), 1);
+    assert_eq!(count_ready(&mut appends), 1);
     follower.answered(12).await;
-    assert_eq!(leave_now(&mut appends), 5);
+    assert_eq!(count_ready(&mut appends), 5);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_catches_up_is_not_held_back() {
     let (follower, mut appends) = follower(|_| 1_000);
     follower.answered(10).await;
-    assert_eq!(leave_now(&mut appends), 5);
+    assert_eq!(count_ready(&mut appends), 5);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_transfer_or_a_growing_lag_ends_the_wait() {
     let (spare, mut appends) = follower(|index| index - 1);
     spare.answered(10).await;
-    assert_eq!(leave_now(&mut appends), 1);
+    assert_eq!(count_ready(&mut appends), 1);
     spare.all.flush();
-    assert_eq!(leave_now(&mut appends), 1);
+    assert_eq!(count_ready(&mut appends), 1);
     let other = Follower::new(spare.all.clone());
     other.answered(HELD_ENTRIES_MAX - 1).await;
-    assert_eq!(leave_now(&mut appends), 0);
+    assert_eq!(count_ready(&mut appends), 0);
     other.answered(HELD_ENTRIES_MAX).await;
-    assert_eq!(leave_now(&mut appends), 1);
+    assert_eq!(count_ready(&mut appends), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,6 @@
 //! Connects openraft to the rules of a replica: apply, checkpoints and snapshots.
-//! Invariant: a checkpoint holds exactly the state at its applied index, and the log is purged only below a flushed checkpoint.
+//! Invariant: a checkpoint holds exactly the state at its applied index, and the log is purged only below a flushed
+//! checkpoint.
 
 use super::progress::{ApplyHistory, CatchUp};
 use super::types::{Applied, Entry, SnapshotMeta, StoredMembership, TypeConfig, applied_row, applied_state, point};
@@ -26,41 +27,46 @@ pub type RowChanges = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 #[error("cannot apply: {0}")]
 pub struct Halt(pub String);
 
-/// The rules of one group. Implemented by `shard::ShardMachine` for data shards and `meta::MetaMachine` for the meta group.
+/// The rules of one group. Implemented by `shard::ShardMachine` for data shards and `meta::MetaMachine` for the meta
+/// group.
 pub trait Machine: Send + Sync + 'static {
     /// Applies one normal entry. `proposed_here`: a caller on this node waits for the result.
     /// # Errors
-    /// `Halt` when the entry or a row cannot be understood.
+    /// `Halt` if the entry or a row cannot be decoded.
     fn apply(&self, at: LogPoint, body: &Bytes, proposed_here: bool) -> Result<Applied, Halt>;
     /// Called when all entries that openraft handed over together have been applied.
     fn round_done(&self);
     /// Returns the changes since the last checkpoint. Only one checkpoint runs at a time.
     fn begin_checkpoint(&self) -> RowChanges;
-    /// Ends the checkpoint. `written`: its changes are in the table; otherwise the next checkpoint must include them again.
+    /// Ends the checkpoint. `written`: its changes are in the table; otherwise the next checkpoint must include them
+    /// again.
     fn end_checkpoint(&self, written: bool);
     /// Drops the state in memory and reads the table again, because a snapshot was installed.
     /// # Errors
-    /// `Halt` when the installed rows cannot be understood.
+    /// `Halt` if the installed rows cannot be decoded.
     fn reload(&self) -> Result<(), Halt>;
     /// Bytes that a checkpoint would write now.
     fn dirty_bytes(&self) -> usize;
-    /// Called after every round of checkpoints: state that was not used for long may leave memory.
+    /// Evicts state that has been unused for a long time. Called after every round of checkpoints.
     fn drop_idle(&self) {}
 }
 
-/// What apply and the checkpointer of one replica share.
+/// The state that apply and the checkpointer of one replica share.
 pub struct Core {
     pub machine: Arc<dyn Machine>,
     pub table: Arc<StateTable>,
     engine: Arc<dyn Engine>,
-    /// The last applied entry and the membership. Held while an entry is applied and while a checkpoint collects its rows, so that both see the same state.
+    /// The last applied entry and the membership. Held while an entry is applied and while a checkpoint collects its
+    /// rows, so that both see the same state.
     applied: Mutex<(Option<super::types::LogId>, StoredMembership)>,
     /// Index of the last applied entry, readable without the lock.
     applied_index: AtomicU64,
-    /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index 0 is an entry too.
+    /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index
+    /// 0 is an entry too.
     checkpointed: AtomicU64,
     checkpointing: Mutex<()>,
-    /// An entry failed, perhaps after some of its commands had changed the state. Set and read under `applied`.
+    /// Whether an entry failed, possibly after some of its commands had changed the state. Set and read under
+    /// `applied`.
     has_halted: AtomicBool,
     /// See [`Core::reuse_checkpoint`].
     reuses_checkpoint: AtomicBool,
@@ -72,7 +78,7 @@ pub struct Core {
 
 impl Core {
     /// # Errors
-    /// `Halt` when the header row cannot be understood.
+    /// `Halt` if the header row cannot be decoded.
     pub fn new(
         machine: Arc<dyn Machine>,
         engine: Arc<dyn Engine>,
@@ -108,8 +114,8 @@ impl Core {
         self.checkpointed.load(Ordering::Acquire).saturating_sub(1)
     }
 
-    /// Lets the next snapshot flush the last checkpoint without writing a new one. Snapshots of several replicas then share one flush. Otherwise each would
-    /// leave a small file, and a few files start a compaction.
+    /// Lets the next snapshot flush the last checkpoint without writing a new one. Snapshots of several replicas then
+    /// share one flush. Otherwise each would leave a small file, and a few files start a compaction.
     pub fn reuse_checkpoint(&self) {
         self.reuses_checkpoint.store(true, Ordering::Release);
     }
@@ -132,7 +138,8 @@ impl Core {
 
     /// Writes the changes since the last checkpoint. It waits for the disk: never call it on an async thread.
     /// # Errors
-    /// `StorageError` from the table; the next checkpoint includes the changes again. `Invalid` once the replica has halted.
+    /// `StorageError` from the table; the next checkpoint includes the changes again. `Invalid` once the replica has
+    /// halted.
     pub fn checkpoint(&self) -> Result<(), storage::StorageError> {
         let _one_at_a_time = self.checkpointing.lock();
         let (rows, row, next) = {
@@ -272,7 +279,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 }
 
-/// The state at the last checkpoint as a snapshot. Before the first checkpoint it is empty and has no log id.
+/// The state at the last checkpoint as a snapshot. Before the first checkpoint it is empty and has no log ID.
 fn current_snapshot(core: &Core) -> io::Result<SnapshotOf<TypeConfig, SnapshotData>> {
     let data = core.table.snapshot().map_err(|error| io::Error::other(error.to_string()))?;
     let (last_log_id, last_membership) = decode_header(data.header()).map_err(io::Error::other)?;
@@ -338,7 +345,7 @@ mod tests {
         let unknown = Command::SetShardVersion { version: u16::MAX };
         assert!(applier.apply_one(entry(3, vec![open(3), unknown]), false).is_err());
 
-        // A node that ends asks for a last checkpoint.
+        // A node that shuts down requests a final checkpoint.
         assert!(core.checkpoint().is_err());
         let rows = crate::shard::TableRows(&table);
         let stored = chat::Shard::open(ShardId(1), 1, &rows).unwrap();

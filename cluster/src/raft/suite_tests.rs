@@ -71,8 +71,8 @@ impl StoreBuilder<TypeConfig, LogStore, Machine, Guard> for Builder {
     }
 }
 
-/// Our state machine with a simulated network: the suite passes the leader's snapshot directly to the follower, but ours installs only snapshots that arrived
-/// in chunks.
+/// Our state machine with a simulated network: the suite passes the leader's snapshot directly to the follower, but
+/// ours installs only snapshots that arrived in chunks.
 struct Machine {
     inner: StateMachine,
     core: Arc<Core>,
@@ -130,7 +130,7 @@ async fn the_storage_suite_of_openraft_passes_on_rocksdb() {
 }
 
 #[tokio::test]
-async fn a_snapshot_that_reuses_a_checkpoint_claims_only_the_entries_in_it() {
+async fn snapshot_from_a_reused_checkpoint_claims_only_its_entries() {
     let (_guard, _log, mut machine) = Builder::Memory.open().unwrap();
     let blank = |index| {
         let entry = Entry { log_id: log_id(LogPoint { term: 1, index }), payload: openraft::EntryPayload::Blank };

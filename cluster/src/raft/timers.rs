@@ -1,5 +1,6 @@
-//! Aligns the timers of all raft groups in the process, so that a node wakes up less often. Everything else is tokio's own runtime.
-//! Invariant: a tick comes no earlier than asked, and at most one step of the grid later.
+//! Aligns the timers of all raft groups in the process, so that a node wakes up less often. Everything else is
+//! delegated to tokio's runtime.
+//! Invariant: a tick fires no earlier than requested, and at most one grid step later.
 
 use openraft::async_runtime::AsyncRuntime;
 use openraft::impls::TokioRuntime;
@@ -10,14 +11,15 @@ use tokio::time::Instant;
 
 /// Raft's ticks fall on multiples of this time since the process began.
 pub const GRID: Duration = Duration::from_millis(25);
-/// openraft uses a wait up to this long to mean "after what is queued". Tokio's timers would turn it into a millisecond.
-const AT_ONCE: Duration = Duration::from_micros(1);
+/// openraft uses a wait up to this long to yield to queued work. Tokio's timers would round it up to a millisecond.
+const YIELD_WAIT_MAX: Duration = Duration::from_micros(1);
 
-/// openraft waits for the answer to a heartbeat only for one heartbeat interval. With longer round trips, every read would fail. `Network` has its own, shorter
-/// time limit for heartbeats. openraft's only other use of a timeout waits for a core that has stopped.
+/// openraft waits for the answer to a heartbeat only for one heartbeat interval. With longer round trips, every read
+/// would fail. `Network` has its own, shorter timeout for heartbeats. openraft's only other use of a timeout waits for
+/// a core that has stopped.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
-/// Whatever happens at the same moments in all groups counts from here.
+/// The common origin of all aligned timers.
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// The next moment that is a multiple of `step` after the origin.
@@ -29,7 +31,7 @@ pub fn next_multiple(step: Duration) -> Instant {
 
 /// When a wait from `now` until `deadline` ends. All three are measured from the origin.
 fn aligned(now: Duration, deadline: Duration) -> Duration {
-    if deadline.saturating_sub(now) <= AT_ONCE {
+    if deadline.saturating_sub(now) <= YIELD_WAIT_MAX {
         return Duration::ZERO;
     }
     let steps = deadline.as_nanos().div_ceil(GRID.as_nanos());
@@ -37,8 +39,9 @@ fn aligned(now: Duration, deadline: Duration) -> Duration {
 }
 
 /// Tokio's runtime, with `sleep_until` on the grid and a minimum for timeouts.
-/// openraft uses `sleep_until` for its ticks, five per heartbeat, at a different offset in each group. Without the grid, seven idle groups woke a node 350
-/// times a second, and their heartbeats were sent one by one. Its only other use gathers finished writes for a microsecond.
+/// openraft uses `sleep_until` for its ticks, five per heartbeat, at a different offset in each group. Without the
+/// grid, seven idle groups woke a node 350 times a second, and their heartbeats were sent one by one. Its only other
+/// use gathers finished writes for a microsecond.
 #[derive(Debug)]
 pub struct GridRuntime(TokioRuntime);
 
@@ -69,8 +72,8 @@ impl AsyncRuntime for GridRuntime {
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
         #[cfg(feature = "sim")]
-        if turmoil::in_simulation() && deadline - TokioInstant::now() <= AT_ONCE {
-            // Simulated time stands still between two waits: a wait that ends early would be repeated for ever.
+        if turmoil::in_simulation() && deadline - TokioInstant::now() <= YIELD_WAIT_MAX {
+            // Simulated time does not advance between two waits, so a wait that ends early would repeat forever.
             return TokioRuntime::sleep_until(deadline);
         }
         let origin = *ORIGIN;
@@ -120,9 +123,9 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_for_what_is_queued_ends_at_once() {
+    fn yielding_wait_ends_immediately() {
         let now = Duration::from_millis(40);
-        assert_eq!(aligned(now, now + AT_ONCE), Duration::ZERO);
+        assert_eq!(aligned(now, now + YIELD_WAIT_MAX), Duration::ZERO);
         assert_eq!(aligned(now, Duration::from_millis(3)), Duration::ZERO);
     }
 }

@@ -37,7 +37,8 @@ pub enum Applied {
     Meta(Vec<proto::peer::MetaReply>),
 }
 
-/// Calls its function exactly once: with the result, or with `None` when raft dropped the entry and its outcome is unknown.
+/// Calls its function exactly once: with the result, or with `None` when raft dropped the entry and its outcome is
+/// unknown.
 pub struct Callback<T>(Option<Box<dyn FnOnce(Option<T>) + Send>>);
 
 impl<T> Callback<T> {
@@ -188,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn openraft_types_survive_our_rows() {
+    fn openraft_types_round_trip_through_our_rows() {
         let membership = membership(&row()).expect("valid");
         assert_eq!(membership_row(&membership), row());
         let at = VoteRow { term: 4, replica: 9, committed: true };

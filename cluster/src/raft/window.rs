@@ -1,5 +1,5 @@
-//! Limits the appends under way to a follower that is catching up. A link carries all groups in order, so a long queue would delay
-//! live traffic and heartbeats, and on a slow link every append would time out.
+//! Limits the appends in flight to a follower that is catching up. A link carries all groups in order, so a long queue
+//! would delay live traffic and heartbeats, and on a slow link every append would time out.
 //! Invariant: appends that bring a follower up to date never wait here, except behind those of its backlog.
 
 use super::types::TypeConfig;
@@ -34,7 +34,7 @@ impl Default for Window {
 }
 
 impl Window {
-    /// Passes `appends` on. After one of a backlog, it waits for room in the window.
+    /// Forwards `appends`. After a backlog append, it waits for space in the window.
     pub fn limit(self, appends: impl Stream<Item = Append>) -> impl Stream<Item = Append> {
         stream::unfold((self, Box::pin(appends), false), |(window, mut appends, is_behind)| async move {
             if is_behind {
@@ -49,7 +49,7 @@ impl Window {
         })
     }
 
-    /// An append of the backlog was answered after `took`.
+    /// Records that a backlog append was answered after `took`.
     pub fn answered(&self, took: Duration) {
         self.0.send_modify(|state| {
             state.in_flight -= 1;

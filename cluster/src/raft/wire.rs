@@ -8,7 +8,7 @@ use proto::codec;
 use proto::peer::{AppendHead, AppendReply, TransferCall, VoteCall, VoteReply};
 use storage::LogEntry;
 
-/// Most entries in one append call.
+/// Maximum number of entries in one append call.
 const ENTRIES_MAX: u32 = 8 << 10;
 /// Bytes of an entry before its body: term (u64), index (u64) and body length (u32).
 const ENTRY_HEAD_BYTES: usize = 20;

@@ -1,6 +1,6 @@
-//! Sends this node's calls for one shard to its leader and repeats them until they are answered.
-//! Invariant: after a change of leader or an open outcome, all unanswered calls are sent again in order (go-back-N) before any new call. Deduplication in
-//! `chat` makes the repeats harmless.
+//! Sends this node's calls for one shard to its leader and retries them until they are answered.
+//! Invariant: after a leader change or an unknown outcome, all unanswered calls are resent in order (go-back-N) before
+//! any new call. Deduplication in `chat` makes the retries harmless.
 
 use super::{Pending, ReplyTo, Router};
 use crate::config::OVERLOADED_RETRY_MS;
@@ -12,20 +12,21 @@ use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Most unanswered calls of one lane; above it a new call is answered `Overloaded`.
+/// Maximum number of unanswered calls per lane. Further calls get `Overloaded`.
 const CALLS_MAX: usize = 16 << 10;
 /// A call that is unanswered after this time is answered `Unknown`: it may or may not have been applied.
 const CALL_WITHIN: Duration = Duration::from_secs(10);
 /// After this long without any answer from the leader, all unanswered calls are sent again.
-const REPEAT_AFTER: Duration = Duration::from_millis(1500);
+const RESEND_AFTER: Duration = Duration::from_millis(1500);
 /// Pause before calls are repeated after a node refused one because it is not the leader, or answered `Unknown`.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
 
 /// The queue of unanswered calls from this node to one shard.
 pub struct Lane {
     pub shard: ShardId,
-    /// Held while a call is chosen and handed over, so that a new call can't overtake a repeated one when this node is the leader. Reentrant, because a refusal
-    /// may come back at once and cause another call. Always taken before `state`.
+    /// Held while a call is chosen and handed over, so that a new call can't overtake a repeated one when this node is
+    /// the leader. Reentrant, because a refusal may come back at once and cause another call. Always taken before
+    /// `state`.
     order: ReentrantMutex<()>,
     state: Mutex<State>,
     call_seconds: metrics::Histogram,
@@ -81,11 +82,12 @@ impl Lane {
             self.dispatch(router, &mut state, id, call)
         };
         if let Some((id, call)) = local {
-            self.serve_here(router, id, call);
+            self.serve_locally(router, id, call);
         }
     }
 
-    /// Sends one call to the leader. Returns the call when this node is the leader, so that it is served after the lock is released.
+    /// Sends one call to the leader. Returns the call when this node is the leader, so that it is served after the lock
+    /// is released.
     fn dispatch(
         &self,
         router: &Arc<Router>,
@@ -110,7 +112,7 @@ impl Lane {
         None
     }
 
-    fn serve_here(self: &Arc<Self>, router: &Arc<Router>, id: u64, call: Arc<ShardCall>) {
+    fn serve_locally(self: &Arc<Self>, router: &Arc<Router>, id: u64, call: Arc<ShardCall>) {
         let reply = ReplyTo::Lane { router: Arc::downgrade(router), lane: self.clone(), call: id };
         router.serve(router.me, self.shard, call, reply);
     }
@@ -118,7 +120,7 @@ impl Lane {
     /// Sends all unanswered calls again, in order.
     pub(super) fn resend(self: &Arc<Self>, router: &Arc<Router>) {
         let _order = self.order.lock();
-        let mut here = Vec::new();
+        let mut local_calls = Vec::new();
         {
             let mut state = self.state.lock();
             state.blocked_from = None;
@@ -131,12 +133,12 @@ impl Lane {
                     break;
                 }
                 if let Some(call) = self.dispatch(router, &mut state, id, call) {
-                    here.push(call);
+                    local_calls.push(call);
                 }
             }
         }
-        for (id, call) in here {
-            self.serve_here(router, id, call);
+        for (id, call) in local_calls {
+            self.serve_locally(router, id, call);
         }
     }
 
@@ -190,28 +192,29 @@ impl Lane {
     fn not_leader(self: &Arc<Self>, router: &Arc<Router>, from: NodeId, hint: Option<NodeId>) {
         let changed = {
             let mut state = self.state.lock();
-            // Too late: the calls have been sent to another node since, and this refusal says nothing about that one.
+            // This refusal is stale: the calls have since been sent to another node.
             if state.leader.is_some_and(|leader| leader != from) {
                 return;
             }
             self.block_all(&mut state);
             // A node that is not the leader must not name itself as the leader.
-            let better = hint.filter(|hint| *hint != from);
-            if let Some(better) = better {
-                state.leader = Some(better);
+            let new_leader = hint.filter(|hint| *hint != from);
+            if let Some(new_leader) = new_leader {
+                state.leader = Some(new_leader);
             }
-            better
+            new_leader
         };
         if let Some(leader) = changed {
-            router.tell(self.shard, leader, Epoch(0));
+            router.notify_leader(self.shard, leader, Epoch(0));
         }
     }
 
-    /// Answers overdue calls with `Unknown`, and sends the others again when sending is stopped or the leader is silent.
+    /// Answers overdue calls with `Unknown`, and sends the others again when sending is stopped or the leader is
+    /// silent.
     pub(super) fn tick(self: &Arc<Self>, router: &Arc<Router>) {
         let now = Instant::now();
         let mut overdue = Vec::new();
-        let repeat = {
+        let should_resend = {
             let mut state = self.state.lock();
             if state.calls.is_empty() {
                 state.blocked_from = None;
@@ -228,14 +231,14 @@ impl Lane {
             overdue.extend(late.into_iter().filter_map(|id| state.calls.remove(id)));
             let blocked = state.blocked_from.is_some() && state.retry_at.is_none_or(|at| at <= now);
             let oldest = state.calls.iter().next().map(|(_, call)| call.sent_at);
-            let heard = state.last_answer.max(oldest);
-            let silent = heard.is_some_and(|heard| now.duration_since(heard) > REPEAT_AFTER);
+            let last_activity = state.last_answer.max(oldest);
+            let silent = last_activity.is_some_and(|last_activity| now.duration_since(last_activity) > RESEND_AFTER);
             !state.calls.is_empty() && state.leader.is_some() && (blocked || silent)
         };
         for call in overdue {
             call.reply.send(ShardReply::Unknown);
         }
-        if repeat {
+        if should_resend {
             self.resend(router);
         }
     }

@@ -23,9 +23,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
-/// How often lanes look for overdue calls, and how often while no call is under way.
+/// How often lanes check for overdue calls, and how often they check while no call is in flight.
 const LANE_TICK: Duration = Duration::from_millis(20);
-const RESTING_TICK: Duration = Duration::from_millis(100);
+const IDLE_TICK: Duration = Duration::from_millis(100);
 
 /// The lanes of this node, one per data shard.
 pub struct Router {
@@ -35,12 +35,12 @@ pub struct Router {
     local: RwLock<BTreeMap<ShardId, Arc<Shard>>>,
     transport: Arc<Transport>,
     hooks: Arc<dyn Hooks>,
-    /// The leaders that the `node` crate was told of.
-    told: Mutex<leader_notices::LeaderNotices>,
-    /// The newest leader that peers announced for each shard, also where a local replica knew a newer one.
+    /// The leaders that the `node` crate has been notified of.
+    notices: Mutex<leader_notices::LeaderNotices>,
+    /// The newest leader that peers announced for each shard, even if a local replica knew a newer one.
     announced: Mutex<BTreeMap<ShardId, (NodeId, Epoch)>>,
-    /// True while no call is under way and the ticker sleeps for `RESTING_TICK`.
-    resting: AtomicBool,
+    /// True while no call is in flight and the ticker sleeps for `IDLE_TICK`.
+    is_idle: AtomicBool,
     wake: Notify,
 }
 
@@ -54,9 +54,9 @@ impl Router {
             local: RwLock::default(),
             transport,
             hooks,
-            told: Mutex::default(),
+            notices: Mutex::default(),
             announced: Mutex::default(),
-            resting: AtomicBool::new(false),
+            is_idle: AtomicBool::new(false),
             wake: Notify::new(),
         })
     }
@@ -108,28 +108,29 @@ impl Router {
         self.lanes.get((shard.0 as usize).checked_sub(1)?)
     }
 
-    /// Sends `call` to the shard's leader and repeats it until it is answered or overdue. The call is queued when this function returns, and `reply` is
-    /// answered exactly once.
+    /// Sends `call` to the shard's leader and repeats it until it is answered or overdue. The call is queued when this
+    /// function returns, and `reply` is answered exactly once.
     pub fn send(self: &Arc<Self>, shard: ShardId, call: impl Into<Arc<ShardCall>>, reply: ReplyTo) {
         match self.lane(shard) {
             Some(lane) => lane.submit(self, call.into(), reply),
             None => reply.send(ShardReply::Unknown),
         }
-        if self.resting.load(Ordering::Relaxed) && self.resting.swap(false, Ordering::AcqRel) {
+        if self.is_idle.load(Ordering::Relaxed) && self.is_idle.swap(false, Ordering::AcqRel) {
             self.wake.notify_one();
         }
     }
 
-    /// Like [`Router::send`], but the future gives the answer. `Unknown`: the call is overdue and may or may not have been applied.
+    /// Like [`Router::send`], but the future gives the answer. `Unknown`: the call is overdue and may or may not have
+    /// been applied.
     pub fn call(self: &Arc<Self>, shard: ShardId, call: ShardCall) -> impl Future<Output = ShardReply> + Send + use<> {
         let (tx, rx) = oneshot::channel();
         self.send(shard, call, ReplyTo::Once(tx));
         async move { rx.await.unwrap_or(ShardReply::Unknown) }
     }
 
-    /// The leader that the `node` crate was last told of.
+    /// The leader that the `node` crate was last notified of.
     pub fn notified_leader(&self, shard: ShardId) -> Option<(NodeId, Epoch)> {
-        self.told.lock().leader(shard)
+        self.notices.lock().leader(shard)
     }
 
     #[cfg(feature = "next")]
@@ -137,21 +138,22 @@ impl Router {
         self.transport.peers()
     }
 
-    /// The node that this router takes for the shard's leader.
+    /// The shard's leader, according to this router.
     pub fn leader(&self, shard: ShardId) -> Option<NodeId> {
         self.lane(shard).and_then(|lane| lane.leader())
     }
 
-    /// A local replica reports who leads, and in which epoch.
+    /// Records the leader and epoch that a local replica reports.
     pub fn set_leader(self: &Arc<Self>, shard: ShardId, leader: Option<(NodeId, Epoch)>) {
         let Some(lane) = self.lane(shard) else { return };
         lane.set_leader(self, leader.map(|(node, _)| node));
         if let Some((node, epoch)) = leader {
-            self.tell(shard, node, epoch);
+            self.notify_leader(shard, node, epoch);
         }
     }
 
-    /// A peer announces that it leads. Ignored when a local replica knows of a leader that is at least as new.
+    /// Handles a peer's announcement that it leads. Ignored when a local replica knows of a leader that is at least as
+    /// new.
     pub fn leader_announced(self: &Arc<Self>, shard: ShardId, leader: NodeId, epoch: Epoch) {
         {
             let mut announced = self.announced.lock();
@@ -161,41 +163,41 @@ impl Router {
             }
         }
         let (known, is_lost) = {
-            let told = self.told.lock();
-            (told.leader(shard), told.is_lost(shard, leader))
+            let notices = self.notices.lock();
+            (notices.leader(shard), notices.is_lost(shard, leader))
         };
         if known.is_some_and(|(_, known)| known > epoch) {
             return;
         }
-        let knows_better = self.local(shard).is_some_and(|local| {
+        let replica_is_current = self.local(shard).is_some_and(|local| {
             let now = local.group.leadership();
             now.leader.is_some() && now.epoch >= epoch
         });
-        if !knows_better {
+        if !replica_is_current {
             self.set_leader(shard, Some((leader, epoch)));
         } else if is_lost {
             // The replica reports nothing new here: it may not have noticed that the link was down.
-            self.tell(shard, leader, epoch);
+            self.notify_leader(shard, leader, epoch);
         }
     }
 
-    /// The link to a peer came up or broke.
+    /// Handles a link to a peer coming up or going down.
     pub fn peer_changed(self: &Arc<Self>, peer: NodeId, up: bool) {
         self.hooks.peer_changed(peer, up);
         if !up {
-            self.told.lock().lose(peer);
+            self.notices.lock().mark_lost(peer);
             return;
         }
         for lane in self.lanes.iter().filter(|lane| lane.leader() == Some(peer)) {
             lane.resend(self);
             // The leader dropped this node's subscriptions with the old link.
-            self.told.lock().find(lane.shard, peer);
+            self.notices.lock().mark_notified(lane.shard, peer);
             self.hooks.leader_changed(lane.shard, peer);
         }
     }
 
-    /// Takes the answer to a call that went over a link.
-    pub fn answered(self: &Arc<Self>, from: NodeId, message: &Message) {
+    /// Handles the reply to a call that was sent over a link.
+    pub fn handle_reply(self: &Arc<Self>, from: NodeId, message: &Message) {
         let Some(lane) = self.lane(ShardId(message.group)) else { return };
         let reply = proto::codec::decode(&message.body).unwrap_or_else(|error| {
             tracing::error!(%from, %error, "failed to decode a response");
@@ -205,7 +207,7 @@ impl Router {
     }
 
     /// Handles a call from a peer to a replica on this node.
-    pub fn asked(self: &Arc<Self>, caller: &Caller, message: Message) {
+    pub fn handle_call(self: &Arc<Self>, caller: &Caller, message: Message) {
         let shard = ShardId(message.group);
         let reply = ReplyTo::Peer { caller: caller.clone(), shard, call: message.call };
         match proto::codec::decode::<ShardCall>(&message.body) {
@@ -226,22 +228,23 @@ impl Router {
         }
     }
 
-    /// Tells the `node` crate about a leader, once per leadership. `Epoch(0)` stands for a hint that named no epoch.
-    fn tell(&self, shard: ShardId, leader: NodeId, epoch: Epoch) {
-        if self.told.lock().note(shard, leader, epoch) {
+    /// Notifies the `node` crate of a leader, once per leadership. `Epoch(0)` means that the leader comes from a hint
+    /// without an epoch.
+    fn notify_leader(&self, shard: ShardId, leader: NodeId, epoch: Epoch) {
+        if self.notices.lock().record(shard, leader, epoch) {
             self.hooks.leader_changed(shard, leader);
         }
     }
 
-    /// Waits until the next [`Router::tick`] is due: `LANE_TICK` while calls are under way, `RESTING_TICK` otherwise.
+    /// Waits until the next [`Router::tick`] is due: `LANE_TICK` while calls are in flight, `IDLE_TICK` otherwise.
     pub async fn next_tick(&self) {
         if self.lanes.iter().any(|lane| !lane.is_idle()) {
             return tokio::time::sleep(LANE_TICK).await;
         }
-        self.resting.store(true, Ordering::Release);
-        // An error only means that the time is up.
-        let _ = tokio::time::timeout(RESTING_TICK, self.wake.notified()).await;
-        self.resting.store(false, Ordering::Release);
+        self.is_idle.store(true, Ordering::Release);
+        // An error only means that the timeout has elapsed.
+        let _ = tokio::time::timeout(IDLE_TICK, self.wake.notified()).await;
+        self.is_idle.store(false, Ordering::Release);
     }
 
     /// Answers overdue calls and repeats those that may be lost.

@@ -1,14 +1,15 @@
-//! Numbers requests and keeps them until they are answered. Most answers come in order, so a queue is cheaper than a map.
-//! Invariant: numbers only grow, and the queue is never much longer than twice what waits in it.
+//! Numbers requests and keeps them until they are answered. Most answers arrive in order, so a queue is cheaper than a
+//! map.
+//! Invariant: numbers only increase, and the queue is never much longer than twice the number of pending requests.
 
 use std::collections::VecDeque;
 
-/// So many answered slots may always stay behind a request that takes long.
+/// This many answered slots may always remain behind a slow request.
 const SPARE_SLOTS: usize = 32;
 
 /// Requests that have no answer yet, by number, the oldest first.
 pub struct Pending<T> {
-    /// `None`: answered while an older one waits. The first slot is never `None`.
+    /// A slot is `None` if it was answered while an older request is pending. The first slot is never `None`.
     slots: VecDeque<(u64, Option<T>)>,
     len: usize,
     next: u64,
@@ -34,7 +35,7 @@ impl<T> Pending<T> {
         self.slots.front().map_or(self.next, |(number, _)| *number)
     }
 
-    /// Adds a request, and returns its number. The first has 1.
+    /// Adds a request and returns its number. Numbers start at 1.
     pub fn push(&mut self, request: T) -> u64 {
         let number = self.next;
         self.next += 1;
@@ -64,7 +65,7 @@ impl<T> Pending<T> {
         self.slots.iter().filter_map(|(number, request)| Some((*number, request.as_ref()?)))
     }
 
-    /// Frees the memory that a busy moment needed.
+    /// Frees the capacity that is left over from a burst.
     pub fn shrink_to_fit(&mut self) {
         self.slots.shrink_to_fit();
     }
@@ -87,9 +88,9 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(32), failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// A step adds a request, or answers the one that came so many numbers before the next.
+        /// Each step adds a request, or answers the one whose number is the given distance before the next number.
         #[test]
-        fn it_behaves_as_a_map(steps in prop::collection::vec(prop::option::weighted(0.8, 0..8_u64), 0..800)) {
+        fn pending_behaves_like_a_map(steps in prop::collection::vec(prop::option::weighted(0.8, 0..8_u64), 0..800)) {
             let (mut pending, mut map, mut next) = (Pending::default(), BTreeMap::new(), 1_u64);
             for step in steps {
                 if let Some(back) = step {

@@ -1,4 +1,5 @@
-//! Sends the answer of a call back to its caller. Invariant: each call is answered once.
+//! Sends the answer of a call back to its caller.
+//! Invariant: each call is answered once.
 
 use super::{Lane, Router};
 use crate::config::OVERLOADED_RETRY_MS;
@@ -9,12 +10,12 @@ use proto::peer::ShardReply;
 use std::sync::{Arc, Weak};
 use tokio::sync::oneshot;
 
-/// Takes the answers to many calls. Runs on a task of raft or of a link and must not block.
+/// Receives the answers to many calls. It runs on a raft or link task and must not block.
 pub trait ReplySink: Send + Sync {
     fn reply(&self, key: u64, reply: ShardReply);
 }
 
-/// Who gets the answer to a call.
+/// The recipient of the answer to a call.
 pub enum ReplyTo {
     /// A future on this node.
     Once(oneshot::Sender<ShardReply>),
@@ -22,14 +23,14 @@ pub enum ReplyTo {
     Lane { router: Weak<Router>, lane: Arc<Lane>, call: u64 },
     /// A call that a peer sent over a link.
     Peer { caller: Caller, shard: ShardId, call: u64 },
-    /// Many calls of one socket; `key` tells them apart.
+    /// One of many calls of a socket, identified by `key`.
     Sink { sink: Arc<dyn ReplySink>, key: u64 },
-    /// Nobody waits for the answer.
+    /// The answer is discarded.
     Nobody,
 }
 
-/// Answers `Overloaded` if it is dropped unanswered, for example because its holder panicked or a mailbox was dropped. This holds only while nothing was logged
-/// for the call: code that proposes a command takes the `ReplyTo` out first.
+/// Answers `Overloaded` if it is dropped unanswered, for example because its holder panicked or a mailbox was dropped.
+/// This holds only while nothing was logged for the call: code that proposes a command takes the `ReplyTo` out first.
 pub struct Guarded(Option<ReplyTo>);
 
 impl Guarded {
@@ -74,7 +75,8 @@ impl ReplyTo {
                 }
             }
             ReplyTo::Peer { caller, shard, call } => {
-                // The caller repeats the call when the link breaks. It does so too, after a while, when the link's queue is full.
+                // The caller retries the call when the link breaks. If the link's queue is full, it retries after a
+                // timeout.
                 caller.answer(LinkLane::App, MessageKind::ShardReply, shard.0, call, |out| {
                     codec::encode_into(&reply, out);
                 });

@@ -1,5 +1,6 @@
-//! Reads events that may have been moved to the archive: when a read misses an object, it is fetched through `Hooks` and the read is repeated.
-//! Invariant: the state is not locked while the archive is asked, and apply never reads the archive.
+//! Reads events that may have been moved to the archive: when a read misses an object, it is fetched through `Hooks`
+//! and the read is repeated.
+//! Invariant: the state is not locked during a fetch from the archive, and apply never reads the archive.
 
 use super::Shard;
 use chat::{ApplyError, Archived, Rows, WithObjects};
@@ -9,7 +10,8 @@ use proto::peer::{Refused, ShardReply};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most objects that one read may fetch. A page of history needs a few; a page of a feed needs at worst one per session.
+/// Maximum number of objects that one read may fetch. A page of history needs a few; a page of a feed needs at worst
+/// one per session.
 const OBJECTS_MAX: usize = 512;
 
 /// The events that one object of the archive holds.
@@ -22,9 +24,10 @@ type Objects = BTreeMap<String, Archived>;
 type Attempt<T> = (Result<T, ApplyError>, BTreeSet<String>);
 
 impl Shard {
-    /// Like [`Shard::read`], but includes archived events. `read` is called again after each missing object was fetched.
+    /// Like [`Shard::read`], but includes archived events. `read` is called again after each missing object was
+    /// fetched.
     /// # Errors
-    /// Those of [`Shard::read`], and `Refused::ArchiveAway` when the archive does not deliver an object now.
+    /// Those of [`Shard::read`], and `Refused::ArchiveAway` when an archived object is currently unavailable.
     pub async fn read_whole<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -32,7 +35,7 @@ impl Shard {
         let mut objects = Objects::new();
         loop {
             let attempt = self.read(|state, rows| attempt(state, rows, &objects, &mut read)).await?;
-            if let Some(found) = self.take(attempt, &mut objects).await? {
+            if let Some(found) = self.resolve(attempt, &mut objects).await? {
                 return Ok(found);
             }
         }
@@ -48,7 +51,7 @@ impl Shard {
         let mut objects = Objects::new();
         loop {
             let attempt = self.peek(|state, rows| attempt(state, rows, &objects, &mut read));
-            if let Some(found) = self.take(attempt, &mut objects).await? {
+            if let Some(found) = self.resolve(attempt, &mut objects).await? {
                 return Ok(found);
             }
         }
@@ -65,7 +68,7 @@ impl Shard {
         loop {
             let (found, lost) = self.peek(|state, rows| attempt(state, rows, &objects, &mut read));
             self.report_lost(&lost);
-            if let Some(found) = self.take((found, BTreeSet::new()), &mut objects).await? {
+            if let Some(found) = self.resolve((found, BTreeSet::new()), &mut objects).await? {
                 return Ok(found);
             }
         }
@@ -73,7 +76,7 @@ impl Shard {
 
     /// Like [`Shard::peek_without_lost`], for callers that block. Call it only on a task of the runtime.
     /// # Errors
-    /// `Archived` when the archive does not deliver an object now, and every error that `read` returns.
+    /// `Archived` when an archived object is currently unavailable, and every error that `read` returns.
     pub fn peek_in_place<T>(
         &self,
         read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -99,16 +102,17 @@ impl Shard {
                     return Ok((found, !lost.is_empty()));
                 }
             };
-            let asked = self.hooks.archived((*object).clone());
-            let fetched = crate::blocking::in_place(|| tokio::runtime::Handle::current().block_on(asked));
-            let Some(held) = fetched else { return Err(ApplyError::Archived(object)) };
-            objects.insert(object.name, held);
+            let fetch = self.hooks.fetch_archived((*object).clone());
+            let fetched = crate::blocking::in_place(|| tokio::runtime::Handle::current().block_on(fetch));
+            let Some(archived_object) = fetched else { return Err(ApplyError::Archived(object)) };
+            objects.insert(object.name, archived_object);
         }
     }
 
-    /// Turns an attempt into the answer for a caller. `None`: an object was fetched, so read again.
-    /// An object that turns out to be lost is reported only by the next read: its events may have been erased while it was fetched.
-    async fn take<T>(&self, (found, lost): Attempt<T>, objects: &mut Objects) -> Result<Option<T>, ShardReply> {
+    /// Converts an attempt into the caller's result. `None` means that an object was fetched and the read must be
+    /// repeated. A lost object is reported only by the next read, because its events may have been erased during the
+    /// fetch.
+    async fn resolve<T>(&self, (found, lost): Attempt<T>, objects: &mut Objects) -> Result<Option<T>, ShardReply> {
         const ARCHIVE_UNAVAILABLE: ShardReply = ShardReply::Refused(Refused::ArchiveAway);
         if !lost.is_empty() {
             self.report_lost(&lost);
@@ -122,13 +126,13 @@ impl Shard {
             Err(error) => return Err(self.halt(&error.to_string())),
         };
         let name = object.name.clone();
-        let held = self.hooks.archived(object).await.ok_or(ARCHIVE_UNAVAILABLE)?;
-        objects.insert(name, held);
+        let archived_object = self.hooks.fetch_archived(object).await.ok_or(ARCHIVE_UNAVAILABLE)?;
+        objects.insert(name, archived_object);
         Ok(None)
     }
 
     fn report_lost(&self, lost: &BTreeSet<String>) {
-        lost.iter().for_each(|object| self.hooks.lost(object));
+        lost.iter().for_each(|object| self.hooks.report_lost_object(object));
     }
 }
 
@@ -143,7 +147,7 @@ fn attempt<T>(
     (found, rows.into_lost())
 }
 
-/// Without this check, an object that does not hold the expected events would be fetched again for ever.
+/// Without this check, an object that does not hold the expected events would be fetched again forever.
 fn is_new(objects: &Objects, object: &ArchivedObject) -> bool {
     objects.len() < OBJECTS_MAX && !objects.contains_key(&object.name)
 }

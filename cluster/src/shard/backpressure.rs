@@ -1,11 +1,13 @@
-//! Slows a node's proposals while compactions fall behind, before RocksDB stalls all writes, including votes (ADR 0049).
+//! Slows a node's proposals while compactions fall behind, before RocksDB stalls all writes, including votes (ADR
+//! 0049).
 //! Invariant: without write pressure, nothing waits here.
 
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// What the shards that a node leads may propose together at full pressure. At half the pressure it is four times as much.
+/// The combined proposal rate of the shards that a node leads, at full pressure. At half the pressure, it is four times
+/// as high.
 const BYTES_PER_S_MIN: f64 = (1 << 20) as f64;
 /// The largest drop per sample. A finished compaction removes many files at once, and the rate should not jump with it.
 const DROP_MAX: f64 = 0.03;
@@ -23,7 +25,7 @@ struct State {
 }
 
 impl Backpressure {
-    /// Takes a sample of [`storage::Engine::write_pressure`].
+    /// Records a sample of [`storage::Engine::write_pressure`].
     pub(crate) fn record(&self, pressure: f64) {
         let mut state = self.0.lock();
         state.pressure = pressure.max(state.pressure - DROP_MAX);

@@ -1,5 +1,5 @@
 //! The commands that wait for a shard's next log entry, already encoded.
-//! Invariant: they leave in the order in which they came, each with its own caller.
+//! Invariant: commands leave the queue in arrival order, each with its own caller.
 
 use crate::config::{BATCH_BYTES_MAX, BATCH_COMMANDS_MAX};
 use crate::router::ReplyTo;
@@ -7,7 +7,7 @@ use proto::log::command::{Command, encode_command, join_commands};
 use std::collections::VecDeque;
 use std::time::Instant;
 
-/// Who waits for a command, and since when.
+/// The caller that waits for a command, and the time at which it was queued.
 pub(super) struct Waiting {
     pub reply: ReplyTo,
     pub since: Instant,
@@ -18,7 +18,7 @@ pub(super) struct Waiting {
 #[derive(Default)]
 pub(super) struct CommandQueue {
     waiting: VecDeque<Waiting>,
-    /// From `start` on: the commands of `waiting`, one after the other.
+    /// The encoded commands of `waiting`, concatenated, beginning at `start`.
     encoded: Vec<u8>,
     start: usize,
 }
@@ -38,7 +38,8 @@ impl CommandQueue {
         self.waiting.push_back(Waiting { reply, since: Instant::now(), bytes: self.encoded.len() - before });
     }
 
-    /// Takes the body of the next entry, and who waits for it: at least one command, else at most `BATCH_COMMANDS_MAX` and `BATCH_BYTES_MAX`.
+    /// Removes and returns the body of the next entry and its callers. An entry has at least one command, and is
+    /// otherwise limited by `BATCH_COMMANDS_MAX` and `BATCH_BYTES_MAX`.
     pub(super) fn take_entry(&mut self, now_ms: u64) -> Option<(Vec<u8>, Vec<Waiting>)> {
         let (mut count, mut bytes) = (1, self.waiting.front()?.bytes);
         for waiting in self.waiting.iter().take(BATCH_COMMANDS_MAX).skip(1) {
@@ -80,13 +81,13 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_cut_by_number_and_by_bytes() {
+    fn entries_are_limited_by_count_and_by_bytes() {
         let sizes = [vec![1; BATCH_COMMANDS_MAX + 1], vec![BATCH_BYTES_MAX / 3; 3], vec![BATCH_BYTES_MAX + 1, 1]];
         let mut queue = CommandQueue::default();
         sizes.concat().into_iter().for_each(|bytes| queue.push(&command(0, bytes), ReplyTo::Nobody));
         let counts: Vec<usize> = std::iter::from_fn(|| take(&mut queue)).map(|commands| commands.len()).collect();
         assert_eq!(counts, [BATCH_COMMANDS_MAX, 3, 1, 1, 1]);
-        assert!(queue.encoded.capacity() <= BATCH_BYTES_MAX, "the memory of a long queue is given back");
+        assert!(queue.encoded.capacity() <= BATCH_BYTES_MAX, "the memory of a long queue is released");
     }
 
     #[test]

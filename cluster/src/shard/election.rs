@@ -1,5 +1,6 @@
 //! Starts an election right after the link to a leader broke, without waiting until its lease ends.
-//! Invariant: it starts only when a quorum of voters has lost the link, and the voter with the longest log is the first candidate.
+//! Invariant: it starts only when a quorum of voters has lost the link, and the voter with the longest log is the first
+//! candidate.
 
 use crate::raft::Group;
 use crate::raft::types::point;
@@ -12,13 +13,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A voter that has not answered by then counts as one that still reaches the leader.
-const ASK_WITHIN: Duration = Duration::from_millis(120);
+const POLL_TIMEOUT: Duration = Duration::from_millis(120);
 /// A replica waits this long for each voter that is a better candidate, before it becomes a candidate itself.
 const STAGGER: Duration = Duration::from_millis(60);
-/// After this many tries the ordinary election timeout decides.
+/// After this many attempts, the regular election timeout takes over.
 const TRIES: u32 = 3;
 
-/// The link to `dead` broke. If that node led `group`, this replica becomes a candidate once a quorum has lost the link too.
+/// The link to `dead` broke. If that node led `group`, this replica becomes a candidate once a quorum has lost the link
+/// too.
 pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: NodeId, dead: NodeId) {
     for _ in 0..TRIES {
         let leadership = group.leadership();
@@ -36,12 +38,13 @@ pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: Nod
             .filter_map(|id| members.get(id).map(|node| (*id, *node)))
             .filter(|(_, node)| *node != me && *node != dead)
             .collect();
-        let answers = ask(&group, &transport, leadership.epoch.0, &others).await;
+        let answers = poll_voters(&group, &transport, leadership.epoch.0, &others).await;
         // This replica and every voter in `answers` have lost the leader.
         if (1 + answers.len()) * 2 > voters.len() {
-            let mine = (group.last_log().as_ref().map(point).map(order), std::cmp::Reverse(my_id));
+            let own_position = (group.last_log().as_ref().map(point).map(order), std::cmp::Reverse(my_id));
             let place =
-                answers.iter().filter(|(id, last)| (last.map(order), std::cmp::Reverse(*id)) > mine).count() as u32;
+                answers.iter().filter(|(id, last)| (last.map(order), std::cmp::Reverse(*id)) > own_position).count()
+                    as u32;
             tokio::time::sleep(STAGGER * place).await;
             if group.leader_vote() != Some(vote) {
                 return;
@@ -57,21 +60,21 @@ fn order(at: LogPoint) -> (u64, u64) {
     (at.term, at.index)
 }
 
-/// Asks the other voters. Returns those that have lost the leader too, with their last log ids.
-async fn ask(
+/// Polls the other voters. Returns those that have also lost the leader, with their last log IDs.
+async fn poll_voters(
     group: &Arc<Group>,
     transport: &Arc<Transport>,
     term: u64,
     voters: &[(u64, NodeId)],
 ) -> Vec<(u64, Option<LogPoint>)> {
-    let asked = voters.iter().map(|(id, node)| async move {
+    let calls = voters.iter().map(|(id, node)| async move {
         let pending = transport.peer(*node)?.start_call(Lane::Pulse, MessageKind::Lost, group.shard.0, |out| {
             out.extend_from_slice(&(*id as u32).to_le_bytes());
             codec::encode_into(&LostCall { term }, out);
         });
-        let answer = pending.wait(ASK_WITHIN).await.ok()?;
+        let answer = pending.wait(POLL_TIMEOUT).await.ok()?;
         let reply: LostReply = codec::decode(&answer).ok()?;
         reply.lost.then_some((*id, reply.last))
     });
-    futures_util::future::join_all(asked).await.into_iter().flatten().collect()
+    futures_util::future::join_all(calls).await.into_iter().flatten().collect()
 }

@@ -4,9 +4,9 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// The buckets of the metrics are too wide to subtract a network round trip from.
+/// The buckets of the metrics are too wide to subtract a network round trip, so these are finer.
 const BUCKET_MS: u64 = 5;
-/// The last bucket holds everything from 10 s.
+/// The last bucket holds all latencies of 10 s or more.
 const BUCKETS: usize = 2_001;
 
 /// The commands that a node has committed as a leader, by latency.

@@ -1,5 +1,5 @@
 //! Applies a shard's log entries with the rules of `chat`, and collects their effects.
-//! Invariant: effects leave only a leading replica, after apply, in the order of the log.
+//! Invariant: only a leading replica publishes effects, after apply and in log order.
 
 use super::Shard;
 use crate::raft::state_machine::RowChanges;
@@ -22,10 +22,11 @@ use storage::{NotCached, StateTable};
 
 /// Bytes of unchanged sessions that stay in memory, per shard.
 const CACHE_BYTES_MAX: usize = 48 << 20;
-/// State that no command has used for this long leaves memory, even when the cache is small. Using it again costs a read from disk.
-const UNUSED_MAX: Duration = Duration::from_secs(60);
-/// How often unused state is searched for. Each search goes through everything in memory.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// State that no command has used for this long is evicted, even when the cache is small. Using it again costs a disk
+/// read.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How often the cache is scanned for unused state. Each scan visits everything in memory.
+const SCAN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The chat state machine of one shard.
 pub struct ShardMachine {
@@ -33,7 +34,7 @@ pub struct ShardMachine {
     shards: u32,
     table: Arc<StateTable>,
     state: Mutex<chat::Shard>,
-    /// The state's ticks and when each was taken, the oldest first. They tell how long state was unused.
+    /// The state's ticks and when each was taken, oldest first. They show how long state has been unused.
     ticks: Mutex<VecDeque<(Instant, u64)>>,
     effects: Mutex<Vec<Effect>>,
     leading: AtomicBool,
@@ -67,7 +68,8 @@ impl chat::Rows for TableRows<'_> {
     }
 }
 
-/// The same on an async task: what is not in memory is read from disk, while the runtime moves other tasks to other threads.
+/// Like [`TableRows`], for async tasks: rows that are not cached are read from disk while the runtime moves other tasks
+/// to other threads.
 struct InPlaceRows<'a>(TableRows<'a>);
 
 impl chat::Rows for InPlaceRows<'_> {
@@ -89,7 +91,7 @@ impl chat::Rows for InPlaceRows<'_> {
 
 impl ShardMachine {
     /// # Errors
-    /// `Halt` when the header row cannot be understood.
+    /// `Halt` if the header row cannot be decoded.
     pub fn open(id: ShardId, shards: u32, table: Arc<StateTable>) -> Result<Arc<Self>, Halt> {
         let state = open_state(id, shards, &table)?;
         Ok(Arc::new(ShardMachine {
@@ -128,15 +130,15 @@ impl ShardMachine {
         read(&mut self.state.lock(), &TableRows(&self.table))
     }
 
-    /// Like [`ShardMachine::with_state`], on an async task. The runtime moves its other tasks away only when this one has to wait, for the state or
-    /// for the disk: moving them costs more than most reads.
+    /// Like [`ShardMachine::with_state`], on an async task. The runtime moves its other tasks away only when this one
+    /// has to wait, for the state or for the disk: moving them costs more than most reads.
     pub(super) fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
         let mut state = self.state.try_lock().unwrap_or_else(|| crate::blocking::in_place(|| self.state.lock()));
         read(&mut state, &InPlaceRows(TableRows(&self.table)))
     }
 
-    /// Applies a batch. Outcomes of an entry that was proposed here go back to the proposer with their effects. Effects of an earlier leader's entry are sent
-    /// by `round_done`.
+    /// Applies a batch. Outcomes of an entry that was proposed here go back to the proposer with their effects. Effects
+    /// of an earlier leader's entry are sent by `round_done`.
     fn apply_batch(&self, batch: Batch, proposed_here: bool) -> Result<Applied, Halt> {
         let started = Instant::now();
         let mut state = self.state.lock();
@@ -208,12 +210,12 @@ impl Machine for ShardMachine {
     fn drop_idle(&self) {
         let mut ticks = self.ticks.lock();
         let now = Instant::now();
-        if ticks.back().is_some_and(|(at, _)| now.duration_since(*at) < LOOK_EVERY) {
+        if ticks.back().is_some_and(|(at, _)| now.duration_since(*at) < SCAN_INTERVAL) {
             return;
         }
         let mut state = self.state.lock();
         ticks.push_back((now, state.tick()));
-        if now.duration_since(ticks[0].0) >= UNUSED_MAX {
+        if now.duration_since(ticks[0].0) >= IDLE_TIMEOUT {
             state.evict_unused(ticks[0].1);
             ticks.pop_front();
         }

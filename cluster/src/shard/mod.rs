@@ -38,7 +38,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use tokio_util::task::TaskTracker;
 
-/// After this time a caller may retry a command of a version that the shard has not reached yet.
+/// The retry delay for a command that needs a version that the shard has not reached yet.
 const VERSION_RETRY_MS: u32 = 300;
 
 /// This node's replica of one data shard.
@@ -50,13 +50,13 @@ pub struct Shard {
     reads: Arc<read_barrier::Reads>,
     outbox: outbox::Outbox,
     hooks: Arc<dyn Hooks>,
-    /// The version in force in the cluster, as far as this node knows.
+    /// The cluster's active version, as far as this node knows.
     cluster_version: ClusterVersion,
     /// The epoch in which this node serves as leader; 0 while it does not.
     serving: AtomicU64,
 }
 
-/// Reads the version in force in the cluster.
+/// Reads the cluster's active version.
 pub type ClusterVersion = Box<dyn Fn() -> u16 + Send + Sync>;
 
 impl Shard {
@@ -101,7 +101,8 @@ impl Shard {
 
     /// Logs the command and answers `reply` once, after apply. A full queue is answered at once.
     pub fn propose(self: &Arc<Self>, command: &Command, reply: ReplyTo) {
-        // Refuse it here: once logged, a command for another shard would halt every replica. Only a faulty or hostile peer sends one.
+        // Refuse it here: once logged, a command for another shard would halt every replica. Only a faulty or hostile
+        // peer sends one.
         if command.target().is_some_and(|target| target.shard(self.machine.shards()) != self.id) {
             tracing::error!(shard = %self.id, "a command for another shard was refused");
             return reply.send(ShardReply::Refused(Refused::UnknownSession));
@@ -120,21 +121,22 @@ impl Shard {
         self.proposer.push(epoch, command, reply);
     }
 
-    /// Like [`Shard::propose`], but the future returns the reply. `Unknown`: the command may or may not have been applied.
+    /// Like [`Shard::propose`], but the future returns the reply. `Unknown`: the command may or may not have been
+    /// applied.
     pub fn propose_and_wait(self: &Arc<Self>, command: &Command) -> impl Future<Output = ShardReply> + Send + use<> {
         let (tx, rx) = tokio::sync::oneshot::channel();
         self.propose(command, ReplyTo::Once(tx));
         async move { rx.await.unwrap_or(ShardReply::Unknown) }
     }
 
-    /// Logs that the shard has the cluster's version, before a command that needs it. The reconciler does this too, but in a new cluster its rounds take
-    /// seconds. If the command must not follow, returns the answer for it.
+    /// Logs that the shard has the cluster's version, before a command that needs it. The reconciler does this too, but
+    /// in a new cluster its rounds take seconds. Returns the reply for the command if it must not be proposed.
     fn raise_version(&self, epoch: Epoch, needed: u16) -> Option<ShardReply> {
         let version = (self.cluster_version)();
         if needed > version {
             return Some(ShardReply::Overloaded { retry_after_ms: VERSION_RETRY_MS });
         }
-        // Refused in the moment in which this node begins to lead or stops: the router tries again.
+        // The push fails at the moment when this node starts or stops leading. The router then retries.
         let is_queued = self.proposer.push(epoch, &Command::SetShardVersion { version }, ReplyTo::Nobody);
         (!is_queued).then(|| self.not_leader())
     }
@@ -165,7 +167,8 @@ impl Shard {
         Ok(self.peek(read))
     }
 
-    /// Answers a call with a [`Shard::read`], or with [`Shard::halt`] if a row is unreadable. `reply` runs after the state is unlocked.
+    /// Answers a call with a [`Shard::read`], or with [`Shard::halt`] if a row is unreadable. `reply` runs after the
+    /// state is unlocked.
     pub async fn read_or_halt<T>(
         &self,
         read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> Result<T, ApplyError>,
@@ -178,17 +181,18 @@ impl Shard {
         }
     }
 
-    /// Runs `read` on this replica's current state, which may be behind the leader's. Never call it on an HTTP thread: it may read from the disk.
+    /// Runs `read` on this replica's current state, which may be behind the leader's. Never call it on an HTTP thread:
+    /// it may read from the disk.
     pub fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
         self.machine.peek(read)
     }
 
-    /// The version in force for this replica. Unlike [`Shard::peek`] it reads no row, so HTTP threads may call it.
+    /// This replica's active version. Unlike [`Shard::peek`], it reads no row, so HTTP threads may call it.
     pub fn version(&self) -> u16 {
         self.machine.with_state(|state, _| state.version())
     }
 
-    /// The number of this replica's last event. It reads no row either.
+    /// The number of this replica's last event. Like [`Shard::version`], it reads no row.
     pub fn feed_head(&self) -> u64 {
         self.machine.with_state(|state, _| state.feed_head())
     }
@@ -217,7 +221,8 @@ impl Shard {
         ShardReply::Unknown
     }
 
-    /// Like [`Shard::halt`], for callers that retry by themselves. Says nothing when only the archive is unavailable: the `node` crate logs that.
+    /// Like [`Shard::halt`], for callers that retry by themselves. Logs nothing when only the archive is unavailable,
+    /// because the `node` crate logs that.
     pub fn unreadable(&self, error: &ApplyError) {
         if !matches!(error, ApplyError::Archived(_)) {
             self.halt(&error.to_string());
@@ -238,13 +243,13 @@ impl Shard {
         }
     }
 
-    /// Starts a delivery: new mail may be waiting in the outbox.
+    /// Starts a delivery, because new mail may be waiting in the outbox.
     pub fn wake_outbox(&self) {
         self.outbox.wake();
     }
 }
 
-/// Follows changes of leadership and tells the `node` crate when this node begins or stops serving.
+/// Follows changes of leadership and notifies the `node` crate when this node starts or stops serving.
 async fn follow(shard: Arc<Shard>) {
     let mut leadership = shard.group.watch_leadership();
     loop {

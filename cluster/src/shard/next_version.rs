@@ -1,5 +1,6 @@
-//! Stands for a feature of the next release in tests of upgrades: it counts sessions and tells the other nodes. Not part of a shipped build.
-//! Invariant: none of its messages is sent before version 6 is in force for the shard.
+//! Simulates a feature of the next release for upgrade tests: it counts sessions and notifies the other nodes. It is
+//! not part of a shipped build.
+//! Invariant: it sends no message before version 6 is active for the shard.
 
 use super::Shard;
 use crate::router::Router;
@@ -9,28 +10,28 @@ use proto::peer::ShardReply;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-const EVERY: Duration = Duration::from_millis(300);
+const INTERVAL: Duration = Duration::from_millis(300);
 const SESSIONS_MAX: usize = 20;
 
 pub(super) async fn run(shard: Weak<Shard>, router: Weak<Router>) {
     loop {
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(INTERVAL).await;
         let (Some(shard), Some(router)) = (shard.upgrade(), router.upgrade()) else { return };
-        let mut told = 0;
+        let mut tallied = 0;
         for session in shard.peek(|state, _| state.to_tally(SESSIONS_MAX)) {
             let reply = shard.propose_and_wait(&Command::Tally { session }).await;
-            told += u64::from(matches!(reply, ShardReply::Done));
+            tallied += u64::from(matches!(reply, ShardReply::Done));
         }
-        if told > 0 {
-            tell(&shard, &router, told);
+        if tallied > 0 {
+            broadcast(&shard, &router, tallied);
         }
     }
 }
 
-fn tell(shard: &Arc<Shard>, router: &Router, told: u64) {
-    metrics::counter!("chat_next_tally_total").increment(told);
+fn broadcast(shard: &Arc<Shard>, router: &Router, tallied: u64) {
+    metrics::counter!("chat_next_tally_total").increment(tallied);
     for peer in router.peers() {
         // A peer whose link is down misses the message; nothing depends on it.
-        let _ = peer.send(Lane::App, MessageKind::Tallied, shard.id.0, told, |_| {});
+        let _ = peer.send(Lane::App, MessageKind::Tallied, shard.id.0, tallied, |_| {});
     }
 }

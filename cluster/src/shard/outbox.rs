@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
-/// Most mails to one target that are under way at once.
+/// Maximum number of mails in flight to one target.
 const WINDOW: usize = 64;
 /// Pause after a failed delivery.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
@@ -48,13 +48,13 @@ impl Outbox {
 
 /// Delivers to each target independently: a target without a leader does not delay the others.
 async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
-    let mut under_way = FuturesUnordered::new();
+    let mut in_flight = FuturesUnordered::new();
     let mut busy = BTreeSet::new();
     let mut last_epoch = 0;
     loop {
         tokio::select! {
             () = wake.notified() => {}
-            Some(target) = under_way.next() => {
+            Some(target) = in_flight.next() => {
                 busy.remove(&target);
             }
         }
@@ -69,7 +69,7 @@ async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
             tracing::debug!(shard = %shard.id, %target, lowest, head, busy = busy.contains(&target), "mail is pending");
             if lowest <= head && busy.insert(target) {
                 let (shard, router) = (shard.clone(), router.clone());
-                under_way.push(async move {
+                in_flight.push(async move {
                     if !deliver_to(&shard, &router, target, lowest).await {
                         tokio::time::sleep(RETRY_AFTER).await;
                     }
@@ -90,7 +90,7 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
         }
     };
     FailPoint::BeforeMail.pass();
-    let again = mails.last().cloned().filter(|_| Mutant::OutboxTwice.is_on());
+    let duplicate = mails.last().cloned().filter(|_| Mutant::OutboxTwice.is_on());
     let calls: Vec<_> = mails
         .into_iter()
         .map(|(seq, message)| {
@@ -101,7 +101,8 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
     for (seq, reply) in calls {
         match reply.await {
             ShardReply::Done | ShardReply::Sent { .. } => upto = Some(seq),
-            // The target has already applied more than this leader knows: the acknowledgement was lost with the old leader.
+            // The target has already applied more than this leader knows: the acknowledgement was lost with the old
+            // leader.
             ShardReply::Refused(Refused::InboxGap { expected }) => {
                 tracing::debug!(shard = %shard.id, %to, seq, expected, "the target expects a different mail seq");
                 upto = expected.checked_sub(1).filter(|seen| *seen >= lowest).or(upto);
@@ -118,7 +119,7 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
     FailPoint::BeforeMailAcked.pass();
     let acked = router.call(shard.id, ShardCall::Propose(Command::OutboxAcked { to, upto })).await == ShardReply::Done;
     FailPoint::AfterMailAcked.pass();
-    if let Some((seq, message)) = again {
+    if let Some((seq, message)) = duplicate {
         tokio::time::sleep(TWICE_AFTER).await;
         router.call(to, ShardCall::Propose(Command::Inbox { from: shard.id, seq, message })).await;
     }

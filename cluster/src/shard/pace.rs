@@ -1,6 +1,6 @@
-//! Decides how long a busy shard gathers commands for its next log entry. An entry costs every replica a sync and many steps, whatever it holds, so fewer and
-//! larger ones let a busy node do more, and each message waits less.
-//! Invariant: a command that comes alone never waits.
+//! Decides how long a busy shard gathers commands for its next log entry. Each entry costs every replica a sync and a
+//! fixed amount of work regardless of its size, so fewer and larger entries raise throughput and lower latency.
+//! Invariant: an isolated command never waits.
 
 use super::round::{InRound, Round};
 use crate::raft::timers::next_multiple;
@@ -8,14 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The shortest time for gathering. Others are multiples of it.
+/// The shortest gathering time. All others are multiples of it.
 /// Gathering for 2 to 8 ms gave 15% more throughput at 64 messages in flight, and a third more at 4,096.
 const STEP: Duration = Duration::from_millis(2);
-/// A burst is over after so long without an entry.
-const BURST_OVER: Duration = Duration::from_millis(50);
+/// A burst ends after this long without an entry.
+const BURST_TIMEOUT: Duration = Duration::from_millis(50);
 /// Longest wait for the entries of other shards. One of them may have lost its quorum.
 const ROUND_WAIT_MAX: Duration = Duration::from_millis(8);
-/// Entries of these sizes go in rounds. Larger ones gain nothing from sharing a frame and a sync.
+/// Entries with this many commands take part in rounds. Larger ones gain nothing from sharing a frame and a sync.
 /// Rounds gave 20% more throughput at 64 messages in flight and 11% at 512, but 4 to 6% less at 8 and 4,096.
 const ROUND_COMMANDS: std::ops::Range<usize> = 2..256;
 
@@ -31,7 +31,7 @@ impl Pace {
         Pace { round, last: None }
     }
 
-    /// An entry with so many commands is proposed now. Keep the result until the entry is done.
+    /// Records that an entry with this many commands is being proposed. Keep the result until the entry is done.
     #[must_use]
     pub fn proposed(&mut self, commands: usize) -> Option<InRound> {
         self.last = Some((commands, Instant::now()));
@@ -63,9 +63,9 @@ impl Pace {
 
     async fn gather(&self, commands: usize, pause: Duration) {
         if ROUND_COMMANDS.contains(&commands) {
-            // An error only means that the time is up.
+            // An error only means that the timeout has elapsed.
             let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.done()).await;
-            // The next multiple may be at hand, before any sender could be back.
+            // Wait one more pause, because the next multiple may come before any sender could have sent again.
             let _ = tokio::time::timeout_at(next_multiple(pause) + pause, self.round.refilled()).await;
         } else {
             tokio::time::sleep_until(next_multiple(pause)).await;
@@ -73,9 +73,10 @@ impl Pace {
     }
 }
 
-/// How long to gather after an entry with so many commands, proposed so long ago: longer while more come.
+/// How long to gather after an entry with `commands` commands that was proposed `ago`. Larger entries get longer
+/// pauses.
 fn pause(commands: usize, ago: Duration) -> Duration {
-    if commands < 2 || ago > BURST_OVER { Duration::ZERO } else { STEP * (commands.ilog2() / 2).max(1) }
+    if commands < 2 || ago > BURST_TIMEOUT { Duration::ZERO } else { STEP * (commands.ilog2() / 2).max(1) }
 }
 
 #[cfg(test)]
@@ -83,18 +84,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_comes_alone_does_not_wait_and_large_entries_are_rarer() {
+    fn pause_is_zero_for_one_command_and_grows_with_the_entry() {
         let pauses = |ago| [1, 2, 15, 16, 63, 64, 512].map(|commands| pause(commands, ago).as_millis());
         assert_eq!(pauses(Duration::ZERO), [0, 2, 2, 4, 4, 6, 8]);
-        assert_eq!(pauses(BURST_OVER * 2), [0; 7]);
+        assert_eq!(pauses(BURST_TIMEOUT * 2), [0; 7]);
     }
 
     fn ms(ms: u64) -> Duration {
         Duration::from_millis(ms)
     }
 
-    /// How long a shard waits after an entry with so many commands. Another shard's entry has 5 and takes `other_takes`, and then `coming` commands come.
-    async fn waits(commands: usize, other_takes: Duration, coming: usize) -> Duration {
+    /// Measures how long a shard waits after an entry with `commands` commands. Another shard's entry has 5 commands
+    /// and takes `other_takes`, after which `arriving` commands are queued.
+    async fn measure_wait(commands: usize, other_takes: Duration, arriving: usize) -> Duration {
         let round = Arc::<Round>::default();
         let in_round = Pace::new(round.clone()).proposed(5);
         let mut pace = Pace::new(round.clone());
@@ -104,7 +106,7 @@ mod tests {
             tokio::time::sleep(other_takes).await;
             drop(in_round);
             tokio::time::sleep(ms(1)).await;
-            (0..coming).for_each(|_| round.command_queued());
+            (0..arriving).for_each(|_| round.command_queued());
         };
         let own = async {
             pace.next_entry().await;
@@ -114,19 +116,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_busy_shard_goes_on_when_all_senders_are_back() {
-        assert_eq!(waits(100, ms(4), 105).await, ms(5));
+    async fn busy_shard_proposes_once_all_senders_have_sent_again() {
+        assert_eq!(measure_wait(100, ms(4), 105).await, ms(5));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn missing_senders_are_waited_for_two_pauses_at_most() {
-        let (waited, pause) = (waits(100, ms(4), 104).await, pause(100, Duration::ZERO));
+    async fn wait_for_missing_senders_is_at_most_two_pauses() {
+        let (waited, pause) = (measure_wait(100, ms(4), 104).await, pause(100, Duration::ZERO));
         assert!((ms(4) + pause..=ms(5) + pause * 2).contains(&waited), "{waited:?}");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_shard_that_hangs_does_not_stop_the_others() {
-        let waited = waits(5, ms(1_000), 0).await;
+        let waited = measure_wait(5, ms(1_000), 0).await;
         assert!((ROUND_WAIT_MAX..ROUND_WAIT_MAX + STEP * 3).contains(&waited), "{waited:?}");
     }
 
@@ -142,7 +144,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_that_comes_alone_does_not_wait() {
-        assert_eq!(waits(1, ms(1_000), 0).await, Duration::ZERO);
+    async fn isolated_command_does_not_wait() {
+        assert_eq!(measure_wait(1, ms(1_000), 0).await, Duration::ZERO);
     }
 }

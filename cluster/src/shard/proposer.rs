@@ -1,5 +1,6 @@
 //! Batches waiting commands and proposes each batch as one log entry.
-//! Invariant: commands are logged in the order in which they were pushed, only in the epoch in which they were pushed, and each is answered once.
+//! Invariant: commands are logged in the order in which they were pushed, only in the epoch in which they were pushed,
+//! and each is answered once.
 
 use super::super::config::{ENTRIES_IN_FLIGHT_MAX, OVERLOADED_RETRY_MS, PROPOSALS_WAITING_MAX};
 use super::Shard;
@@ -65,7 +66,7 @@ impl Proposer {
         false
     }
 
-    /// Leadership changed: commands that were queued in another epoch are answered with `NotLeader`.
+    /// Handles a leadership change by answering the commands of another epoch with `NotLeader`.
     pub(super) fn epoch_changed(&self, epoch: Option<Epoch>) {
         let dropped = {
             let mut queue = self.queue.lock();
@@ -95,7 +96,7 @@ impl Proposer {
         }
     }
 
-    /// Takes the body of the next entry, and who waits for it.
+    /// Removes and returns the body of the next entry and its callers.
     fn take(&self) -> Option<(Epoch, Vec<u8>, Vec<Waiting>)> {
         let mut queue = self.queue.lock();
         let epoch = queue.epoch?;
@@ -113,11 +114,12 @@ async fn run(proposer: Arc<Proposer>) {
     let batched = metrics::histogram!("chat_proposer_entry_commands");
     loop {
         proposer.has_commands().await;
-        // A busy shard waits until its last entry is done. Those who are answered then send again in time for the next one, which is larger.
-        // This gave 5 to 10% more throughput than two entries in flight, from 16 messages in flight.
-        let places = if pace.is_busy() { ENTRIES_IN_FLIGHT_MAX } else { 1 };
-        let free = in_flight.clone().acquire_many_owned(places as u32).await;
-        let place = free.expect("this semaphore is never closed").split(1).expect("there is at least one");
+        // A busy shard waits until its last entry is done. The callers that it answers then send again in time for the
+        // next entry, which makes that one larger. This gave 5 to 10% more throughput than two entries in flight, with
+        // 16 or more messages in flight.
+        let permits = if pace.is_busy() { ENTRIES_IN_FLIGHT_MAX } else { 1 };
+        let free = in_flight.clone().acquire_many_owned(permits as u32).await;
+        let permit = free.expect("this semaphore is never closed").split(1).expect("there is at least one");
         pace.next_entry().await;
         // The epoch may have ended meanwhile, and then these commands were answered.
         let Some((epoch, body, taken)) = proposer.take() else { continue };
@@ -130,21 +132,21 @@ async fn run(proposer: Arc<Proposer>) {
             proposed.record(started.duration_since(waiting.since).as_secs_f64());
             replies.push(waiting.reply);
         }
-        let hint = proposer.clone();
+        let owner = proposer.clone();
         let (committed, apply) = (committed.clone(), apply.clone());
         let done = move |result| {
-            drop((place, in_round));
+            drop((permit, in_round));
             if let Ok((_, Applied::Shard { took, .. })) = &result {
                 let now = Instant::now();
-                hint.round.latencies.record(replies.len(), now - oldest);
+                owner.round.latencies.record(replies.len(), now - oldest);
                 committed.record((now - started).saturating_sub(*took).as_secs_f64());
                 apply.record(took.as_secs_f64());
             }
             let index = result.as_ref().ok().map(|(index, _)| *index);
             FailPoint::BeforeReplies.pass();
-            let effects = answer(replies, result, || hint.not_leader());
+            let effects = answer(replies, result, || owner.not_leader());
             FailPoint::BeforePushes.pass();
-            if let Some(shard) = hint.shard.upgrade() {
+            if let Some(shard) = owner.shard.upgrade() {
                 shard.publish_effects(index, effects);
             }
             FailPoint::AfterPushes.pass();
@@ -158,7 +160,7 @@ async fn run(proposer: Arc<Proposer>) {
     }
 }
 
-/// Answers every caller. Returns the effects, each with the node that already learnt of it from its answer.
+/// Answers every caller. Returns the effects, each with the node that already gets it in its answer.
 fn answer(
     replies: Vec<ReplyTo>,
     result: Result<(u64, Applied), ProposeError>,
@@ -170,12 +172,14 @@ fn answer(
             assert_eq!(replies.len(), applied.len(), "one reply per command");
             for (to, outcome) in replies.into_iter().zip(applied) {
                 let caller = to.caller();
-                // A `Sent` answer tells its caller only of the message's own event, not of other events that the command caused.
-                let is_told = |effect: &Effect| match (effect, &outcome.reply) {
+                // A `Sent` answer contains only the message's own event, not other events that the command caused.
+                let is_in_reply = |effect: &Effect| match (effect, &outcome.reply) {
                     (Effect::Event { event, .. }, chat::Reply::Sent { seq, dup: false, .. }) => event.seq == *seq,
                     _ => false,
                 };
-                effects.extend(outcome.effects.into_iter().map(|effect| (caller.filter(|_| is_told(&effect)), effect)));
+                effects.extend(
+                    outcome.effects.into_iter().map(|effect| (caller.filter(|_| is_in_reply(&effect)), effect)),
+                );
                 to.send(shard_reply(outcome.reply));
             }
         }

@@ -1,4 +1,4 @@
-//! Proves for reads that this replica still leads. One quorum round serves all reads that wait.
+//! Confirms for reads that this replica still leads. One quorum round serves all waiting reads.
 //! Invariant: a read that arrives during a round waits for the next one.
 
 use crate::raft::Group;

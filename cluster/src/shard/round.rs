@@ -1,6 +1,7 @@
 //! Lets the busy shards of a node propose together, so that their entries share frames and syncs.
-//! A round ends when its entries are done. The next one begins when as many commands have come as were answered: senders that wait for each ack are then back.
-//! Invariant: this only tells when to propose. Whoever waits here sets a time limit.
+//! A round ends when its entries are done. The next one begins when as many commands have arrived as were answered,
+//! which means that the senders that wait for each ack have sent again.
+//! Invariant: this only decides when to propose. Every caller that waits here sets a timeout.
 
 use super::backpressure::Backpressure;
 use super::latency::Latencies;
@@ -15,7 +16,7 @@ use tokio::sync::{Notify, watch};
 pub struct Round {
     /// Has a receiver for each entry in flight.
     entries: watch::Sender<()>,
-    /// Commands that were answered in this round, less those that have come since.
+    /// The number of commands that were answered in this round, minus those that have arrived since.
     expected: AtomicUsize,
     refilled: Notify,
     /// The operator's limit on the time that a shard gathers commands.
@@ -32,7 +33,8 @@ pub struct InRound {
 }
 
 impl Round {
-    /// An entry with so many commands is proposed now. Shards that wait for more commands go with it.
+    /// Records that an entry with this many commands is being proposed. Shards that wait for more commands propose
+    /// along with it.
     pub fn enter(self: &Arc<Self>, commands: usize) -> InRound {
         if self.expected.swap(0, Ordering::Relaxed) > 0 {
             self.refilled.notify_waiters();
@@ -40,7 +42,7 @@ impl Round {
         InRound { round: self.clone(), commands, _entry: self.entries.subscribe() }
     }
 
-    /// A shard has queued a command.
+    /// Records that a shard has queued a command.
     pub fn command_queued(&self) {
         if self.expected.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)) == Ok(1) {
             self.refilled.notify_waiters();
@@ -52,7 +54,7 @@ impl Round {
         self.entries.closed().await;
     }
 
-    /// Waits until as many commands have come as were answered.
+    /// Waits until as many commands have arrived as were answered.
     /// Starting at four fifths of them, or with a shorter or longer timeout, was 2 to 12% slower.
     pub async fn refilled(&self) {
         let refilled = self.refilled.notified();

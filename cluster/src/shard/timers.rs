@@ -6,12 +6,12 @@ use proto::log::command::Command;
 use std::sync::Weak;
 use std::time::Duration;
 
-/// How often the leader checks. Due work may start late by this time.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// How often the leader checks for due work, which may therefore start this much late.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) async fn run(shard: Weak<Shard>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(shard) = shard.upgrade() else { return };
         // The shard's clock never goes back: it may be ahead of this leader's.
         let is_due = || {

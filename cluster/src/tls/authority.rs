@@ -1,6 +1,6 @@
-//! The cluster's certificate authority: creates its key, signs the certificates of nodes, and computes the pin by which a joining machine recognises the
-//! cluster.
-//! Invariant: a certificate contains nothing that a request says about itself, except its public key.
+//! The cluster's certificate authority: creates its key, signs the certificates of nodes, and computes the pin by which
+//! a joining machine recognises the cluster.
+//! Invariant: only the public key of a request is copied into the certificate.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use bincode::{Decode, Encode};
@@ -25,7 +25,8 @@ pub enum TlsError {
     Foreign(String),
 }
 
-/// A certificate authority of the cluster. The meta group stores it, so that any node can sign the certificate of a joining machine.
+/// A certificate authority of the cluster. The meta group stores it, so that any node can sign the certificate of a
+/// joining machine.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Authority {
     /// X.509, DER.
@@ -43,19 +44,20 @@ impl fmt::Debug for Authority {
 impl Authority {
     /// Creates a new authority with an ECDSA key (P-256).
     /// # Errors
-    /// The system gives no random numbers.
+    /// The system's random number generator failed.
     pub fn generate_authority(cluster: ClusterId) -> Result<Authority, TlsError> {
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, format!("everdesk cluster {cluster}"));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-        unlimited(&mut params);
+        set_unlimited_validity(&mut params);
         let certificate = params.self_signed(&key)?.der().to_vec();
         Ok(Authority { certificate, key: key.serialize_der() })
     }
 
-    /// Signs a request. Whatever the request asks for, the certificate has the name `name` and is valid for both ends of a link.
+    /// Signs a request. Whatever the request asks for, the certificate has the name `name` and is valid for both ends
+    /// of a link.
     /// # Errors
     /// The request is not a PKCS#10 request signed by its own key.
     pub fn sign(&self, request: &[u8], name: &str) -> Result<Vec<u8>, TlsError> {
@@ -65,7 +67,7 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
-        unlimited(&mut params);
+        set_unlimited_validity(&mut params);
         let key = KeyPair::try_from(self.key.as_slice())?;
         let issuer = Issuer::from_ca_cert_der(&CertificateDer::from(self.certificate.as_slice()), key)?;
         Ok(params.signed_by(&request.public_key, &issuer)?.der().to_vec())
@@ -76,16 +78,16 @@ impl Authority {
     }
 }
 
-/// Certificates are valid from 1970 for ever (RFC 5280, 4.1.2.5), so that a cluster never stops because of a date or a wrong clock. At each handshake, the list
-/// of members decides who may link.
-fn unlimited(params: &mut CertificateParams) {
+/// Makes a certificate valid from 1970 with no expiry (RFC 5280, 4.1.2.5), so that a cluster never stops because of a
+/// date or a wrong clock. At each handshake, the member list decides which nodes may connect.
+fn set_unlimited_validity(params: &mut CertificateParams) {
     params.not_before = date_time_ymd(1970, 1, 1);
     params.not_after = date_time_ymd(9999, 12, 31);
 }
 
 /// Creates a key: PKCS#8, DER.
 /// # Errors
-/// The system gives no random numbers.
+/// The system's random number generator failed.
 pub fn new_key() -> Result<Vec<u8>, TlsError> {
     Ok(KeyPair::generate()?.serialize_der())
 }

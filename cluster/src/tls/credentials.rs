@@ -47,7 +47,7 @@ impl Credentials {
 
     /// Creates the credentials of a node that founds a cluster, with a new authority.
     /// # Errors
-    /// The system gives no random numbers.
+    /// The system's random number generator failed.
     pub fn found(cluster: ClusterId, node: NodeId) -> Result<Credentials, TlsError> {
         let authority = Authority::generate_authority(cluster)?;
         let trusted = vec![authority.certificate.clone()];
@@ -56,7 +56,7 @@ impl Credentials {
 
     /// Creates a new key and lets an authority sign its certificate. The authority's private key must be known.
     /// # Errors
-    /// The system gives no random numbers, or the authority's bytes are invalid.
+    /// The system's random number generator failed, or the authority's bytes are invalid.
     pub fn issue(
         authority: &Authority,
         trusted: Vec<Vec<u8>>,

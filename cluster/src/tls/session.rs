@@ -1,5 +1,5 @@
-//! Builds the TLS settings for both ends of a link, and checks whose certificate the other end showed.
-//! Invariant: TLS 1.3 only. A node is dialled by its own name, so that no other node can take its place.
+//! Builds the TLS settings for both ends of a link, and checks the certificate that the other end presents.
+//! Invariant: only TLS 1.3 is used. A node is dialled by its own name, so that no other node can impersonate it.
 
 use super::authority::{Pin, TlsError};
 use super::cipher::PeerCipher;
@@ -24,7 +24,8 @@ fn server_name(cluster: ClusterId, node: NodeId) -> Result<ServerName<'static>, 
     ServerName::try_from(node_name(cluster, node)).map_err(|error| TlsError::Foreign(error.to_string()))
 }
 
-/// The certificate that this node shows to its peers, and the authorities it trusts. Replaced at run time when authorities change.
+/// The certificate that this node presents to its peers, and the authorities it trusts. Replaced at run time when
+/// authorities change.
 pub struct Identities {
     cluster: ClusterId,
     current: RwLock<ByCipher>,
@@ -50,7 +51,7 @@ struct Configs {
 
 impl Identities {
     /// # Errors
-    /// The credentials do not belong together.
+    /// The key and the certificates are invalid or do not match.
     pub fn new(cluster: ClusterId, credentials: &Credentials) -> Result<Identities, TlsError> {
         Ok(Identities {
             cluster,
@@ -63,8 +64,8 @@ impl Identities {
     /// # Errors
     /// Those of `new`; the previous credentials then stay in use.
     pub fn replace(&self, credentials: &Credentials) -> Result<(), TlsError> {
-        let fresh = ByCipher::new(credentials)?;
-        *self.current.write() = fresh;
+        let updated = ByCipher::new(credentials)?;
+        *self.current.write() = updated;
         Ok(())
     }
 
@@ -91,14 +92,14 @@ impl Identities {
 
     /// The TLS settings and the expected name for dialling one node.
     /// # Errors
-    /// None, for the node ids of a cluster.
+    /// Never fails for the node IDs of a cluster.
     pub fn connector(&self, to: NodeId) -> Result<(TlsConnector, ServerName<'static>), TlsError> {
         Ok((self.preferred_configs().client.into(), server_name(self.cluster, to)?))
     }
 
     /// Whether the other end's certificate, which TLS has already verified, belongs to `node`.
-    pub fn is_of(&self, shown: Option<&[CertificateDer<'_>]>, node: NodeId) -> bool {
-        let Some(certificate) = shown.and_then(<[_]>::first) else { return false };
+    pub fn is_certificate_of(&self, presented: Option<&[CertificateDer<'_>]>, node: NodeId) -> bool {
+        let Some(certificate) = presented.and_then(<[_]>::first) else { return false };
         let Ok(name) = server_name(self.cluster, node) else { return false };
         webpki::EndEntityCert::try_from(certificate)
             .is_ok_and(|certificate| certificate.verify_is_valid_for_subject_name(&name).is_ok())
@@ -113,7 +114,7 @@ fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, Tls
     let roots = Arc::new(roots);
     let chain = || vec![credentials.certificate.clone().into(), credentials.issuer.clone().into()];
     let key = || PrivatePkcs8KeyDer::from(credentials.key.clone()).into();
-    // A machine that wants to join has no certificate yet. A link needs one: see `Identities::is_of`.
+    // A machine that wants to join has no certificate yet. A link needs one: see `Identities::is_certificate_of`.
     let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), cipher.provider())
         .allow_unauthenticated()
         .build()
@@ -122,7 +123,7 @@ fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, Tls
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(clients)
         .with_single_cert(chain(), key())?;
-    // After a resumed session, the certificate would only show who the peer was earlier.
+    // Disable resumption, because a resumed session would only prove the peer's earlier identity.
     server.send_tls13_tickets = 0;
     // A peer that is starting or joining does not know the setting yet.
     server.ignore_client_order = cipher == PeerCipher::Sm4;
@@ -134,9 +135,10 @@ fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, Tls
     Ok(Configs { server: Arc::new(server), client: Arc::new(client) })
 }
 
-/// Settings for a machine that wants to join. It recognises the cluster by the pins in its token, and has no certificate yet.
+/// Settings for a machine that wants to join. It recognises the cluster by the pins in its token, and has no
+/// certificate yet.
 /// # Errors
-/// None with the algorithms of this build.
+/// Never fails with the algorithms of this build.
 pub fn joiner_config(pins: Vec<Pin>) -> Result<TlsConnector, TlsError> {
     let provider = PeerCipher::Aes.provider();
     let algorithms = provider.signature_verification_algorithms;
@@ -166,7 +168,7 @@ impl ServerCertVerifier for Pinned {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let unknown = || rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
-        let root = chain.iter().find(|shown| self.pins.contains(&Pin::of(shown))).ok_or_else(unknown)?;
+        let root = chain.iter().find(|presented| self.pins.contains(&Pin::of(presented))).ok_or_else(unknown)?;
         let anchor = webpki::anchor_from_trusted_cert(root).map_err(|_| unknown())?;
         let parsed = webpki::EndEntityCert::try_from(certificate).map_err(|_| unknown())?;
         let usage = webpki::KeyUsage::server_auth();

@@ -8,7 +8,7 @@ use tokio_rustls::{TlsConnector, TlsStream};
 
 const CLUSTER: ClusterId = ClusterId(0xabc);
 
-fn of(authority: &Authority, node: u32) -> Credentials {
+fn issue(authority: &Authority, node: u32) -> Credentials {
     Credentials::issue(authority, vec![authority.certificate.clone()], CLUSTER, NodeId(node)).expect("an authority")
 }
 
@@ -16,8 +16,9 @@ fn identities(credentials: &Credentials) -> Identities {
     Identities::new(CLUSTER, credentials).expect("credentials")
 }
 
-/// Does a handshake and sends a byte in each direction. Returns whether the server accepts the client as node `claimed`.
-async fn meet(
+/// Does a handshake and sends a byte in each direction. Returns whether the server accepts the client as node
+/// `claimed`.
+async fn handshake(
     server: &Identities,
     (connector, name): (TlsConnector, ServerName<'static>),
     claimed: NodeId,
@@ -28,7 +29,7 @@ async fn meet(
         stream.read_u8().await?;
         stream.write_u8(1).await?;
         stream.flush().await?;
-        std::io::Result::Ok(server.is_of(stream.get_ref().1.peer_certificates(), claimed))
+        std::io::Result::Ok(server.is_certificate_of(stream.get_ref().1.peer_certificates(), claimed))
     };
     let dial = async {
         let mut stream = connector.connect(name, near).await?;
@@ -36,20 +37,20 @@ async fn meet(
         stream.flush().await?;
         stream.read_u8().await
     };
-    let (taken, answered) = futures_util::future::join(serve, dial).await;
+    let (accepted, answered) = futures_util::future::join(serve, dial).await;
     answered?;
-    taken
+    accepted
 }
 
 #[tokio::test]
 async fn a_node_is_taken_only_for_itself_and_dialled_only_by_its_name() {
     let authority = Authority::generate_authority(CLUSTER).unwrap();
-    let (one, two) = (identities(&of(&authority, 1)), identities(&of(&authority, 2)));
-    assert!(meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
-    assert!(!meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(3)).await.unwrap(), "another's id");
-    assert!(meet(&one, two.connector(NodeId(3)).unwrap(), NodeId(2)).await.is_err(), "another node answers");
-    let foreign = identities(&of(&Authority::generate_authority(CLUSTER).unwrap(), 2));
-    assert!(meet(&one, foreign.connector(NodeId(1)).unwrap(), NodeId(2)).await.is_err(), "another authority");
+    let (one, two) = (identities(&issue(&authority, 1)), identities(&issue(&authority, 2)));
+    assert!(handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
+    assert!(!handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(3)).await.unwrap(), "another node's ID");
+    assert!(handshake(&one, two.connector(NodeId(3)).unwrap(), NodeId(2)).await.is_err(), "another node answers");
+    let foreign = identities(&issue(&Authority::generate_authority(CLUSTER).unwrap(), 2));
+    assert!(handshake(&one, foreign.connector(NodeId(1)).unwrap(), NodeId(2)).await.is_err(), "another authority");
 }
 
 #[tokio::test]
@@ -58,35 +59,35 @@ async fn a_joining_machine_talks_only_to_a_cluster_with_the_pinned_key() {
         (Authority::generate_authority(CLUSTER).unwrap(), Authority::generate_authority(CLUSTER).unwrap());
     let any = || ServerName::try_from("any.internal").unwrap();
     let joiner = |pin| (joiner_config(vec![pin]).unwrap(), any());
-    let one = identities(&of(&ours, 1));
-    assert!(!meet(&one, joiner(ours.pin()), NodeId(2)).await.unwrap(), "it has no certificate");
-    assert!(meet(&one, joiner(other.pin()), NodeId(2)).await.is_err());
-    // Someone who shows the pinned certificate but does not have its key cannot sign with it.
-    let forged = Credentials { issuer: ours.certificate.clone(), ..of(&other, 1) };
-    assert!(meet(&identities(&forged), joiner(ours.pin()), NodeId(2)).await.is_err());
+    let one = identities(&issue(&ours, 1));
+    assert!(!handshake(&one, joiner(ours.pin()), NodeId(2)).await.unwrap(), "it has no certificate");
+    assert!(handshake(&one, joiner(other.pin()), NodeId(2)).await.is_err());
+    // A server that presents the pinned certificate without having its key cannot sign with it.
+    let forged = Credentials { issuer: ours.certificate.clone(), ..issue(&other, 1) };
+    assert!(handshake(&identities(&forged), joiner(ours.pin()), NodeId(2)).await.is_err());
 }
 
 #[tokio::test]
-async fn both_authorities_are_good_while_one_takes_the_others_place() {
+async fn both_authorities_are_trusted_during_a_rotation() {
     let (old, new) = (Authority::generate_authority(CLUSTER).unwrap(), Authority::generate_authority(CLUSTER).unwrap());
     let both = vec![old.certificate.clone(), new.certificate.clone()];
-    let node = |authority, number| Credentials { trusted: both.clone(), ..of(authority, number) };
+    let node = |authority, number| Credentials { trusted: both.clone(), ..issue(authority, number) };
     let (one, two) = (identities(&node(&old, 1)), identities(&node(&new, 2)));
-    assert!(meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
-    assert!(meet(&two, one.connector(NodeId(2)).unwrap(), NodeId(1)).await.unwrap());
-    one.replace(&of(&new, 1)).unwrap();
-    assert!(meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
-    let late = identities(&of(&old, 3));
-    assert!(meet(&one, late.connector(NodeId(1)).unwrap(), NodeId(3)).await.is_err(), "the old one has ended");
+    assert!(handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
+    assert!(handshake(&two, one.connector(NodeId(2)).unwrap(), NodeId(1)).await.unwrap());
+    one.replace(&issue(&new, 1)).unwrap();
+    assert!(handshake(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
+    let late = identities(&issue(&old, 3));
+    assert!(handshake(&one, late.connector(NodeId(1)).unwrap(), NodeId(3)).await.is_err(), "the old authority is gone");
 }
 
 #[test]
-fn what_a_request_says_about_itself_does_not_get_into_the_certificate() {
+fn names_in_a_request_are_not_copied_to_the_certificate() {
     let authority = Authority::generate_authority(CLUSTER).unwrap();
     let key = rcgen::KeyPair::generate().unwrap();
-    let mut wants = rcgen::CertificateParams::new(vec!["n1.everdesk.internal".to_owned()]).unwrap();
-    wants.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-    let request = wants.serialize_request(&key).map(|request| request.der().to_vec());
+    let mut params = rcgen::CertificateParams::new(vec!["n1.everdesk.internal".to_owned()]).unwrap();
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    let request = params.serialize_request(&key).map(|request| request.der().to_vec());
     // A request for a certificate authority is refused, or that part is ignored; it is never granted.
     let Ok(signed) = authority.sign(&request.unwrap(), &node_name(CLUSTER, NodeId(2))) else { return };
     let signed = rustls::pki_types::CertificateDer::from(signed);
@@ -96,7 +97,7 @@ fn what_a_request_says_about_itself_does_not_get_into_the_certificate() {
 }
 
 #[test]
-fn a_pin_survives_its_text_and_garbage_is_no_request() {
+fn pin_round_trips_as_text_and_garbage_requests_fail() {
     let authority = Authority::generate_authority(CLUSTER).unwrap();
     assert_eq!(authority.pin().to_string().parse(), Ok(authority.pin()));
     assert!("short".parse::<Pin>().is_err());
@@ -114,11 +115,11 @@ async fn negotiate(server: &Identities, (connector, name): (TlsConnector, Server
 async fn a_link_uses_sm4_if_one_end_prefers_it_and_both_have_it() {
     use PeerCipher::{Aes, Sm4};
     let authority = Authority::generate_authority(CLUSTER).unwrap();
-    let (one, two) = (identities(&of(&authority, 1)), identities(&of(&authority, 2)));
+    let (one, two) = (identities(&issue(&authority, 1)), identities(&issue(&authority, 2)));
     for (server, client, expected) in [(Aes, Aes, Aes), (Aes, Sm4, Sm4), (Sm4, Aes, Sm4), (Sm4, Sm4, Sm4)] {
         one.prefer(server);
         two.prefer(client);
-        one.replace(&of(&authority, 1)).unwrap();
+        one.replace(&issue(&authority, 1)).unwrap();
         assert_eq!(negotiate(&one, two.connector(NodeId(1)).unwrap()).await, expected);
     }
     let (_, name) = two.connector(NodeId(1)).unwrap();

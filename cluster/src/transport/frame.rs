@@ -6,7 +6,7 @@ use proto::peer::FRAME_BYTES_MAX;
 
 /// Bytes of a message before its body.
 pub const MESSAGE_HEAD_BYTES: usize = 4 + 1 + 4 + 8;
-/// Most bytes that may wait in one lane. Above it, new messages are refused.
+/// Maximum number of bytes queued in one lane. Above it, new messages are refused.
 pub const LANE_BYTES_MAX: usize = 6 << 20;
 
 /// The priority of a message: in each frame, messages of a lower lane come first.
@@ -39,11 +39,11 @@ pub enum MessageKind {
     MetaCall = 10,
     /// The sender leads the group. The field `call` holds the epoch.
     Leads = 11,
-    /// A call of a backup for a shard's rows.
+    /// A backup's request for a shard's rows.
     Cut = 12,
-    /// A question of an administrator for this one node, encoded by the `node` crate.
+    /// An admin request for this specific node, encoded by the `node` crate.
     NodeCall = 13,
-    /// Of the next release; only in tests of upgrades.
+    /// A message of the next release, used only in upgrade tests.
     #[cfg(feature = "next")]
     Tallied = 240,
 }
@@ -116,7 +116,7 @@ pub fn frame_length(head: [u8; 4]) -> Result<usize, FrameError> {
     if length > FRAME_BYTES_MAX { Err(FrameError::TooLong(length)) } else { Ok(length) }
 }
 
-/// Most bytes that are reserved in advance for a frame that is still arriving.
+/// Maximum number of bytes that are reserved in advance for a frame that is still arriving.
 const RESERVE_BYTES_MAX: usize = 256 << 10;
 
 /// Removes the next frame from the received bytes, without its length; `None` until it is complete.

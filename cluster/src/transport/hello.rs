@@ -1,4 +1,5 @@
-//! Reads and writes the messages that open a connection: first the magic bytes, then one message with a length, in each direction.
+//! Reads and writes the messages that open a connection: first the magic bytes, then one message with a length, in each
+//! direction.
 //! Invariant: at most `HELLO_BYTES_MAX` bytes are read before the other side is accepted or refused.
 
 use proto::codec::{self, CodecError, Frozen};
@@ -49,7 +50,7 @@ pub async fn write_message<T: Frozen>(socket: &mut (impl AsyncWrite + Unpin), va
 
 /// Reads the magic bytes and one message.
 /// # Errors
-/// `Magic`, `TooLong` or `Codec` when the other side is no peer of ours; `Io` when the connection broke.
+/// `Magic`, `TooLong` or `Codec` when the other side is not an Everdesk peer; `Io` when the connection broke.
 pub async fn read_message<T: Frozen>(socket: &mut (impl AsyncRead + Unpin)) -> Result<T, HandshakeError> {
     let mut head = [0; MAGIC.len()];
     socket.read_exact(&mut head).await?;

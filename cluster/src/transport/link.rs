@@ -1,4 +1,5 @@
-//! Keeps a connection to every other node: dials peers with a higher id, accepts those with a lower id, and runs a reader and a writer per link.
+//! Keeps a connection to every other node: dials peers with a higher ID, accepts those with a lower ID, and runs a
+//! reader and a writer per link.
 //! Invariant: between two nodes at most one link is current, and its end is reported at once.
 
 use super::frame::{Message, MessageKind, messages, next_frame};
@@ -25,18 +26,19 @@ use tokio_util::task::TaskTracker;
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
 /// Pause between attempts to dial a peer that is down.
 const REDIAL_EVERY: Duration = Duration::from_millis(100);
-/// The same pause after a peer has refused the link.
+/// Pause before the next attempt after a peer has refused the link.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 /// A link that received nothing for this long is closed: a machine that lost its power does not close its sockets.
 const SILENT_MAX: Duration = Duration::from_secs(5);
-/// Most connections that may be in their handshake at once.
+/// Maximum number of concurrent handshakes.
 const HANDSHAKES_MAX: usize = 64;
-/// How much a link reads from its socket at once. rustls alone reads 4 KiB at a time, so an append of a megabyte would need 250 reads.
+/// How much a link reads from its socket at once. rustls alone reads 4 KiB at a time, so an append of a megabyte would
+/// need 250 reads.
 const READ_BYTES: usize = 64 << 10;
 
 type Stream = TlsStream<BufReader<Socket>>;
 
-/// What this node tells its peers about itself.
+/// The identity that this node presents to its peers, and the settings of its links.
 #[derive(Clone)]
 pub struct TransportConfig {
     pub cluster: ClusterId,
@@ -48,7 +50,7 @@ pub struct TransportConfig {
     pub tls: Arc<Identities>,
 }
 
-/// What the transport calls in the node. These functions run on the link's reader task and must not block.
+/// The callbacks from the transport into the node. They run on the link's reader task and must not block.
 pub trait Inbound: Send + Sync + 'static {
     /// The messages of one frame, in order, without answers to calls of this node.
     fn messages(&self, caller: &Caller, messages: Vec<Message>);
@@ -58,9 +60,9 @@ pub trait Inbound: Send + Sync + 'static {
     fn join(&self, hello: Hello) -> futures_util::future::BoxFuture<'static, HelloReply>;
     /// Why a node may not link to this one; `None` if it may.
     fn refusal(&self, node: NodeId) -> Option<&'static str>;
-    /// The version in force, as far as this node knows.
+    /// The active version, as far as this node knows.
     fn version(&self) -> u16;
-    /// A peer uses a version that this build does not speak: this node was not upgraded in time.
+    /// A peer uses a version that this build does not support, because this node was not upgraded in time.
     fn outdated(&self, version: u16);
     /// A peer refuses to link to this node. `reason` is the text of its `refusal`.
     fn refused(&self, reason: &str);
@@ -70,7 +72,7 @@ pub trait Inbound: Send + Sync + 'static {
 pub struct Transport {
     config: TransportConfig,
     inbound: Arc<dyn Inbound>,
-    peers: Mutex<BTreeMap<NodeId, Known>>,
+    peers: Mutex<BTreeMap<NodeId, KnownPeer>>,
     next_link: AtomicU64,
     /// For fault drills: groups for which this node sends nothing until the given time.
     muted: Mutex<BTreeMap<ShardId, Instant>>,
@@ -78,7 +80,7 @@ pub struct Transport {
     stop: CancellationToken,
 }
 
-struct Known {
+struct KnownPeer {
     peer: Arc<Peer>,
     address: Arc<Mutex<String>>,
 }
@@ -97,8 +99,8 @@ impl Transport {
     }
 
     /// For fault drills: this node's replica of the group sends nothing for this long.
-    pub fn mute(&self, shard: ShardId, for_how_long: Duration) {
-        self.muted.lock().insert(shard, Instant::now() + for_how_long);
+    pub fn mute(&self, shard: ShardId, duration: Duration) {
+        self.muted.lock().insert(shard, Instant::now() + duration);
     }
 
     pub fn is_muted(&self, shard: ShardId) -> bool {
@@ -122,7 +124,8 @@ impl Transport {
         self.peers.lock().values().map(|known| known.peer.clone()).collect()
     }
 
-    /// Adds a node, and dials it again and again if its id is higher than ours. Idempotent; a new address is used from the next dial on.
+    /// Adds a node, and keeps dialling it if its ID is higher than ours. Idempotent; a new address is used from the
+    /// next dial on.
     pub fn add_peer(self: &Arc<Self>, node: NodeId, address: &str) -> Arc<Peer> {
         let mut peers = self.peers.lock();
         if let Some(known) = peers.get(&node) {
@@ -131,7 +134,7 @@ impl Transport {
         }
         let peer = Arc::new(Peer::new(node));
         let address = Arc::new(Mutex::new(address.to_string()));
-        peers.insert(node, Known { peer: peer.clone(), address: address.clone() });
+        peers.insert(node, KnownPeer { peer: peer.clone(), address: address.clone() });
         if node > self.config.node {
             let transport = self.clone();
             let dialled = peer.clone();
@@ -144,14 +147,14 @@ impl Transport {
     pub fn forget_peer(&self, node: NodeId) {
         let known = self.peers.lock().remove(&node);
         if let Some(known) = known {
-            known.peer.gone.cancel();
+            known.peer.removed.cancel();
         }
     }
 
     /// Accepts links until the stop token fires.
     pub fn serve(self: &Arc<Self>, listener: Listener) {
         let transport = self.clone();
-        let places = Arc::new(tokio::sync::Semaphore::new(HANDSHAKES_MAX));
+        let permits = Arc::new(tokio::sync::Semaphore::new(HANDSHAKES_MAX));
         self.tasks.spawn(async move {
             loop {
                 let accepted = tokio::select! {
@@ -161,9 +164,9 @@ impl Transport {
                 match accepted {
                     Ok(socket) => {
                         // Over the limit the connection is dropped. A peer dials again.
-                        let Ok(place) = places.clone().try_acquire_owned() else { continue };
+                        let Ok(permit) = permits.clone().try_acquire_owned() else { continue };
                         let handler = transport.clone();
-                        transport.tasks.spawn(async move { handler.accept(socket, place).await });
+                        transport.tasks.spawn(async move { handler.accept(socket, permit).await });
                     }
                     Err(error) => {
                         tracing::warn!(%error, "peer accept failed");
@@ -200,7 +203,7 @@ impl Transport {
     }
 
     async fn dial(&self, peer: &Peer, address: &str) -> Result<Stream, HandshakeError> {
-        let (socket, reply) = self.greet(peer.node, address, (self.inbound.version(), VERSION_MAX)).await?;
+        let (socket, reply) = self.send_hello(peer.node, address, (self.inbound.version(), VERSION_MAX)).await?;
         match reply {
             HelloReply::Linked { .. } => Ok(socket),
             HelloReply::Refused { reason } => {
@@ -217,20 +220,21 @@ impl Transport {
         }
     }
 
-    /// Asks a node with a lower id whether this node is still a member. Such nodes normally dial this one, unless they have removed it.
-    /// It makes no link: version 0 is spoken by nobody, and the other node checks membership before versions.
+    /// Asks a node with a lower ID whether this node is still a member. Such nodes normally dial this one, unless they
+    /// have removed it. This creates no link, because no build supports version 0, and the other node checks membership
+    /// before versions.
     /// # Errors
     /// The node could not be reached, or the handshake failed.
     pub async fn ask_membership(&self, node: NodeId, address: &str) -> Result<(), HandshakeError> {
-        let asked = tokio::time::timeout(HELLO_WITHIN, self.greet(node, address, (0, 0))).await;
-        if let (_, HelloReply::Refused { reason }) = asked.unwrap_or(Err(HandshakeError::Timeout))? {
+        let result = tokio::time::timeout(HELLO_WITHIN, self.send_hello(node, address, (0, 0))).await;
+        if let (_, HelloReply::Refused { reason }) = result.unwrap_or(Err(HandshakeError::Timeout))? {
             self.inbound.refused(&reason);
         }
         Ok(())
     }
 
-    /// Connects to a node, and tells it who this node is and which versions it speaks.
-    async fn greet(
+    /// Connects to a node, and sends this node's identity and supported versions.
+    async fn send_hello(
         &self,
         to: NodeId,
         address: &str,
@@ -245,11 +249,11 @@ impl Transport {
         Ok((socket, reply))
     }
 
-    async fn accept(self: Arc<Self>, socket: Socket, place: tokio::sync::OwnedSemaphorePermit) {
+    async fn accept(self: Arc<Self>, socket: Socket, permit: tokio::sync::OwnedSemaphorePermit) {
         let preferred = self.config.tls.watch_cipher();
-        let heard = tokio::time::timeout(HELLO_WITHIN, self.receive_hello(socket)).await;
-        let (mut socket, hello) = match heard {
-            Ok(Ok(heard)) => heard,
+        let received = tokio::time::timeout(HELLO_WITHIN, self.receive_hello(socket)).await;
+        let (mut socket, hello) = match received {
+            Ok(Ok(received)) => received,
             Ok(Err(error)) => {
                 tracing::info!(%error, "peer connection closed");
                 return;
@@ -259,12 +263,12 @@ impl Transport {
                 return;
             }
         };
-        let reply = self.welcome(hello.clone(), &socket).await;
+        let reply = self.answer_hello(hello.clone(), &socket).await;
         let linked = matches!(reply, HelloReply::Linked { .. });
         if write_message(&mut socket, &reply).await.is_err() {
             return;
         }
-        drop(place);
+        drop(permit);
         let Hello::Link { node, .. } = hello else { return };
         if linked {
             let peer = self.peer(node).unwrap_or_else(|| self.add_peer(node, ""));
@@ -280,7 +284,7 @@ impl Transport {
         Ok((socket, hello))
     }
 
-    async fn welcome(&self, hello: Hello, socket: &Stream) -> HelloReply {
+    async fn answer_hello(&self, hello: Hello, socket: &Stream) -> HelloReply {
         let refuse = |reason: &str| HelloReply::Refused { reason: reason.to_string() };
         match &hello {
             Hello::Link { cluster, node, to, protocol_min, protocol_max, .. } => {
@@ -296,10 +300,10 @@ impl Transport {
                 if let Some(reason) = self.inbound.refusal(*node) {
                     return refuse(reason);
                 }
-                if !self.config.tls.is_of(socket.get_ref().1.peer_certificates(), *node) {
+                if !self.config.tls.is_certificate_of(socket.get_ref().1.peer_certificates(), *node) {
                     return refuse("the certificate does not belong to this node");
                 }
-                // Versions are checked only now, so that a stranger cannot make a node stop.
+                // Check versions only after authentication, so that an outsider cannot make a node stop.
                 if *protocol_min > VERSION_MAX {
                     self.inbound.outdated(*protocol_min);
                     return refuse("this node supports only older versions and is shutting down");
@@ -319,10 +323,10 @@ impl Transport {
     async fn run_link(self: &Arc<Self>, peer: &Arc<Peer>, socket: Stream, preferred: watch::Receiver<PeerCipher>) {
         let cipher = PeerCipher::from_suite(socket.get_ref().1.negotiated_cipher_suite());
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
-        peer.connected(socket.get_ref().0.get_ref().ends());
+        peer.set_addresses(socket.get_ref().0.get_ref().ends());
         let (reader, writer) = tokio::io::split(socket);
         {
-            let _turn = peer.turn.lock();
+            let _transition = peer.transition.lock();
             if let Some(old) = peer.current_link()
                 && peer.link_down(old)
             {
@@ -339,11 +343,11 @@ impl Transport {
             end = read_loop(&self.inbound, Caller { peer: peer.clone(), link }, reader) => end,
             end = write_loop(peer, link, writer, self.config.keepalive) => end,
             end = cipher_changed(preferred, cipher) => end,
-            () = peer.gone.cancelled() => Ok(()),
+            () = peer.removed.cancelled() => Ok(()),
             () = self.stop.cancelled() => Ok(()),
         };
         links.decrement(1);
-        let _turn = peer.turn.lock();
+        let _transition = peer.transition.lock();
         if peer.link_down(link) {
             let error = end.err().map_or_else(|| "closed".to_string(), |error| error.to_string());
             tracing::info!(peer = %peer.node, error, "link down");
@@ -358,7 +362,8 @@ impl Transport {
     }
 }
 
-/// Ends a link when the setting changes to another cipher. A mere difference does not end it, because an older peer has no SM4.
+/// Ends a link when the setting changes to another cipher. A mere difference does not end it, because an older peer has
+/// no SM4.
 async fn cipher_changed(mut preferred: watch::Receiver<PeerCipher>, in_use: PeerCipher) -> std::io::Result<()> {
     while preferred.changed().await.is_ok() && *preferred.borrow() == in_use {}
     Err(std::io::Error::other("peer_cipher has changed"))
@@ -382,7 +387,7 @@ async fn read_loop(inbound: &Arc<dyn Inbound>, caller: Caller, mut reader: ReadH
                 inbound.messages(&caller, found);
             }
         }
-        // A frame whose length is known has its room. More would copy what has arrived of it.
+        // Space for a frame of known length is already reserved. Reserving more would copy the part that has arrived.
         if buffer.len() < 4 && buffer.capacity() < 4 << 10 {
             buffer.reserve(64 << 10);
         }
@@ -391,7 +396,7 @@ async fn read_loop(inbound: &Arc<dyn Inbound>, caller: Caller, mut reader: ReadH
                 if read? == 0 {
                     return Ok(());
                 }
-                peer.hear();
+                peer.record_received();
             }
             Err(_) => return Err(std::io::Error::new(std::io::ErrorKind::TimedOut, "silent")),
         }
@@ -405,7 +410,7 @@ async fn write_loop(peer: &Peer, link: u64, mut writer: WriteHalf<Stream>, keepa
             return Ok(());
         }
         let is_empty = frame.len() == 4;
-        // Nothing to send for a while: the empty frame tells the peer that this node is alive.
+        // If there is nothing to send for a while, send the empty frame as a keepalive.
         if is_empty && tokio::time::timeout(keepalive, peer.wake.notified()).await.is_ok() {
             // Other tasks may have something for the same frame, for example the heartbeats of other groups.
             tokio::task::yield_now().await;
@@ -421,9 +426,10 @@ async fn write_loop(peer: &Peer, link: u64, mut writer: WriteHalf<Stream>, keepa
     }
 }
 
-/// Asks the node at `address` to let this machine join. Only a cluster with one of these pins is asked.
+/// Sends a join request to the node at `address`, but only if its cluster has one of these pins.
 /// # Errors
-/// The connection failed or the other side refused. `Tls`: another cluster answers there, and it was not sent the token.
+/// The connection failed or the other side refused. `Tls`: another cluster answers there, and it was not sent the
+/// token.
 pub async fn dial_join(address: &str, pins: &[Pin], hello: &Hello) -> Result<HelloReply, HandshakeError> {
     let tls = joiner_config(pins.to_vec()).map_err(|error| HandshakeError::Refused(error.to_string()))?;
     let any = rustls::pki_types::ServerName::IpAddress(std::net::Ipv4Addr::LOCALHOST.into());

@@ -1,4 +1,5 @@
-//! Connects the nodes: one TLS connection per pair, with lanes for different kinds of messages, calls and their answers.
+//! Connects the nodes: one TLS connection per pair, with lanes for different kinds of messages, calls and their
+//! answers.
 //! Invariant: messages of one lane arrive in order. A message for a full lane is refused at once.
 
 pub(crate) mod frame;

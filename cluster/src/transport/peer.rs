@@ -1,5 +1,5 @@
 //! Queues messages for one peer and matches answers to the calls that wait for them.
-//! Invariant: every waiting call ends exactly once: with its answer, with the end of the link, or after its time limit.
+//! Invariant: every waiting call ends exactly once: with its answer, with the end of the link, or after its timeout.
 
 use super::frame::{LANE_BYTES_MAX, LANES, Lane, Message, MessageKind, put_message};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-/// Why a call got no answer. It may have been carried out, except after `Full`.
+/// Why a call got no answer. The call may have been executed, except after `Full`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     #[error("the link is down")]
@@ -25,8 +25,8 @@ pub enum CallError {
     Timeout,
 }
 
-/// The peer that sent a call over a link. Its answer goes back over the same link or is dropped: a restarted node numbers its calls from the beginning, and
-/// could take an old answer for the answer to a new call.
+/// The peer that sent a call over a link. The answer is sent over the same link or dropped, because a restarted node
+/// numbers its calls from the beginning and could mistake an old answer for the answer to a new call.
 #[derive(Clone)]
 pub struct Caller {
     pub peer: Arc<Peer>,
@@ -39,7 +39,8 @@ impl Caller {
         self.link
     }
 
-    /// Queues the answer to a call. If the link has ended, the answer is dropped: the caller knows about the end of the link.
+    /// Queues the answer to a call. If the link has ended, the answer is dropped, because the caller detects the end of
+    /// the link itself.
     pub fn answer(&self, lane: Lane, kind: MessageKind, group: u32, call: u64, body: impl FnOnce(&mut Vec<u8>)) {
         let only = (!Mutant::AnswerToNewLink.is_on()).then_some(self.link);
         let _ = self.peer.queue(only, lane, kind, group, call, body);
@@ -55,14 +56,15 @@ pub struct Peer {
     next_call: AtomicU64,
     /// The number of the current link; `None` while there is none.
     link: watch::Sender<Option<u64>>,
-    /// The addresses of this end of the last link and the other.
+    /// The local and remote addresses of the last link.
     ends: Mutex<Option<(SocketAddr, SocketAddr)>>,
-    /// Held while the start or end of a link is reported, so that everybody learns of one link's end before the next begins.
-    pub(super) turn: Mutex<()>,
+    /// Held while the start or end of a link is reported, so that the end of one link is always reported before the
+    /// start of the next.
+    pub(super) transition: Mutex<()>,
     /// Cancelled when this node removes the peer: the link ends.
-    pub(super) gone: CancellationToken,
-    /// When something last arrived over the link.
-    heard: Mutex<Instant>,
+    pub(super) removed: CancellationToken,
+    /// When data last arrived over the link.
+    last_received: Mutex<Instant>,
     /// For fault drills: until then, nothing is sent to the peer or read from it.
     paused: watch::Sender<Option<Instant>>,
 }
@@ -83,16 +85,16 @@ impl Peer {
             next_call: AtomicU64::new(1),
             link: watch::channel(None).0,
             ends: Mutex::default(),
-            turn: Mutex::default(),
-            gone: CancellationToken::new(),
-            heard: Mutex::new(Instant::now()),
+            transition: Mutex::default(),
+            removed: CancellationToken::new(),
+            last_received: Mutex::new(Instant::now()),
             paused: watch::channel(None).0,
         }
     }
 
     /// For fault drills: stops sending to this peer and reading from it for this long.
-    pub fn pause(&self, for_how_long: Duration) {
-        self.paused.send_replace(Some(Instant::now() + for_how_long));
+    pub fn pause(&self, duration: Duration) {
+        self.paused.send_replace(Some(Instant::now() + duration));
     }
 
     /// Returns at once unless a drill has paused the link.
@@ -103,12 +105,12 @@ impl Peer {
         }
     }
 
-    /// The addresses of this end of the last link and the other.
+    /// The local and remote addresses of the last link.
     pub fn ends(&self) -> Option<(SocketAddr, SocketAddr)> {
         *self.ends.lock()
     }
 
-    pub(super) fn connected(&self, ends: Option<(SocketAddr, SocketAddr)>) {
+    pub(super) fn set_addresses(&self, ends: Option<(SocketAddr, SocketAddr)>) {
         *self.ends.lock() = ends;
     }
 
@@ -135,7 +137,7 @@ impl Peer {
         self.queue(None, lane, kind, group, call, body)
     }
 
-    /// Like `send`, but only if `only` is the current link. `None`: over any link.
+    /// Like `send`, but only if `only` is the current link. `None` allows any link.
     fn queue(
         &self,
         only: Option<u64>,
@@ -160,7 +162,8 @@ impl Peer {
         Ok(())
     }
 
-    /// Queues a call at once; [`PendingCall::wait`] only waits for its answer. Calls are sent in the order in which they were started.
+    /// Queues a call at once; [`PendingCall::wait`] only waits for its answer. Calls are sent in the order in which
+    /// they were started.
     pub fn start_call(
         self: &Arc<Self>,
         lane: Lane,
@@ -184,7 +187,7 @@ impl Peer {
         }
     }
 
-    /// Fills `frame` with all waiting messages, ordered by lane. False: `link` is no longer the current link.
+    /// Fills `frame` with all queued messages, ordered by lane. Returns false if `link` is no longer the current link.
     pub(super) fn take(&self, link: u64, frame: &mut Vec<u8>) -> bool {
         frame.clear();
         let mut out = self.out.lock();
@@ -204,18 +207,18 @@ impl Peer {
         true
     }
 
-    /// How long nothing has arrived over the link. The other side sends something at least once per heartbeat.
+    /// The time since data last arrived over the link. The other side sends something at least once per heartbeat.
     pub fn silent_for(&self) -> Duration {
-        self.heard.lock().elapsed()
+        self.last_received.lock().elapsed()
     }
 
-    pub(super) fn hear(&self) {
-        *self.heard.lock() = Instant::now();
+    pub(super) fn record_received(&self) {
+        *self.last_received.lock() = Instant::now();
     }
 
     /// Makes `link` the current link. The caller has already ended the previous one.
     pub(super) fn link_up(&self, link: u64) {
-        self.hear();
+        self.record_received();
         *self.out.lock() = Outgoing { lanes: Default::default(), link: Some(link) };
         self.link.send_replace(Some(link));
     }
@@ -252,7 +255,7 @@ pub struct PendingCall {
 impl PendingCall {
     /// Waits for the answer.
     /// # Errors
-    /// `Full`: the call was not sent. `Down`, `Timeout`: it may have been carried out.
+    /// `Full`: the call was not sent. `Down`, `Timeout`: it may have been executed.
     pub async fn wait(self, within: Duration) -> Result<Bytes, CallError> {
         let error = match self.queued {
             Err(error) => error,
@@ -272,8 +275,8 @@ mod tests {
     use super::super::frame::messages;
     use super::*;
 
-    /// What the next frame over the link carries.
-    fn taken(peer: &Peer, link: u64) -> Vec<Message> {
+    /// Takes the messages of the link's next frame.
+    fn take_messages(peer: &Peer, link: u64) -> Vec<Message> {
         let mut frame = Vec::new();
         assert!(peer.take(link, &mut frame), "{link} is the current link");
         messages(Bytes::from(frame.split_off(4))).expect("own bytes")
@@ -285,12 +288,12 @@ mod tests {
         peer.link_up(7);
         let caller = Caller { peer: peer.clone(), link: 7 };
         caller.answer(Lane::App, MessageKind::ShardReply, 1, 5, |out| out.extend_from_slice(b"yes"));
-        let sent = taken(&peer, 7);
+        let sent = take_messages(&peer, 7);
         assert_eq!(sent.iter().map(|message| message.call).collect::<Vec<_>>(), [5]);
         assert!(peer.link_down(7));
         peer.link_up(8);
         caller.answer(Lane::App, MessageKind::ShardReply, 1, 6, |out| out.extend_from_slice(b"yes"));
-        assert!(taken(&peer, 8).is_empty());
+        assert!(take_messages(&peer, 8).is_empty());
     }
 
     #[tokio::test]
@@ -298,7 +301,7 @@ mod tests {
         let peer = Arc::new(Peer::new(NodeId(2)));
         peer.link_up(1);
         let call = peer.start_call(Lane::App, MessageKind::MetaCall, 0, |_| {});
-        let number = taken(&peer, 1)[0].call;
+        let number = take_messages(&peer, 1)[0].call;
         assert!(peer.link_down(1));
         peer.link_up(2);
         peer.answered(Message { kind: MessageKind::Answer, group: 0, call: number, body: Bytes::new() });

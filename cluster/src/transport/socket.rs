@@ -8,13 +8,13 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Most unsent bytes that may wait in the kernel. Its default is megabytes: on a slow network, heartbeats and votes would then wait behind seconds of log
-/// entries, whatever their lane.
+/// Maximum number of unsent bytes in the kernel. The default is megabytes, so on a slow network, heartbeats and votes
+/// would wait behind seconds of log entries, whatever their lane.
 #[cfg(target_os = "linux")]
 const UNSENT_MAX: u32 = 64 << 10;
 
-/// Most connections that may wait in the kernel until they are accepted. After a node fails, thousands of clients connect to the others at once; those that
-/// find no room retry after 1, 3 and 7 s.
+/// Maximum number of connections that wait in the kernel to be accepted. After a node fails, thousands of clients
+/// connect to the others at once, and those that overflow the backlog retry after 1, 3 and 7 s.
 const BACKLOG: i32 = 4_096;
 
 /// One connection.
@@ -45,7 +45,7 @@ impl Listener {
     }
 }
 
-/// Listens on an address, with room for many connections at once. Port 0 picks a free port.
+/// Listens on an address with a large backlog. Port 0 picks a free port.
 /// # Errors
 /// The address is in use, or does not belong to this machine.
 pub fn listen(address: SocketAddr) -> io::Result<std::net::TcpListener> {
@@ -67,7 +67,7 @@ impl From<TcpListener> for Listener {
 impl Socket {
     /// Connects to `host:port`, without Nagle's delay.
     /// # Errors
-    /// Nobody listens there, or the host cannot be reached.
+    /// The connection was refused, or the host is unreachable.
     pub async fn connect(address: &str) -> io::Result<Socket> {
         #[cfg(feature = "sim")]
         if turmoil::in_simulation() {
@@ -78,7 +78,7 @@ impl Socket {
         Ok(socket)
     }
 
-    /// The addresses of this end and the other; `None` when the connection was closed.
+    /// The local and remote addresses, or `None` when the connection was closed.
     pub fn ends(&self) -> Option<(SocketAddr, SocketAddr)> {
         match self {
             Socket::Tcp(socket) => Some((socket.local_addr().ok()?, socket.peer_addr().ok()?)),
@@ -87,7 +87,8 @@ impl Socket {
         }
     }
 
-    /// Disables Nagle's delay, and limits the unsent bytes in the kernel, where urgent messages could not overtake them.
+    /// Disables Nagle's delay, and limits the unsent bytes in the kernel, where urgent messages could not overtake
+    /// them.
     /// # Errors
     /// The connection was closed.
     pub fn configure_low_latency(&self) -> io::Result<()> {
@@ -103,15 +104,15 @@ impl Socket {
     }
 }
 
-/// Closes a connection when the other side has not accepted any sent data for this long. By default, the kernel keeps trying for a quarter of an hour when
-/// packets are lost, and for ever when they are acknowledged but nobody reads them.
+/// Closes a connection when the other side has not accepted any sent data for this long. By default, the kernel keeps
+/// trying for 15 minutes when packets are lost, and forever when they are acknowledged but never read.
 /// # Errors
 /// The connection was closed.
 /// Source: tcp(7), `TCP_USER_TIMEOUT`.
-#[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "other systems keep their own patience"))]
-pub fn set_send_timeout(socket: &TcpStream, patience: Duration) -> io::Result<()> {
+#[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "other systems keep their default timeout"))]
+pub fn set_send_timeout(socket: &TcpStream, timeout: Duration) -> io::Result<()> {
     #[cfg(target_os = "linux")]
-    socket2::SockRef::from(socket).set_tcp_user_timeout(Some(patience))?;
+    socket2::SockRef::from(socket).set_tcp_user_timeout(Some(timeout))?;
     Ok(())
 }
 
@@ -166,19 +167,19 @@ mod tests {
     use super::*;
 
     /// More than the backlog of 128 that the standard library uses.
-    const AT_ONCE: usize = 500;
+    const CONNECTIONS: usize = 500;
 
     #[test]
-    fn five_hundred_connections_find_room_before_any_is_taken() {
-        let most = std::fs::read_to_string("/proc/sys/net/core/somaxconn").ok();
-        let room = most.and_then(|text| text.trim().parse().ok()).unwrap_or(AT_ONCE).min(AT_ONCE);
+    fn backlog_holds_500_connections_before_any_is_accepted() {
+        let somaxconn = std::fs::read_to_string("/proc/sys/net/core/somaxconn").ok();
+        let count = somaxconn.and_then(|text| text.trim().parse().ok()).unwrap_or(CONNECTIONS).min(CONNECTIONS);
         let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
         let address = listener.local_addr().unwrap();
         let connect = |number| {
             std::net::TcpStream::connect_timeout(&address, Duration::from_millis(900))
-                .unwrap_or_else(|error| panic!("connection {number} of {room}: {error}"))
+                .unwrap_or_else(|error| panic!("connection {number} of {count}: {error}"))
         };
-        let open: Vec<_> = (0..room).map(connect).collect();
-        assert_eq!(open.len(), room);
+        let open: Vec<_> = (0..count).map(connect).collect();
+        assert_eq!(open.len(), count);
     }
 }
