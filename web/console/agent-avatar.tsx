@@ -3,7 +3,7 @@ import { Avatar } from '../ui/avatar.tsx'
 import { personName } from '../ui/names.ts'
 import { useDesk } from './use-screen.ts'
 
-/** A colleague's picture, or letters of their name. */
+/** An agent's photo, or their initials. */
 export function AgentAvatar({
   agent,
   size,

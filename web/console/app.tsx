@@ -25,13 +25,13 @@ interface AppProps {
   locale: string
   /** The response of a single sign-on provider, if the page was opened with one. */
   sso?: SsoReturn | null
-  /** Another way to the nodes, for the page of states and tests. */
-  parts?: Partial<DeskOptions>
+  /** Overrides the desk's transport and storage in tests and previews. */
+  deskOptions?: Partial<DeskOptions>
 }
 
-/** The login, or the console of who is logged in. */
-export function App({ nodes, locale, sso, parts }: AppProps) {
-  const [say, setSpoken] = useState<ConsoleTranslator | null>(null)
+/** Shows the sign-in form, or the console of the signed-in agent. */
+export function App({ nodes, locale, sso, deskOptions }: AppProps) {
+  const [say, setLoadedTranslator] = useState<ConsoleTranslator | null>(null)
   const [screen, setScreen] = useState<Screen | null>(null)
   const [link, setLink] = useState(linkFromUrl)
   const [wasSignedOut, setSignedOut] = useState(false)
@@ -42,17 +42,17 @@ export function App({ nodes, locale, sso, parts }: AppProps) {
       setSignedOut(isForced)
       isOpen.current = false
       setScreen(null)
-      // Whoever logs in next here has not allowed notices.
+      // The next agent who signs in here has not allowed push notifications.
       dropSubscription().catch(() => {})
     }
     isOpen.current = true
-    const desk = new Desk(account, { nodes, ...parts, onLogout })
+    const desk = new Desk(account, { nodes, ...deskOptions, onLogout })
     const lists = new Lists(desk)
     setScreen(new Screen(desk, lists))
     void desk.start().catch(() => {})
   }
   useEffect(() => {
-    // Also when another page of this browser has logged in.
+    // This also runs when the agent signs in from another tab.
     const enter = () => {
       const account = loadAccount()
       if (account && !isOpen.current && !linkFromUrl() && !sso) open(account)
@@ -74,7 +74,7 @@ export function App({ nodes, locale, sso, parts }: AppProps) {
     void loadConsoleTranslator(locale).then(next => {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction
-      setSpoken(() => next)
+      setLoadedTranslator(() => next)
     })
   }, [locale])
   if (!say) return null

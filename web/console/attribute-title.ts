@@ -2,7 +2,7 @@ import type { AttributeView } from '../api/types.ts'
 import type { ConsoleKey, ConsoleTranslator } from '../ui/console-words.ts'
 import { sanitizeName } from '../ui/text.ts'
 
-/** What bots detect and the widget reports, without the site having to define it. */
+/** The attributes that bots detect and the widget reports, which a site does not have to define. */
 const BUILT_IN = new Map<string, ConsoleKey>([
   ['order_number', 'who.order_number'],
   ['email', 'pre.email'],

@@ -1,4 +1,4 @@
-// Everything that an agent can do by a key or in the palette, in one table.
+// The commands that an agent can run with a keyboard shortcut or from the command palette.
 import { check, checks, clock, moon, pen, robot, undo as undoIcon, warn } from '../ui/action-icons.ts'
 import {
   eye,
@@ -26,12 +26,12 @@ import type { BulkDialog, Screen } from './screen.ts'
 export interface Command {
   name: ConsoleKey
   icon: string
-  /** As `event.key` has it, in lower case; `g m` is one after the other. */
+  /** The lowercase `event.key`. A sequence of two keys is written as `g m`. */
   key?: string
   /** The shortcut waits a moment, in case its letter is the start of a word. */
   isDelayed?: boolean
   group: 'talk' | 'list' | 'bulk' | 'go' | 'other'
-  /** Left out: always. */
+  /** Whether the command is available. Default: always. */
   can?(screen: Screen): boolean
   run(screen: Screen): void
 }
@@ -48,8 +48,8 @@ const assistCommand = (task: AssistTask): Command => ({
   name: `assist.${task}`,
   icon: assistIcon(task),
   group: 'talk',
-  can: ({ writing }) => writing?.canAssist(task) ?? false,
-  run: ({ writing }) => writing?.assist(task),
+  can: ({ composer }) => composer?.canAssist(task) ?? false,
+  run: ({ composer }) => composer?.assist(task),
 })
 
 /** `label` is the short name for a button. */

@@ -3,7 +3,7 @@ import { useWords } from '../ui/console-words.ts'
 import { Icon } from '../ui/icon.tsx'
 import { useDesk } from './use-screen.ts'
 
-/** A lost node or network is one quiet line. */
+/** Shows a one-line banner while the console is disconnected. */
 export function ConnectionBanner() {
   const say = useWords()
   const { connection } = useDesk()

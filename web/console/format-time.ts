@@ -1,11 +1,11 @@
-// Times as lists show them: as short as they can be.
+// Formats times and durations compactly, for lists.
 
 import type { ConsoleTranslator } from '../ui/console-words.ts'
 import { dayNumber, timeFormats } from '../ui/times.ts'
 
 type Unit = 'minute' | 'hour' | 'day'
 
-/** Formats are slow to make. */
+/** Formatters are cached, because they are slow to create. */
 const formats = new Map<string, Intl.NumberFormat>()
 
 function inUnits(count: number, unit: Unit, locale: string): string {
@@ -18,7 +18,7 @@ function inUnits(count: number, unit: Unit, locale: string): string {
   return format.format(count)
 }
 
-/** When something was: `now`, `4 min`, `13:47`, `12 Nov`. */
+/** Formats a past time: `now`, `4 min`, `13:47`, `12 Nov`. */
 export function formatTimestamp(at: number, now: number, say: ConsoleTranslator): string {
   const past = Math.floor((now - at) / 60_000)
   if (past < 1) return say('now')
@@ -28,7 +28,7 @@ export function formatTimestamp(at: number, now: number, say: ConsoleTranslator)
     : timeFormats(say.locale).ago(at, say('now'), now)
 }
 
-/** For how long somebody waits: `4 min`, `2 hr`. */
+/** Formats a waiting time: `4 min`, `2 hr`. */
 export function formatWait(since: number, now: number, say: ConsoleTranslator): string {
   const past = Math.max(0, Math.floor((now - since) / 60_000))
   if (past < 1) return say('con.less')
@@ -45,7 +45,7 @@ export function formatSla(due: number, now: number, say: ConsoleTranslator): str
   return say(now > due ? 'sla.overdue' : 'sla.left', { time })
 }
 
-/** A time to come: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */
+/** Formats a future time: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */
 export function formatFutureTime(at: number, say: ConsoleTranslator, now = Date.now()): string {
   const { clock, day } = timeFormats(say.locale)
   return dayNumber(at) === dayNumber(now) ? clock(at) : `${day(at, now)} ${clock(at)}`

@@ -1,4 +1,4 @@
-/** A key beside the word of what it does. Screen readers hear the word alone. */
+/** Shows a keyboard shortcut next to a button's label. Screen readers announce only the label. */
 export const KeyHint = ({ of }: { of: string }) => (
   <span class="key-hint" aria-hidden="true">
     <kbd>{of}</kbd>

@@ -2,7 +2,7 @@ import { useDesk } from './use-screen.ts'
 
 const COLOR = /^#[0-9a-f]{6}$/i
 
-/** The colour that the site gave a label, beside its name; nothing for others. */
+/** Shows a label's color as a dot, if the site has defined one. */
 export function LabelDot({ label }: { label: string }) {
   const { labels } = useDesk()
   const { color = '' } = labels.find(each => each.label === label) ?? {}

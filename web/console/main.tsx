@@ -1,4 +1,4 @@
-// The agents' console, at `/console/` of any node.
+// The entry point of the agent console, which every node serves at `/console/`.
 import { render } from 'preact'
 import { takeSsoReturn } from '../api/sso-flow.ts'
 import { nodesFromUrl, ownNode } from '../protocol/nodes.ts'

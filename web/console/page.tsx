@@ -11,7 +11,7 @@ import { useDesk, useScreen } from './use-screen.ts'
 const CustomersPage = lazy(() => import('./customers/customers-page.tsx').then(file => file.CustomersPage))
 const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.TeamPage))
 
-/** A page that takes the place of the list and the conversation. */
+/** A full-width page that replaces the list and the conversation. */
 export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
   const say = useWords()
   const screen = useScreen()

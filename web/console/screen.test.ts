@@ -1,4 +1,4 @@
-// What an agent does on the page, with a site in memory.
+// Tests the agent's actions against an in-memory site.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../protocol/store.ts'
 import { Desk } from './desk/desk.ts'
@@ -37,11 +37,11 @@ async function show(session: string) {
   await vi.advanceTimersByTimeAsync(100)
 }
 
-test('an agent writes first to a customer who is away', async () => {
+test('an agent starts a conversation with an offline customer', async () => {
   site.add('s1', { name: 'Lin' })
   await show('s1')
   const focus = vi.fn()
-  screen.writing = {
+  screen.composer = {
     focus,
     answer: () => {},
     edit: () => {},
@@ -60,7 +60,7 @@ test('an agent writes first to a customer who is away', async () => {
   expect(site.sessions.get('s1')?.events[0]).toMatchObject({ kind: 'reopened', conversation: 0 })
 })
 
-test('who has no room for one more is told so', async () => {
+test('starting a conversation at capacity is refused with a reason', async () => {
   site.add('s1', { name: 'Lin' })
   await show('s1')
   void screen.startConversation()

@@ -1,4 +1,4 @@
-// What is open on the page, and what the agent does there. Everything by which the next conversation opens is decided here.
+// The console's UI state and the agent's actions, including the choice of which conversation opens next.
 
 import type { SiteResponse } from '../api/schemas.ts'
 import { Observable } from '../protocol/observable.ts'
@@ -29,13 +29,13 @@ export interface ScreenState {
   /** The session that the agent has asked to get. Its composer shows the reply field even before they have it. */
   claimed: string | null
   dialog: Dialog | null
-  /** What can be taken back just now. */
+  /** The action that can currently be undone. */
   undo: Undo | null
-  /** In narrow windows one part covers others. */
+  /** The pane that is shown as an overlay in a narrow window. */
   cover: 'side' | 'visitor' | null
-  /** The visitor's column is there, where there is room for it. */
+  /** Whether the visitor pane is shown in a window that is wide enough for it. */
   hasVisitor: boolean
-  /** Something could not be done: its words, until the next thing is done. */
+  /** Why the last action failed. It is shown until the next action. */
   refused: 'gone' | 'full' | 'failed' | 'no_bot' | null
 }
 
@@ -44,17 +44,18 @@ export interface Undo {
   conversation: number
   what: 'resolved' | 'snoozed'
   name: string | null
-  /** The list in which its row stood. */
+  /** The view that listed the conversation. */
   view: ViewId
 }
 
 const UNDO_MS = 6000
 
-/** What the composer of the open conversation can be asked for. */
+/** Lets other components control the composer of the open conversation. */
 export interface ComposerHandle {
   focus(mode?: Mode): void
-  /** Writes the answer to this message, or this one anew. */
+  /** Starts a reply to this message. */
   answer(item: MessageItem): void
+  /** Starts editing this message. */
   edit(item: MessageItem): void
   canAssist(task: AssistTask): boolean
   /** Runs the task on the field that is shown. */
@@ -63,7 +64,7 @@ export interface ComposerHandle {
   acceptFiles(): boolean
 }
 
-/** What may be done with the open conversation. `begin`: write to somebody who is away. */
+/** An action on the open conversation. `begin` starts a conversation with a visitor who is offline. */
 export type ConversationAction =
   'invite' | 'begin' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
 
@@ -72,7 +73,7 @@ export class Screen extends Observable<ScreenState> {
   readonly lists: Lists
   readonly selection: Selection
   readonly bulk: BulkRunner
-  writing: ComposerHandle | null = null
+  composer: ComposerHandle | null = null
   /** The composer that is about to appear should take the focus. */
   wantsFocus = false
   #state: ScreenState = {
@@ -95,7 +96,7 @@ export class Screen extends Observable<ScreenState> {
     this.lists = lists
     this.selection = new Selection(desk, lists)
     this.bulk = new BulkRunner(desk)
-    // Who only reads has none of their own.
+    // Viewers have no conversations of their own, so they start in "All open".
     const stop = desk.subscribe(({ me, isSeated }) => {
       if (!isSeated) return
       stop()
@@ -112,7 +113,7 @@ export class Screen extends Observable<ScreenState> {
     this.notify(() => this.#state)
   }
 
-  // --- where the agent is
+  // --- Navigation
 
   get route(): Route {
     const { page, chosen, target } = this.#state
@@ -138,21 +139,21 @@ export class Screen extends Observable<ScreenState> {
     this.#set({ page: { name, session } })
   }
 
-  /** Shows what has these in common; with `staysOpen` the dialog has more to say. */
+  /** Shows the conversations that match the filters. With `staysOpen`, the dialog is not closed. */
   applyFilters(filters: Filters, staysOpen = false): void {
     this.lists.selectView(Object.keys(filters).length > 0 ? filterView(filters) : 'all')
     this.#set({ page: null, ...(!staysOpen && { cover: null, dialog: null }) })
   }
 
   async saveView(name: string, filters: Filters, mine: boolean): Promise<boolean> {
-    // A name stands in a path.
+    // The name becomes a segment of a URL path.
     const kept = name.trim().replaceAll('/', '-')
     const isDone = await this.lists.saveView(kept, filters, mine)
     if (isDone) this.openView(`saved:${kept}`)
     return isDone
   }
 
-  /** What it showed stays in sight, and can be saved again. */
+  /** Deletes a saved view. Its filters stay applied, so that the agent can save them again. */
   async removeView(view: SavedView): Promise<void> {
     if (await this.lists.removeView(view)) this.applyFilters(view.filters)
   }
@@ -167,13 +168,13 @@ export class Screen extends Observable<ScreenState> {
 
   /** Opens a conversation and, if the agent can reply to it, focuses its composer. */
   selectAndFocus(session: string, seq?: number): void {
-    const isOpen = this.#state.chosen === session && this.writing !== null
+    const isOpen = this.#state.chosen === session && this.composer !== null
     this.select(session, seq)
     if (!isOpen) this.wantsFocus = true
     else if (this.can('write') || this.can('invite')) this.write()
   }
 
-  /** The next or previous conversation of the list; the first when none is open. */
+  /** Opens the next or previous conversation of the list, or the first if none is open. */
   moveSelection(by: 1 | -1, withFocus = false): void {
     const { chosen } = this.#state
     const { entries, done } = this.lists.state
@@ -199,7 +200,7 @@ export class Screen extends Observable<ScreenState> {
     this.#set({ cover })
   }
 
-  /** Beside the conversation it can be put away; in narrow windows it covers it. */
+  /** Shows or hides the visitor pane, which is an overlay in a narrow window. */
   toggleVisitor(): void {
     if (matchMedia('(max-width: 1180px)').matches) this.showCover(this.#state.cover === 'visitor' ? null : 'visitor')
     else this.#set({ hasVisitor: !this.#state.hasVisitor })
@@ -213,10 +214,10 @@ export class Screen extends Observable<ScreenState> {
 
   write(mode?: Mode): void {
     this.#set({ dialog: null, cover: null })
-    this.writing?.focus(mode)
+    this.composer?.focus(mode)
   }
 
-  // --- the conversations that are checked
+  // --- Checked conversations
 
   get hasSelection(): boolean {
     return this.selection.state.sessions.size > 0 && !this.#state.page
@@ -238,9 +239,9 @@ export class Screen extends Observable<ScreenState> {
     if (action.kind !== 'label') this.selection.clear()
   }
 
-  // --- the conversation that is open
+  // --- The open conversation
 
-  /** Whose it is decides what can be done with it. */
+  /** Whether the action is allowed, given the conversation's state and assignee and the agent's role. */
   can(what: ConversationAction): boolean {
     const { chosen } = this.#state
     const view = chosen ? this.desk.conversation(chosen).state.view : null
@@ -264,7 +265,7 @@ export class Screen extends Observable<ScreenState> {
           (view.state === 'closed' || (view.state === 'snoozed' && (view.last_agent === agent || isSupervisor(role))))
         )
       case 'invite':
-        // Somebody who is on the site and has no open conversation.
+        // The visitor must be online and have no open conversation.
         return view.state === 'closed' && this.lists.state.entries.some(each => each.session === chosen && each.online)
       case 'begin':
         return view.state === 'closed' && !this.can('invite')
@@ -283,14 +284,14 @@ export class Screen extends Observable<ScreenState> {
     })
   }
 
-  /** To an agent, a team, or with neither back to the queue. */
+  /** Transfers to an agent or a team. With neither, the conversation returns to the queue. */
   transfer(to: Recipient): void {
     const { assigning } = this.#state
     if (assigning) this.desk.transfer(assigning, to).catch(() => this.#set({ refused: 'failed' }))
     else this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
-  /** Does it at once, and opens the next conversation. */
+  /** Starts the action, and opens the next conversation without waiting for the result. */
   #actAndAdvance(
     what: 'resolve' | 'snooze' | 'transfer',
     undo: Undo['what'] | null,
@@ -333,7 +334,7 @@ export class Screen extends Observable<ScreenState> {
     void this.reopen(undo.session, undo.conversation)
   }
 
-  /** Opens the last conversation of a session again, or wakes the one that was laid aside. */
+  /** Reopens the session's last conversation, whether it was resolved or snoozed. */
   async reopen(session = this.#state.chosen, conversation?: number): Promise<void> {
     if (!session) return
     const last = conversation ?? (await this.desk.conversation(session).lastConversation())
@@ -344,27 +345,27 @@ export class Screen extends Observable<ScreenState> {
     this.select(session)
   }
 
-  /** Opens a conversation with somebody who is away, and lets the agent write: the visitor reads it when they come back. */
+  /** Starts a conversation with an offline visitor, who reads it when they return, and focuses the composer. */
   async startConversation(): Promise<void> {
     const { chosen } = this.#state
     if (!chosen || !this.can('begin')) return
-    // No mode is named: the agent may have started a note meanwhile.
+    // The mode is left unchanged, because the agent may have started a note meanwhile.
     if ((await this.reclaim(chosen)) && this.#state.chosen === chosen) this.write()
   }
 
-  /** Reopens a resolved or snoozed conversation. Returns whether it is now this agent's, and shows the reason if not. */
+  /** Reopens a resolved or snoozed conversation. Returns whether this agent got it, and shows the reason if not. */
   async reclaim(session: string): Promise<boolean> {
-    const talk = this.desk.conversation(session)
+    const conversation = this.desk.conversation(session)
     this.#set({ refused: null, claimed: session })
-    await this.desk.reopen(session, (await talk.lastConversation()) ?? 0)
-    const isMine = talk.state.view?.state !== 'closed' && (await talk.whenMine())
+    await this.desk.reopen(session, (await conversation.lastConversation()) ?? 0)
+    const isMine = conversation.state.view?.state !== 'closed' && (await conversation.whenMine())
     if (!isMine && this.#state.chosen === session) {
-      this.#set({ refused: talk.state.view?.state === 'closed' ? 'failed' : 'full' })
+      this.#set({ refused: conversation.state.view?.state === 'closed' ? 'failed' : 'full' })
     }
     return isMine
   }
 
-  // --- what comes to the agent
+  // --- Accepting and taking conversations
 
   async accept(offer = this.desk.state.offers[0]): Promise<void> {
     if (!offer) return
@@ -403,7 +404,7 @@ export class Screen extends Observable<ScreenState> {
     this.#set({ refused: seat && seat.open >= seat.capacity ? 'full' : 'gone' })
   }
 
-  /** Whoever has waited longest. */
+  /** Takes the conversation that has waited longest. */
   async takeNext(): Promise<void> {
     const { waiting } = await this.desk.api.get<SiteResponse<'QueueView'>>('queue?limit=1')
     if (waiting[0]) await this.take(waiting[0].session)

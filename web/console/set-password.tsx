@@ -14,7 +14,7 @@ interface Props {
   onBack: () => void
 }
 
-const WHY: Record<number, ConsoleKey> = {
+const ERROR_TEXTS: Record<number, ConsoleKey> = {
   400: 'new.used',
   403: 'in.sso_required',
   404: 'new.used',
@@ -52,7 +52,7 @@ export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
         if (weakness) return { text: say(weakness), fields: ['password'] }
         const status = error instanceof ApiError ? error.status : 0
         if (status === 403 && !site) setAsksForSite(true)
-        return { text: say(WHY[status] ?? 'in.nobody') }
+        return { text: say(ERROR_TEXTS[status] ?? 'in.nobody') }
       }}
       alternatives={<SsoButton nodes={nodes} site={site.trim()} />}
     />

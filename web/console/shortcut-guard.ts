@@ -1,4 +1,4 @@
-// Tells single-letter shortcuts from text that is typed while no field has the focus.
+// Distinguishes single-letter shortcuts from text that is typed while no field has the focus.
 
 /** Keys that follow text within this time are text, too. */
 const RUN_GAP_MS = 1000

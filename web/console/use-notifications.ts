@@ -51,7 +51,7 @@ async function notify({ kind, session }: Alert, screen: Screen, say: ConsoleTran
   const line = screen.lists.row(session)
   const name = visitorName(line, session, say)
   const title = kind === 'message' ? name : say(TITLES[kind], { name })
-  const options = { body: kind === 'mention' ? '' : (line?.asked.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
+  const options = { body: kind === 'mention' ? '' : (line?.lastQuestion.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
   if (await showViaWorker(title, options).catch(() => false)) return
   const notification = new Notification(title, options)
   notification.onclick = () => {

@@ -5,7 +5,7 @@ import type { Screen } from './screen.ts'
 
 export const ScreenContext = createContext<Screen | null>(null)
 
-/** The page that this part belongs to. */
+/** Returns the `Screen` of the enclosing `Workspace`. */
 export function useScreen(): Screen {
   const screen = useContext(ScreenContext)
   if (!screen) throw new Error('useScreen must be called inside Workplace')
@@ -14,10 +14,10 @@ export function useScreen(): Screen {
 
 export const useDesk = () => useStore(useScreen().desk)
 
-/** One part covers the others: see console.css. */
+/** Whether the one-column layout is in use. The breakpoint matches console.css. */
 export const isPhone = () => matchMedia('(max-width: 700px)').matches
 
-/** The time, drawn anew so often. */
+/** Returns the current time, and renders again at this interval. */
 export function useNow(every_ms: number): number {
   const [now, setNow] = useState(Date.now)
   useEffect(() => {

@@ -6,11 +6,11 @@ import type { Screen } from './screen.ts'
 import { ShortcutGuard } from './shortcut-guard.ts'
 
 const CHORD_WITHIN_MS = 1500
-const SINGLE = 'everdesk.console.keys'
+const SINGLE_KEY_PREFERENCE = 'everdesk.console.keys'
 
 /** Single letters can be switched off (WCAG 2.1.4). */
-export const hasSingleKeyShortcuts = () => readPreference(SINGLE) !== 'off'
-export const setSingleKeyShortcuts = (isOn: boolean) => writePreference(SINGLE, isOn ? 'on' : 'off')
+export const hasSingleKeyShortcuts = () => readPreference(SINGLE_KEY_PREFERENCE) !== 'off'
+export const setSingleKeyShortcuts = (isOn: boolean) => writePreference(SINGLE_KEY_PREFERENCE, isOn ? 'on' : 'off')
 
 const isTextField = (target: EventTarget | null) =>
   target instanceof HTMLElement && target.closest('input, textarea, select, [contenteditable]') !== null
@@ -19,14 +19,14 @@ const isTextField = (target: EventTarget | null) =>
 export function useShortcuts(screen: Screen): void {
   useEffect(() => {
     const guard = new ShortcutGuard()
-    let begun = { key: '', at: 0 }
-    const run = (act: Command) => {
-      if (!act.isDelayed) return act.run(screen)
+    let prefix = { key: '', at: 0 }
+    const run = (command: Command) => {
+      if (!command.isDelayed) return command.run(screen)
       const { chosen } = screen.state
       const offer = screen.desk.state.offers[0]?.offer
       guard.delay(() => {
-        const isSameOffer = act.group === 'talk' || screen.desk.state.offers[0]?.offer === offer
-        if (screen.state.chosen === chosen && isSameOffer) act.run(screen)
+        const isSameOffer = command.group === 'talk' || screen.desk.state.offers[0]?.offer === offer
+        if (screen.state.chosen === chosen && isSameOffer) command.run(screen)
       })
     }
     const onKeyDown = (event: KeyboardEvent) => {
@@ -42,9 +42,9 @@ export function useShortcuts(screen: Screen): void {
       if (screen.state.dialog || document.querySelector('dialog[open]')) return
       if (event.ctrlKey || event.metaKey) {
         const isInList = event.target instanceof Element && event.target.closest('.list') !== null
-        const act = isInList && key === 'a' && commandFor('ctrl a', screen)
-        if (!act) return
-        run(act)
+        const command = isInList && key === 'a' && commandFor('ctrl a', screen)
+        if (!command) return
+        run(command)
         return event.preventDefault()
       }
       if (event.key === 'Escape' || event.key === 'Tab') guard.endRun()
@@ -55,24 +55,24 @@ export function useShortcuts(screen: Screen): void {
       if (isLetter && (isTextField(event.target) || isCapital || guard.isTyping)) return guard.typed()
       if (isTextField(event.target) || (isLetter && !hasSingleKeyShortcuts())) return
       const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
-      const isInPlace = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
-      if (step && !screen.state.page && !(key.startsWith('arrow') && isInPlace)) {
+      const usesArrowKeys = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
+      if (step && !screen.state.page && !(key.startsWith('arrow') && usesArrowKeys)) {
         if (event.shiftKey) screen.extendSelection(step)
         else screen.moveSelection(step)
         return event.preventDefault()
       }
-      // Enter presses whatever has the focus; only where that is nothing it writes.
+      // Enter activates a focused control. Only if there is none does it focus the composer.
       const isOnList = !(event.target as Element | null)?.closest?.('button, a, summary')
-      const chord = Date.now() - begun.at < CHORD_WITHIN_MS ? `${begun.key} ${key}` : key
+      const chord = Date.now() - prefix.at < CHORD_WITHIN_MS ? `${prefix.key} ${key}` : key
       const isAfterPrefix = chord !== key
-      begun = key === 'g' ? { key, at: Date.now() } : { key: '', at: 0 }
+      prefix = key === 'g' ? { key, at: Date.now() } : { key: '', at: 0 }
       if (key === 'enter' && isOnList && !guard.isTyping && screen.can('write')) {
         screen.write()
         return event.preventDefault()
       }
-      const act = commandFor(chord, screen)
-      if (act) {
-        run(act)
+      const command = commandFor(chord, screen)
+      if (command) {
+        run(command)
         event.preventDefault()
       } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
     }
@@ -100,8 +100,8 @@ export function useShortcuts(screen: Screen): void {
 }
 
 function commandFor(key: string, screen: Screen): Command | undefined {
-  const act = COMMANDS.find(each => each.key === key && (each.group !== 'bulk' || screen.hasSelection))
-  return act && (!act.can || act.can(screen)) ? act : undefined
+  const command = COMMANDS.find(each => each.key === key && (each.group !== 'bulk' || screen.hasSelection))
+  return command && (!command.can || command.can(screen)) ? command : undefined
 }
 
 function handleEscape(screen: Screen, event: KeyboardEvent) {

@@ -4,7 +4,7 @@ import { useStore } from '../ui/store.ts'
 import { titleOf } from './list/list.tsx'
 import type { Screen } from './screen.ts'
 
-/** Shows the current view and the number of unread conversations in the tab's title, and on the installed app's icon. */
+/** Shows the current view and the number of unread conversations in the tab's title and on the app's icon. */
 export function useTitle(screen: Screen): void {
   const say = useWords()
   const { mine, offers, site } = useStore(screen.desk)

@@ -36,7 +36,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   bulkSnooze: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkSnooze)),
 }
 
-/** Where, which, what and who: the four columns, and what covers them. */
+/** Lays out the sidebar, list, conversation and visitor pane, with their overlays and dialogs. */
 export function Workspace({ screen }: { screen: Screen }) {
   const { chosen, target, page, dialog, cover } = useStore(screen)
   useShortcuts(screen)
@@ -45,7 +45,7 @@ export function Workspace({ screen }: { screen: Screen }) {
   useNotifications(screen)
   useBrowserNotifications(screen)
   useEffect(() => {
-    // They must also open without a network.
+    // Preload these, so that they also open without a network.
     for (const each of [VisitorPane, ...Object.values(DIALOGS)]) void each.preload()
   }, [])
   useEffect(() => {

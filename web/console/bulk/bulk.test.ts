@@ -9,7 +9,7 @@ import { CONCURRENCY } from './runner.ts'
 
 let site: FakeSite
 let screen: Screen
-/** Can answer a write in place of the site. */
+/** Lets a test replace the site's response to a write. */
 let intercept: (url: string) => Response | undefined
 let inFlight: { now: number; max: number }
 

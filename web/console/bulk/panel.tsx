@@ -11,7 +11,10 @@ import './panel.css'
 
 const FAILURES_SHOWN_MAX = 200
 
-/** The actions for the checked conversations, and the progress of the last one. It is below the list, so rows stay in place. */
+/**
+ * Shows the actions for the checked conversations, and the progress of the last action. It is below the list, so that
+ * the rows do not move.
+ */
 export function BulkPanel() {
   const screen = useScreen()
   const { job } = useStore(screen.bulk)

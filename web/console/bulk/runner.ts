@@ -45,7 +45,7 @@ export interface BulkJob {
 export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   #desk: Desk
   #state: { job: BulkJob | null } = { job: null }
-  /** All workers wait until then, after one of them was rate limited. */
+  /** After one worker is rate limited, all workers wait until this time. */
   #pausedUntil = 0
 
   constructor(desk: Desk) {

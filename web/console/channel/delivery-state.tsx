@@ -18,13 +18,13 @@ const REASONS = ['window_closed', 'quota_used', 'unreachable', 'unsupported', 'a
 
 interface DeliveryStateProps {
   item: MessageItem
-  talk: Conversation
+  conversation: Conversation
   link: ChannelLink | null | undefined
   /** Who wrote the message and when. Empty if that is shown elsewhere. */
   author: string
 }
 
-/** How far a message has come on its way through a messaging platform. */
+/** Shows the delivery state of a message that is sent through a messaging platform. */
 export function DeliveryState(props: DeliveryStateProps) {
   const say = useChannelWords()
   const state = props.item.outbound?.state ?? 'queued'
@@ -38,7 +38,7 @@ export function DeliveryState(props: DeliveryStateProps) {
   )
 }
 
-function Failure({ item: { seq, outbound }, talk, link }: DeliveryStateProps) {
+function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateProps) {
   const say = useChannelWords()
   const { me } = useDesk()
   const [isRefused, setRefused] = useState(false)
@@ -52,7 +52,7 @@ function Failure({ item: { seq, outbound }, talk, link }: DeliveryStateProps) {
       </span>
       {isRefused && <span role="alert">{say('delivery.resend_failed')}</span>}
       {isOpen && seq !== null && me.role !== 'viewer' && (
-        <button type="button" onClick={() => void talk.resend(seq).catch(() => setRefused(true))}>
+        <button type="button" onClick={() => void conversation.resend(seq).catch(() => setRefused(true))}>
           {say('delivery.resend')}
         </button>
       )}

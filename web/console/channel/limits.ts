@@ -1,4 +1,4 @@
-// What a messaging platform still allows in a conversation.
+// Computes the limits that a messaging platform puts on replies.
 import type { ChannelLink } from '../../api/types.ts'
 import { byteLength } from '../../ui/sizes.ts'
 
@@ -13,7 +13,7 @@ export function windowState({ reply_until_ms, messages_left }: ChannelLink, now:
   return messages_left === 1 || left_ms <= LAST_HOUR_MS ? 'ending' : 'open'
 }
 
-/** An estimate, because the server removes formatting and chooses where to split. */
+/** Estimates how many messages a text is split into. The server removes formatting and chooses where to split. */
 export function countParts({ text_max, text_unit }: ChannelLink, text: string): number {
   return text_max ? Math.ceil((text_unit === 'bytes' ? byteLength(text) : text.length) / text_max) : 1
 }

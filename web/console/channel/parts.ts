@@ -1,4 +1,4 @@
-// The parts that are loaded on demand, in one file.
+// Bundles the channel components that are loaded on demand into one chunk.
 import './channel.css'
 
 export { DeliveryState } from './delivery-state.tsx'

@@ -11,11 +11,19 @@ import { useChannelWords } from './words.ts'
 const TICK_MS = 15_000
 
 /** The platform's limits on replies, above the composer. `text` is the reply that is being written. */
-export function ReplyWindow({ talk, link, text }: { talk: Conversation; link: ChannelLink; text: string }) {
+export function ReplyWindow({
+  conversation,
+  link,
+  text,
+}: {
+  conversation: Conversation
+  link: ChannelLink
+  text: string
+}) {
   const say = useChannelWords()
-  const [, draw] = useState(0)
+  const [, rerender] = useState(0)
   useEffect(() => {
-    const timer = setInterval(() => draw(count => count + 1), TICK_MS)
+    const timer = setInterval(() => rerender(count => count + 1), TICK_MS)
     return () => clearInterval(timer)
   }, [])
   const now = Date.now()
@@ -27,15 +35,19 @@ export function ReplyWindow({ talk, link, text }: { talk: Conversation; link: Ch
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
     <div class="reply-window" role="status">
-      {talk.state.view?.channel === 'email' && <Envelope link={link} shown={factOf(talk.state.view, 'email')} />}
+      {conversation.state.view?.channel === 'email' && (
+        <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
+      )}
       {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? say(`window.${state}`) : left}</p>}
-      {state === 'closed' && talk.state.view?.channel === 'whatsapp' && <TemplateButton talk={talk} />}
+      {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
+        <TemplateButton conversation={conversation} />
+      )}
       {parts > 1 && <p class="is-ending">{say(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
     </div>
   )
 }
 
-/** Replies go to the sender's address, also after an agent has edited the customer's. */
+/** Replies go to the sender's address, even if an agent has edited the customer's email address. */
 function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; shown: string | null }) {
   const say = useChannelWords()
   const isEdited = shown !== null && shown.toLowerCase() !== address
@@ -50,11 +62,11 @@ function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; sh
   )
 }
 
-function TemplateButton({ talk }: { talk: Conversation }) {
+function TemplateButton({ conversation }: { conversation: Conversation }) {
   const say = useChannelWords()
   const [result, setResult] = useState<'sent' | 'missing' | 'failed' | null>(null)
   const send = () =>
-    talk.sendTemplate().then(
+    conversation.sendTemplate().then(
       () => setResult('sent'),
       error => setResult(error instanceof ApiError && error.status === 422 ? 'missing' : 'failed'),
     )

@@ -20,7 +20,7 @@ interface ActivityRowProps {
 
 const TEXT_CHARS_MAX = 300
 
-/** What was done in between, in one line. */
+/** Shows an event other than a message, such as an assignment, in one line. */
 export const ActivityRow = memo((props: ActivityRowProps) => {
   const { item } = props
   const say = useWords()
@@ -46,7 +46,7 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, sa
   const nameOf = (id: string | null) => (id === me ? say('did.you') : personName(people, id))
   const other = event.bot ? botName(event.bot) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
   const name = by === 'agent' || agent ? nameOf(agent) : other
-  const own = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
+  const clean = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
   switch (what) {
     case 'assigned':
       if (before === me) return say('did.passed_on', { name })
@@ -61,12 +61,12 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, sa
     case 'reopened':
       return say(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
     case 'label':
-      return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: own(event.label) })
+      return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: clean(event.label) })
     case 'attribute': {
-      const fact = own(attributeTitle(event.name ?? '', attributes, say))
+      const fact = clean(attributeTitle(event.name ?? '', attributes, say))
       return event.value === undefined
         ? say('did.no_attribute', { name, fact })
-        : say('did.attribute', { name, fact, value: own(event.value) })
+        : say('did.attribute', { name, fact, value: clean(event.value) })
     }
     case 'rated':
       return say('did.rated', { n: event.score ?? 0 })

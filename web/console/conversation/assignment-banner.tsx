@@ -8,7 +8,7 @@ import type { ConversationState } from '../desk/conversation.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
-/** Says whose a conversation is when it is not the reader's. */
+/** Shows the state or assignee of a conversation that is not assigned to this agent. */
 export function AssignmentBanner({ state: { view } }: { state: ConversationState }) {
   const say = useWords()
   const screen = useScreen()

@@ -36,7 +36,7 @@ export function AssistMenu({ assist }: { assist: ComposerAssist }) {
             key={task}
             icon={assistIcon(task)}
             isDisabled={!assist.can(task)}
-            onPick={() => screen.writing?.assist(task)}
+            onPick={() => screen.composer?.assist(task)}
           >
             {labelOf(task)}
           </MenuItem>
@@ -46,7 +46,7 @@ export function AssistMenu({ assist }: { assist: ComposerAssist }) {
   )
 }
 
-/** The text as it streams in. Screen readers are only told that assist is writing. */
+/** Shows the text as it streams in. Screen readers announce only that assist is writing. */
 export function AssistPreview({ text, onCancel }: { text: string; onCancel: () => void }) {
   const say = useWords()
   return (

@@ -1,4 +1,4 @@
-// What assist can do with the composer's text. There is no summary here: it reads private notes.
+// The assist tasks for the composer's text. The summary task is excluded, because it reads private notes.
 import type { AssistRequest } from '../../api/types.ts'
 
 export const ASSIST_TASKS = ['draft', 'shorter', 'friendlier', 'formal', 'grammar', 'translate'] as const

@@ -4,7 +4,7 @@ import { useWords } from '../../ui/console-words.ts'
 import { stepName } from './bot-steps.ts'
 import { EntryLinks } from './entry-links.tsx'
 
-/** Below a bot's message: who answered, and from which entries. */
+/** Shows, below a bot's message, which bot answered and which entries it used. */
 export function BotFooter({ bot, record, at }: { bot: Bot; record: BotRecord | undefined; at: string }) {
   const say = useWords()
   const percent = typeof record?.confidence === 'number' && Math.round(record.confidence * 100)

@@ -36,7 +36,7 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
   const mine = replies.known.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
   const title = say(!edited ? 'saved.title' : edited.shortcut ? 'saved.edit' : 'saved.new')
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: this keeps the dialog's keys from the console's shortcuts
+    // biome-ignore lint/a11y/noStaticElementInteractions: keys in the dialog must not trigger shortcuts
     <div onKeyDown={event => event.stopPropagation()}>
       <Modal key={title} label={title} class="sheet canned-dialog" onClose={onClose}>
         <header class="bar">

@@ -8,7 +8,7 @@ import { useScreen } from '../use-screen.ts'
 import type { ComposerState } from './use-composer-state.ts'
 
 /** Names the message that is being answered or edited. */
-export function TargetBar({ writing: { target, aim }, name }: { writing: ComposerState; name: string }) {
+export function TargetBar({ composer: { target, selectTarget }, name }: { composer: ComposerState; name: string }) {
   const say = useWords()
   if (!target) return null
   return (
@@ -17,7 +17,7 @@ export function TargetBar({ writing: { target, aim }, name }: { writing: Compose
         {target.kind === 'edit' ? say('act.editing') : say('act.replying', { name })}
         {target.kind === 'answer' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
       </span>
-      <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => aim(null)}>
+      <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => selectTarget(null)}>
         <Icon path={close} size={14} />
       </button>
     </p>
@@ -25,27 +25,27 @@ export function TargetBar({ writing: { target, aim }, name }: { writing: Compose
 }
 
 interface ComposerProblemsProps {
-  writing: ComposerState
+  composer: ComposerState
   hasTooManyFiles: boolean
   /** A variable of a canned reply that has no value. */
   unfilled: string | undefined
 }
 
-export function ComposerProblems({ writing, hasTooManyFiles, unfilled }: ComposerProblemsProps) {
+export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: ComposerProblemsProps) {
   const say = useWords()
   const problems = [
     hasTooManyFiles && say('file.many', { n: FILES_MAX }),
     unfilled && say('write.unfilled', { variable: unfilled }),
-    writing.problem && say(writing.problem),
+    composer.problem && say(composer.problem),
   ]
   return (
     <>
-      {writing.lostFiles.length > 0 && (
+      {composer.lostFiles.length > 0 && (
         <p class="target" role="alert">
           <span class="hint bad">
-            {say('write.lost_files', { names: writing.lostFiles.map(sanitizeName).join(', ') })}
+            {say('write.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
           </span>
-          <button type="button" class="ib small" aria-label={say('write.dismiss')} onClick={writing.dismissLostFiles}>
+          <button type="button" class="ib small" aria-label={say('write.dismiss')} onClick={composer.dismissLostFiles}>
             <Icon path={close} size={14} />
           </button>
         </p>
@@ -60,15 +60,15 @@ export function ComposerProblems({ writing, hasTooManyFiles, unfilled }: Compose
 }
 
 /** Explains why a reply cannot be sent, and offers to reopen the conversation where that helps. */
-export function BlockedReply({ writing, canSend }: { writing: ComposerState; canSend: boolean }) {
+export function BlockedReply({ composer, canSend }: { composer: ComposerState; canSend: boolean }) {
   const say = useWords()
   const screen = useScreen()
-  const canReopen = writing.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
+  const canReopen = composer.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
   return (
     <p class="hint blocked" role="alert">
       <span>{say(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
       {canReopen && (
-        <button type="button" class="btn small" disabled={!canSend} onClick={() => void writing.reopenAndSend()}>
+        <button type="button" class="btn small" disabled={!canSend} onClick={() => void composer.reopenAndSend()}>
           {say('write.reopen_send')}
         </button>
       )}

@@ -36,100 +36,100 @@ import { handleReplyKey, useSuggestedReplies } from './use-suggested-replies.ts'
 import { useSuggestions } from './use-suggestions.ts'
 import { findUnfilled } from './variables.ts'
 
-/** From here on it is said how much too long a text is. */
-const NEAR_END_BYTES = 15_000
+/** Above this size, the composer shows how far the text is from the limit. */
+const COUNTER_FROM_BYTES = 15_000
 
 interface ComposerProps {
-  talk: Conversation
+  conversation: Conversation
   state: ConversationState
   name: string
   /** Opens the personal canned replies, or the form for a new one with this text. */
   onCanned: (text?: string) => void
 }
 
-/** A reply to the visitor, or a note for the team. */
-export function Composer({ talk, state, name, onCanned }: ComposerProps) {
+/** The editor for a reply to the visitor, or for a private note. */
+export function Composer({ conversation, state, name, onCanned }: ComposerProps) {
   const say = useWords()
   const screen = useScreen()
   const { me, people } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
-  const writing = useComposerState(talk)
-  const { mode, text, target, uploads, canAttach, canInvite, isBlocked, setText, aim } = writing
+  const composer = useComposerState(conversation)
+  const { mode, text, target, uploads, canAttach, canInvite, isBlocked, setText, selectTarget } = composer
   const [caret, setCaret] = useState(0)
   const [hasEmoji, setEmoji] = useState(false)
   const [hasPreview, setPreview] = useState(false)
-  const isNote = writing.field === 'note'
+  const isNote = composer.field === 'note'
   const link = state.view?.link
-  const isEditing = writing.field === 'edit'
-  const isOwnReply = writing.field === 'reply' && talk.isMine
+  const isEditing = composer.field === 'edit'
+  const isOwnReply = composer.field === 'reply' && conversation.isMine
   const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
-  const replacement = useReplacement(writing)
-  const assist = useComposerAssist(talk, writing, replacement)
+  const replacement = useReplacement(composer)
+  const assist = useComposerAssist(conversation, composer, replacement)
   const isAssisting = assist.call?.status === 'running'
   // The search for suggested replies sends the draft to the node.
   const canSearch = isOwnReply && state.isEncrypted === false
   const replies = useSuggestedReplies(state, text, canSearch && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
   const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
-  const files = useComposerFiles(talk, writing, field)
+  const files = useComposerFiles(conversation, composer, field)
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
-  const bytes = text.length > NEAR_END_BYTES / 4 ? byteLength(text) : 0
+  const bytes = text.length > COUNTER_FROM_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
   const canSend =
     (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled && (isNote || !state.unacceptedKey)
-  useComposerFocus(writing, assist, field)
+  useComposerFocus(composer, assist, field)
 
-  useLayoutEffect(() => autosize(field.current), [text, writing.field])
+  useLayoutEffect(() => autosize(field.current), [text, composer.field])
   // Popups open above the composer and must not leave the window.
   useLayoutEffect(() => {
     const form = field.current?.form
     if (suggestions || hasEmoji) form?.style.setProperty('--room-above', `${form.getBoundingClientRect().top}px`)
   })
 
-  // Sent while a file is still on its way: the text stays in sight and goes with it.
-  const [held, setHeld] = useState<typeof writing.field | null>(null)
-  const go = () => {
+  // If the agent sends during an upload, the text stays in the field and is sent when the upload finishes.
+  const [held, setHeld] = useState<typeof composer.field | null>(null)
+  const submit = () => {
     if (unfilled) {
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
     }
     if ((!canSend && !isUploading) || isBlocked) return
-    if (isUploading) setHeld(writing.field)
-    else writing.send()
+    if (isUploading) setHeld(composer.field)
+    else composer.send()
   }
   useLayoutEffect(() => {
-    const isWaiting = held === writing.field && canAttach
+    const isWaiting = held === composer.field && canAttach
     if (!held || (isWaiting && isUploading)) return
     setHeld(null)
-    // Only that field was waiting, and without a failed file its text may not say what the agent meant.
-    if (isWaiting && !uploads.some(upload => upload.failure)) go()
-  }, [held, isUploading, writing.field, canAttach])
+    // Send only from the field that was waiting. If an upload failed, the text may not make sense without the file.
+    if (isWaiting && !uploads.some(upload => upload.failure)) submit()
+  }, [held, isUploading, composer.field, canAttach])
 
-  const put = (insert: string, from: number, to: number) => {
+  const insertText = (insert: string, from: number, to: number) => {
     const select = findUnfilled(insert)
     if (field.current) applyEdit(field.current, { from, to, insert, ...(select && { select }) })
   }
   const pick = async ({ text, macro, person }: Suggestion) => {
     if (!suggestions) return
-    put(person ? `@${person.name} ` : macro ? '' : text, suggestions.from, suggestions.to)
+    insertText(person ? `@${person.name} ` : macro ? '' : text, suggestions.from, suggestions.to)
     if (!macro) return
-    const isDone = await screen.desk.replies.runMacro(talk.session, macro)
-    writing.setProblem(isDone ? null : 'write.no_macro')
-    await talk.refresh()
+    const isDone = await screen.desk.replies.runMacro(conversation.session, macro)
+    composer.setProblem(isDone ? null : 'write.no_macro')
+    await conversation.refresh()
   }
   const insertReply = ({ entry, answer }: SuggestedReply) => {
     replacement.replace(toTyped(answer), [entry])
     field.current?.focus()
   }
-  /** For buttons that disappear when they are pressed. */
+  /** Returns the focus to the field, for buttons that disappear when they are pressed. */
   const withFocus = (action: () => void) => () => {
     action()
     field.current?.focus()
   }
   const editLast = () => {
     const last = findLast(state.items, item => item.kind === 'message' && item.agent === me.agent && canEdit(item))
-    if (last?.kind === 'message' && last.text) aim({ kind: 'edit', item: last })
+    if (last?.kind === 'message' && last.text) selectTarget({ kind: 'edit', item: last })
     return last !== undefined
   }
 
@@ -149,10 +149,10 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
       else if (!handleFormatKey(event)) return
     } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
     else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
-    else if (isSendKey(event)) go()
+    else if (isSendKey(event)) submit()
     else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link && !state.isEncrypted) {
       if (!editLast()) return
-    } else if (event.key === 'Escape' && target) aim(null)
+    } else if (event.key === 'Escape' && target) selectTarget(null)
     else if (!handleFormatKey(event)) return
     event.preventDefault()
     event.stopPropagation()
@@ -163,15 +163,15 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
       class={`compose ${isNote ? 'private' : ''}`}
       onSubmit={event => {
         event.preventDefault()
-        go()
+        submit()
       }}
     >
-      {suggestions && <SuggestionList has={suggestions} onPick={choice => void pick(choice)} />}
+      {suggestions && <SuggestionList suggestions={suggestions} onPick={choice => void pick(choice)} />}
       {hasEmoji && (
         <EmojiPicker
           onPick={emoji => {
             setEmoji(false)
-            put(emoji, field.current?.selectionStart ?? 0, field.current?.selectionEnd ?? 0)
+            insertText(emoji, field.current?.selectionStart ?? 0, field.current?.selectionEnd ?? 0)
           }}
           onClose={() => {
             setEmoji(false)
@@ -184,7 +184,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
         <AssistPreview text={assist.call.text} onCancel={withFocus(assist.cancel)} />
       )}
       <div class="modes">
-        {(writing.canReply || writing.hasReply || !isNote) && (
+        {(composer.canReply || composer.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
             {say('write.reply')}
           </button>
@@ -199,17 +199,17 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
           onPreview={setPreview}
         />
       </div>
-      <TargetBar writing={writing} name={name} />
-      <Uploads uploads={uploads} talk={talk} previews={files.previews} />
+      <TargetBar composer={composer} name={name} />
+      <Uploads uploads={uploads} conversation={conversation} previews={files.previews} />
       <ComposerProblems
-        writing={writing}
+        composer={composer}
         hasTooManyFiles={files.isTooMany && uploads.length > 0}
         unfilled={unfilled?.variable}
       />
-      {isBlocked && (text !== '' || hasFile) && <BlockedReply writing={writing} canSend={canSend} />}
+      {isBlocked && (text !== '' || hasFile) && <BlockedReply composer={composer} canSend={canSend} />}
       <textarea
         // Each field has its own element, so undo history and input methods cannot carry text from one to another.
-        key={writing.field}
+        key={composer.field}
         ref={field}
         rows={2}
         dir="auto"
@@ -268,7 +268,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
             aria-label={say('write.canned')}
             onClick={() => {
               const isInWord = caret > 0 && !/\s/.test(text[caret - 1] ?? '')
-              put(isInWord ? ' /' : '/', caret, caret)
+              insertText(isInWord ? ' /' : '/', caret, caret)
             }}
           >
             <Icon path={bolt} size={16} />
@@ -290,7 +290,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
         )}
         <AssistMenu assist={assist} />
         <span class="gap room-left" role="status">
-          {bytes > NEAR_END_BYTES &&
+          {bytes > COUNTER_FROM_BYTES &&
             (bytes > TEXT_BYTES_MAX
               ? say('talk.over', { n: bytes - TEXT_BYTES_MAX })
               : say('talk.left', { n: TEXT_BYTES_MAX - bytes }))}
@@ -308,7 +308,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   )
   return (
     <>
-      {link && <ReplyWindow talk={talk} link={link} text={isNote ? '' : text} />}
+      {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} />}
       {form}
       {files.isOver && <p class="drop">{say(isNote ? 'note.drop' : 'file.drop')}</p>}
     </>

@@ -28,33 +28,33 @@ const REFUSED: Record<string, ConsoleKey> = {
   no_bot: 'do.no_bot',
 }
 
-/** One conversation: what was said and what happened, and what is written next. */
+/** Shows one conversation: its header, its log and the composer. */
 export function ConversationPane({ session, target = null }: { session: string; target?: MessageTarget }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.conversation(session)
-  const state = useStore(talk)
+  const conversation = screen.desk.conversation(session)
+  const state = useStore(conversation)
   const { refused } = useStore(screen)
   const isViewer = useDesk().me.role === 'viewer'
   const device = useStore(screen.desk.encryption)
   const isLocked = device.keyring.size === 0 && state.isEncrypted === true
-  const isKnown = state.view !== null || talk.isMine
+  const isKnown = state.view !== null || conversation.isMine
   const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(line, session, say)
   const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
   usePreload()
-  useEffect(() => void talk.refresh(), [talk])
+  useEffect(() => void conversation.refresh(), [conversation])
   useEffect(() => {
     const read = () => {
-      if (!document.hidden) talk.markRead()
+      if (!document.hidden) conversation.markRead()
     }
     read()
     document.addEventListener('visibilitychange', read)
     return () => document.removeEventListener('visibilitychange', read)
-  }, [talk, state.items])
-  // Whoever was named has seen it when they go on: until then the list stays as it is.
+  }, [conversation, state.items])
+  // Mentions are dismissed only when the agent leaves the conversation, so that the list does not change before that.
   useEffect(
     () => () => {
       for (const mention of screen.desk.state.mentions)
@@ -62,8 +62,8 @@ export function ConversationPane({ session, target = null }: { session: string; 
     },
     [session],
   )
-  useFollow(talk.isMine, () => talk.refresh())
-  const isTheirs = state.view?.state === 'bot' || (state.view?.state === 'open' && !talk.isMine)
+  usePollUnlessMine(conversation.isMine, () => conversation.refresh())
+  const isTheirs = state.view?.state === 'bot' || (state.view?.state === 'open' && !conversation.isMine)
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (
@@ -95,11 +95,11 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {state.isGone ? (
         <p class="empty">{say('empty.gone')}</p>
       ) : (
-        <Log talk={talk} state={state} name={name} target={target} onCanned={openCanned} />
+        <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
       )}
       {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
       {!isViewer && isKnown && !isLocked && !state.isGone && (
-        <Composer talk={talk} state={state} name={name} onCanned={openCanned} />
+        <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
     </main>
@@ -108,21 +108,21 @@ export function ConversationPane({ session, target = null }: { session: string; 
 
 function TeamTag({ session }: { session: string }) {
   const { lists } = useScreen()
-  // Drawn when lists know more.
+  // Subscribing renders the tag again when the team has loaded.
   useStore(lists)
   const team = lists.teamOf(session)
   return team && <span class="tag cut on-wide">{team}</span>
 }
 
-const LOOK_EVERY_MS = 3000
+const POLL_MS = 3000
 
-/** What is somebody else's is not told by the socket. */
-function useFollow(isMine: boolean, look: () => void) {
+/** Polls a conversation that is not assigned to this agent, because the socket does not push its events. */
+function usePollUnlessMine(isMine: boolean, poll: () => void) {
   useEffect(() => {
     if (isMine) return
     const timer = setInterval(() => {
-      if (!document.hidden) look()
-    }, LOOK_EVERY_MS)
+      if (!document.hidden) poll()
+    }, POLL_MS)
     return () => clearInterval(timer)
   }, [isMine])
 }
@@ -130,7 +130,7 @@ function useFollow(isMine: boolean, look: () => void) {
 function ConversationActions({ state }: { state: ConversationState }) {
   const say = useWords()
   const screen = useScreen()
-  const can = (what: ConversationAction) => screen.can(what)
+  const can = (action: ConversationAction) => screen.can(action)
   const isMine = can('write')
   return (
     <>
@@ -222,7 +222,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
   )
 }
 
-/** No conversation is open. */
+/** The placeholder that is shown while no conversation is open. */
 export function NoConversation() {
   const say = useWords()
   usePreload()

@@ -1,4 +1,5 @@
-// The composer's formatting commands. Each turns the text and its selection into one edit, and undoes itself when repeated.
+// The composer's formatting commands. Each turns the text and its selection into one edit, and undoes itself when
+// repeated.
 import type { ConsoleKey } from '../../ui/console-words.ts'
 import { hasCommandKey } from '../../ui/keys.ts'
 
@@ -16,7 +17,7 @@ export interface TextEdit extends TextRange {
 export interface Format {
   label: ConsoleKey
   icon: string
-  /** As `keysOf` takes them. */
+  /** The shortcut, in the format of `keysOf`. */
   keys: string
   apply(text: string, selection: TextRange): TextEdit
 }

@@ -18,7 +18,7 @@ interface HandoffCardProps {
   attributes: readonly AttributeView[]
 }
 
-/** Why a bot handed off, and what it had found out by then. */
+/** Shows why a bot handed off, and what it had found out by then. */
 export function HandoffCard({
   handoff: { bot, record, question, summary, entities },
   at,

@@ -18,33 +18,33 @@ import { buildThread } from './thread.ts'
 import { type MessageTarget, useFoundMessage } from './use-found-message.ts'
 
 interface LogProps {
-  talk: Conversation
+  conversation: Conversation
   state: ConversationState
   name: string
   target: MessageTarget
   onCanned: (text: string) => void
 }
 
-/** Everything that was said and done, oldest first. */
-export function Log({ talk, state, name, target, onCanned }: LogProps) {
+/** Shows the messages and events of a session, oldest first. */
+export function Log({ conversation, state, name, target, onCanned }: LogProps) {
   const say = useWords()
   const { me, people, attributes } = useDesk()
   const { items, visitorDraft, botDraft } = state
-  const parts = buildThread(items, me.agent)
+  const rows = buildThread(items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
   const last = items.at(-1)
-  const isSaidNow = last?.kind !== 'happened' && last?.delivery === 'sending'
-  const asked = useRef<string | undefined>(undefined)
-  const scroll = useScroll(items[0]?.key, last?.key, isSaidNow, () => {
-    // Each page is asked for once, however often the log is drawn.
-    if (!state.hasEarlier || state.isLoading || asked.current === items[0]?.key) return
-    asked.current = items[0]?.key
-    void talk.loadEarlier()
+  const isJustSent = last?.kind !== 'activity' && last?.delivery === 'sending'
+  const requestedBefore = useRef<string | undefined>(undefined)
+  const scroll = useScroll(items[0]?.key, last?.key, isJustSent, () => {
+    // Request each page only once, however often the log renders.
+    if (!state.hasEarlier || state.isLoading || requestedBefore.current === items[0]?.key) return
+    requestedBefore.current = items[0]?.key
+    void conversation.loadEarlier()
   })
-  const found = useFoundMessage(talk, target, scroll)
+  const found = useFoundMessage(conversation, target, scroll)
   const quotedBy = ({ replyTo }: MessageItem) => {
     const quoted = replyTo === null ? undefined : bySeq.get(replyTo)
-    return quoted && quoted.kind !== 'happened' ? plainTextOf(quoted) : undefined
+    return quoted && quoted.kind !== 'activity' ? plainTextOf(quoted) : undefined
   }
   return (
     <MessageLog
@@ -54,15 +54,15 @@ export function Log({ talk, state, name, target, onCanned }: LogProps) {
       jumpLabel={say('talk.to_end')}
     >
       {state.view && items.length === 0 && <li class="sys">{say('talk.unwritten')}</li>}
-      {parts.map(part =>
-        part.kind === 'day' ? (
-          <li key={part.key} class="day">
-            {timeFormats(say.locale).day(part.at)}
+      {rows.map(row =>
+        row.kind === 'day' ? (
+          <li key={row.key} class="day">
+            {timeFormats(say.locale).day(row.at)}
           </li>
-        ) : part.kind === 'happened' ? (
+        ) : row.kind === 'activity' ? (
           <ActivityRow
-            key={part.key}
-            item={part.item}
+            key={row.key}
+            item={row.item}
             people={people}
             attributes={attributes}
             me={me.agent}
@@ -70,19 +70,19 @@ export function Log({ talk, state, name, target, onCanned }: LogProps) {
           />
         ) : (
           <Message
-            key={part.key}
-            item={part.item}
-            isLast={part.isLast}
-            hasState={part.hasState}
+            key={row.key}
+            item={row.item}
+            isLast={row.isLast}
+            hasState={row.hasState}
             people={people}
             me={me.agent}
             visitor={name}
-            quoted={quotedBy(part.item)}
-            talk={talk}
-            canWrite={talk.isMine}
+            quoted={quotedBy(row.item)}
+            conversation={conversation}
+            canWrite={conversation.isMine}
             link={state.view?.link}
-            isPlain={state.isEncrypted === true && part.item.seq !== null && !part.item.encryption}
-            isFound={part.item.seq === found}
+            isPlain={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
+            isFound={row.item.seq === found}
             onCanned={onCanned}
           />
         ),

@@ -40,7 +40,7 @@ export const mentionsIn = (text: string, people: readonly Person[]): string[] =>
 
 const isWordEnd = (text: string, at: number) => !WORD.test(text.charAt(at)) || UNSPACED.test(text.slice(at - 1, at + 1))
 
-/** A name wins over a username, which wins over a first name. A first name that several people share means nobody. */
+/** A name wins over a username, which wins over a first name. A first name that several people share matches nobody. */
 function handlesOf(people: readonly Person[]): Map<string, Person | null> {
   const active = people.filter(({ suspended }) => !suspended)
   const handles = new Map<string, Person | null>()

@@ -26,13 +26,13 @@ import { Note } from './note.tsx'
 interface MessageProps {
   item: MessageItem
   isLast: boolean
-  /** What has become of it stands below the newest of one's own. */
+  /** Whether to show the delivery state, which only the agent's newest message has. */
   hasState: boolean
   people: readonly Person[]
   me: string
   visitor: string
   quoted: string | undefined
-  talk: Conversation
+  conversation: Conversation
   canWrite: boolean
   /** Messages on a messaging platform cannot be edited, unsent or reacted to. */
   link: ChannelLink | null | undefined
@@ -51,11 +51,11 @@ export const Message = memo((props: MessageProps) => {
   const at = timeFormats(say.locale).clock(item.at)
   const sr = <span class="sr">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
-    const { talk, people, me } = props
+    const { conversation, people, me } = props
     return (
       <Note
         item={item}
-        talk={talk}
+        conversation={conversation}
         people={people}
         author={name}
         time={at}
@@ -73,13 +73,13 @@ export const Message = memo((props: MessageProps) => {
       aria-current={isFound || undefined}
     >
       {sr}
-      {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
+      {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
       <div class="parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
         {item.seq !== null && !item.isRecalled && item.kind === 'message' && props.canWrite && (
           <MessageMenu
             item={item}
-            talk={props.talk}
+            conversation={props.conversation}
             isMine={item.agent === props.me}
             isLinked={Boolean(props.link)}
             onTranslate={() => setTranslated(true)}
@@ -88,15 +88,15 @@ export const Message = memo((props: MessageProps) => {
         )}
       </div>
       {isTranslated && item.text && (
-        <Translation session={props.talk.session} text={item.text} onClose={() => setTranslated(false)} />
+        <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
-      <Reactions item={item} talk={props.talk} canWrite={props.canWrite && !props.link} />
+      <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
       {props.isPlain && <p class="meta">{say('e2e.plain')}</p>}
       <MessageFooter {...props} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
           item={item}
-          talk={props.talk}
+          conversation={props.conversation}
           link={props.link}
           author={item.bot ? '' : item.agent === props.me ? at : `${shortName(name)} · ${at}`}
         />
@@ -155,14 +155,14 @@ const REACTIONS = ['👍', '❤️', '😂', '🎉', '😮', '😢']
 
 interface MessageMenuProps {
   item: MessageItem
-  talk: Conversation
+  conversation: Conversation
   isMine: boolean
   isLinked: boolean
   onTranslate: () => void
   onCanned: (text: string) => void
 }
 
-function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: MessageMenuProps) {
+function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCanned }: MessageMenuProps) {
   const say = useWords()
   const screen = useScreen()
   const { seq } = item
@@ -182,14 +182,14 @@ function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: Me
                   aria-checked={isOn(emoji)}
                   aria-label={say('act.react', { emoji })}
                   tabIndex={-1}
-                  onClick={() => talk.sendAction({ react: { of: seq, emoji, on: !isOn(emoji) } })}
+                  onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !isOn(emoji) } })}
                 >
                   {emoji}
                 </button>
               ))}
             </div>
           )}
-          <MenuItem icon={reply} onPick={() => screen.writing?.answer(item)}>
+          <MenuItem icon={reply} onPick={() => screen.composer?.answer(item)}>
             {say('act.reply')}
           </MenuItem>
           {item.from === 'visitor' && item.text && !item.encryption && screen.desk.assist.availability.isOn && (
@@ -202,13 +202,13 @@ function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: Me
               {say('saved.save_as')}
             </MenuItem>
           )}
-          {isMine && !isLinked && item.text && !talk.isEncrypted && canEdit(item) && (
-            <MenuItem icon={pen} onPick={() => screen.writing?.edit(item)}>
+          {isMine && !isLinked && item.text && !conversation.isEncrypted && canEdit(item) && (
+            <MenuItem icon={pen} onPick={() => screen.composer?.edit(item)}>
               {say('act.edit')}
             </MenuItem>
           )}
           {isMine && !isLinked && canRecall(item) && (
-            <MenuItem icon={undo} onPick={() => talk.sendAction({ recall: { of: seq } })}>
+            <MenuItem icon={undo} onPick={() => conversation.sendAction({ recall: { of: seq } })}>
               {say('act.recall')}
             </MenuItem>
           )}
@@ -218,7 +218,15 @@ function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: Me
   )
 }
 
-function Reactions({ item, talk, canWrite }: { item: MessageItem; talk: Conversation; canWrite: boolean }) {
+function Reactions({
+  item,
+  conversation,
+  canWrite,
+}: {
+  item: MessageItem
+  conversation: Conversation
+  canWrite: boolean
+}) {
   const say = useWords()
   const { seq } = item
   if (item.reactions.length === 0 || seq === null) return null
@@ -231,7 +239,7 @@ function Reactions({ item, talk, canWrite }: { item: MessageItem; talk: Conversa
           disabled={!canWrite}
           aria-pressed={byAgent}
           aria-label={say('act.react', { emoji })}
-          onClick={() => talk.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
+          onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
         >
           {emoji}
           {byAgent && byVisitor && <span class="num"> 2</span>}
@@ -244,7 +252,7 @@ function Reactions({ item, talk, canWrite }: { item: MessageItem; talk: Conversa
 function MessageFooter(props: MessageProps & { name: string; at: string }) {
   const { item, isLast, hasState, name, at, me } = props
   const say = useWords()
-  if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.talk} />
+  if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.conversation} />
   if (item.delivery === 'sending') {
     return (
       <p class="meta comes-late">

@@ -10,13 +10,13 @@ import { autosize, handleFormatKey } from './text-field.ts'
 
 interface NoteFormProps {
   item: MessageItem
-  talk: Conversation
+  conversation: Conversation
   isEdit: boolean
   onDone: () => void
 }
 
 /** Edits the note, or confirms its deletion. It stays open if the change is rejected. */
-export function NoteForm({ item, talk, isEdit, onDone }: NoteFormProps) {
+export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) {
   const say = useWords()
   const field = useRef<HTMLTextAreaElement>(null)
   const cancel = useRef<HTMLButtonElement>(null)
@@ -34,7 +34,7 @@ export function NoteForm({ item, talk, isEdit, onDone }: NoteFormProps) {
     if (isEdit && text === item.text) return onDone()
     if (isEdit && !text) return setProblem('note.empty')
     if (byteLength(text) > TEXT_BYTES_MAX) return setProblem('talk.too_long')
-    talk
+    conversation
       .changeNote(isEdit ? { edit: { of, text } } : { recall: { of } })
       .then(onDone, error => setProblem(error instanceof ApiError && !error.isTemporary ? 'note.refused' : 'in.nobody'))
   }

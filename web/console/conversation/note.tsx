@@ -15,7 +15,7 @@ import { NoteText } from './note-text.tsx'
 
 interface NoteProps {
   item: MessageItem
-  talk: Conversation
+  conversation: Conversation
   people: readonly Person[]
   author: string
   time: string
@@ -25,7 +25,7 @@ interface NoteProps {
 }
 
 /** A private note. Its author edits it in place, so its text never enters the composer. */
-export function Note({ item, talk, people, author, time, isMine, isFound, isPlain }: NoteProps) {
+export function Note({ item, conversation, people, author, time, isMine, isFound, isPlain }: NoteProps) {
   const say = useWords()
   const root = useRef<HTMLLIElement>(null)
   const [action, setAction] = useState<'edit' | 'delete' | null>(null)
@@ -60,9 +60,11 @@ export function Note({ item, talk, people, author, time, isMine, isFound, isPlai
             ))}
           </div>
         )}
-        {action && canChange && <NoteForm item={item} talk={talk} isEdit={action === 'edit'} onDone={done} />}
+        {action && canChange && (
+          <NoteForm item={item} conversation={conversation} isEdit={action === 'edit'} onDone={done} />
+        )}
         {item.delivery === 'sending' && <small class="comes-late">{say('talk.sending')}</small>}
-        {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={talk} />}
+        {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}
       </div>
       {canChange && !action && (
         <MenuButton label={say('note.actions')} icon={more} buttonClass="ib small">

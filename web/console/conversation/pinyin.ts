@@ -35,7 +35,10 @@ const HAN = /[\u4e00-\u9fff]/
 const collator = new Intl.Collator('zh-u-co-pinyin')
 const readings = new Map<string, string[]>()
 
-/** Whether the text contains characters that the query spells out (`tuihuo`), starts to spell (`tuih`) or abbreviates (`th`). */
+/**
+ * Whether the text contains characters that the query spells out (`tuihuo`), starts to spell (`tuih`) or abbreviates
+ * (`th`).
+ */
 export function matchesPinyin(text: string, query: string): boolean {
   // Input methods separate syllables with apostrophes while they compose.
   const letters = query.toLowerCase().replaceAll("'", '')

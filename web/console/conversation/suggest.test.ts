@@ -4,7 +4,7 @@ import { findSuggestions } from './suggest.ts'
 
 const person = (name: string): Person => ({ agent: name, name, role: 'agent', suspended: false })
 
-it('colleagues are offered without their accents, those first whose names begin with it', () => {
+it('teammates match without accents, and name prefixes rank first', () => {
   const people = ['María José', 'Émile', 'José', 'Zoë'].map(person)
   const offered = (query: string) =>
     findSuggestions({ kind: 'colleague', query, from: 0, to: 0 }, { canned: [], macros: [], people }).map(

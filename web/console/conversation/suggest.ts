@@ -1,4 +1,4 @@
-// What the composer offers while somebody writes: canned replies behind `/`, macros behind `\`, colleagues behind `@` in notes.
+// Finds the composer's suggestions: canned replies after `/`, macros after `\`, and teammates after `@` in notes.
 
 import type { CannedView, MacroView, Person } from '../../api/types.ts'
 import { matchesQuery, splitAtMatch } from '../../ui/find-text.ts'
@@ -9,12 +9,12 @@ export interface SuggestionQuery {
   query: string
   from: number
   to: number
-  /** The sign directly follows a Chinese character, where it can also mean "or". Only shortcuts are searched then. */
+  /** The slash directly follows a Chinese character, where it can also mean "or". Only shortcuts are searched then. */
   isInSentence?: true
 }
 
-/** Chinese input methods produce full-width signs, and `、` for the `/` key. After a word, `、` is a comma. */
-const BEGINNINGS = [
+/** Chinese input methods produce full-width characters, and `、` for the `/` key. After a word, `、` is a comma. */
+const TRIGGERS = [
   ['canned', /(?:(?:^|[\s，。！？；：…～])[/／、]|(?<han>\p{sc=Han})[/／])(?<query>[^\s/／、，。！？]{0,64})$/u],
   ['macro', /^[\\＼](?<query>[^\s\\]{0,64})$/],
   ['colleague', /(?:^|[^\w.+/-])[@＠](?<query>[^\s@＠]{0,64})$/],
@@ -23,7 +23,7 @@ const BEGINNINGS = [
 /** The search that the text before the caret starts, if any. */
 export function queryAtCaret(text: string, caret: number, mode: Mode): SuggestionQuery | null {
   const before = text.slice(0, caret)
-  for (const [kind, pattern] of BEGINNINGS) {
+  for (const [kind, pattern] of TRIGGERS) {
     if (kind === 'colleague' && mode === 'reply') continue
     const { query, han } = pattern.exec(before)?.groups ?? {}
     if (query !== undefined)
@@ -34,7 +34,7 @@ export function queryAtCaret(text: string, caret: number, mode: Mode): Suggestio
 
 export interface Suggestion {
   key: string
-  /** What is typed for it. */
+  /** The shortcut or name that the agent types to find it. */
   name: string
   text: string
   canned?: CannedView
@@ -54,22 +54,22 @@ export async function loadPinyin(): Promise<void> {
 const PINYIN_IN_TEXT_MIN = 4
 const NO_MATCH = 5
 
-/** Those that fit, the best first: names that begin with it, then names and texts that hold it. */
+/** Returns the matches, best first: names that start with the query, then names and texts that contain it. */
 export function findSuggestions(
   { kind, query, isInSentence }: SuggestionQuery,
-  has: { canned: readonly CannedView[]; macros: readonly MacroView[]; people: readonly Person[] },
+  sources: { canned: readonly CannedView[]; macros: readonly MacroView[]; people: readonly Person[] },
 ): Suggestion[] {
   const all: Suggestion[] =
     kind === 'canned'
-      ? has.canned.map(canned => ({
+      ? sources.canned.map(canned => ({
           key: `${canned.shortcut} ${canned.team} ${canned.mine}`,
           name: canned.shortcut,
           text: canned.text,
           canned,
         }))
       : kind === 'macro'
-        ? has.macros.map(macro => ({ key: macro.name, name: macro.name, text: macroText(macro), macro }))
-        : has.people
+        ? sources.macros.map(macro => ({ key: macro.name, name: macro.name, text: macroText(macro), macro }))
+        : sources.people
             .filter(({ suspended }) => !suspended)
             .map(person => ({ key: person.agent, name: person.name, text: person.login ?? '', person }))
   const rank = ({ name, text }: Suggestion) => {
@@ -90,5 +90,5 @@ export function findSuggestions(
 const macroText = ({ actions }: MacroView) =>
   actions
     .flatMap(action => Object.entries(action))
-    .map(([what, how]) => (typeof how === 'string' ? `${what}: ${how}` : what))
+    .map(([step, value]) => (typeof value === 'string' ? `${step}: ${value}` : step))
     .join(' · ')

@@ -12,7 +12,7 @@ interface SuggestedReplyListProps {
   onHide: () => void
 }
 
-/** These appear unasked, so they are part of the composer: a popup would cover the visitor's question. */
+/** These appear automatically, so they are part of the composer: a popup would cover the visitor's question. */
 export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyListProps) {
   const say = useWords()
   return (

@@ -14,13 +14,19 @@ import { findUnfilled } from './variables.ts'
 const TITLES = { canned: 'write.canned', macro: 'write.macros', colleague: 'write.colleagues' } as const
 const STEPS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
 
-/** Stands above the composer; the text field keeps the focus and says which one is chosen. */
-export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (choice: Suggestion) => void }) {
+/** The popup above the composer. The text field keeps the focus, and announces the selected option. */
+export function SuggestionList({
+  suggestions,
+  onPick,
+}: {
+  suggestions: Suggestions
+  onPick: (choice: Suggestion) => void
+}) {
   const say = useWords()
   const { site } = useDesk()
   useLayoutEffect(() => {
-    document.getElementById(`suggestion-${has.at}`)?.scrollIntoView({ block: 'nearest' })
-  }, [has.at])
+    document.getElementById(`suggestion-${suggestions.at}`)?.scrollIntoView({ block: 'nearest' })
+  }, [suggestions.at])
   const tagOf = ({ canned }: Suggestion) => {
     if (!canned) return null
     if (canned.mine) return say('write.mine')
@@ -28,18 +34,18 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
   }
   return (
     <div class="suggestions">
-      {has.choices.length === 0 && <p class="none">{say('write.none')}</p>}
-      {has.choices.length > 0 && (
-        <div role="listbox" id="suggestions" aria-label={say(TITLES[has.kind])}>
-          {has.choices.map((choice, at) => (
-            // biome-ignore lint/a11y/useKeyWithClickEvents: the text field hears the keys
+      {suggestions.choices.length === 0 && <p class="none">{say('write.none')}</p>}
+      {suggestions.choices.length > 0 && (
+        <div role="listbox" id="suggestions" aria-label={say(TITLES[suggestions.kind])}>
+          {suggestions.choices.map((choice, at) => (
+            // biome-ignore lint/a11y/useKeyWithClickEvents: the text field handles the keys
             // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus
             <div
               key={choice.key}
               id={`suggestion-${at}`}
-              class={`option ${has.kind} ${at === has.at ? 'on' : ''}`}
+              class={`option ${suggestions.kind} ${at === suggestions.at ? 'on' : ''}`}
               role="option"
-              aria-selected={at === has.at}
+              aria-selected={at === suggestions.at}
               onPointerDown={event => event.preventDefault()}
               onClick={() => onPick(choice)}
             >
@@ -47,8 +53,8 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
                 <AgentAvatar agent={choice.person.agent} size={20} />
               ) : (
                 <code class="cut">
-                  {has.kind === 'canned' ? '/' : '\\'}
-                  <Highlight text={choice.name} query={has.query} />
+                  {suggestions.kind === 'canned' ? '/' : '\\'}
+                  <Highlight text={choice.name} query={suggestions.query} />
                 </code>
               )}
               {choice.macro ? (
@@ -63,13 +69,15 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
           ))}
         </div>
       )}
-      <KeyboardHints enter={has.kind === 'macro' ? 'write.run' : 'write.insert'}>
+      <KeyboardHints enter={suggestions.kind === 'macro' ? 'write.run' : 'write.insert'}>
         <span>
           <kbd>Esc</kbd>
           {say('write.close')}
         </span>
         <span class="gap" />
-        {has.kind === 'canned' && has.canRunMacros && <span>{say('write.macros_with', { key: '\\' })}</span>}
+        {suggestions.kind === 'canned' && suggestions.canRunMacros && (
+          <span>{say('write.macros_with', { key: '\\' })}</span>
+        )}
       </KeyboardHints>
     </div>
   )

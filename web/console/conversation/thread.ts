@@ -1,32 +1,32 @@
-// Arranges what a log shows: days, and who said several things in a row.
+// Arranges a timeline into the rows of the log: it adds date separators and groups consecutive messages.
 import { findLast } from '../../ui/list.ts'
 import { dayNumber } from '../../ui/times.ts'
 import type { ActivityItem, MessageItem, TimelineItem } from '../desk/timeline.ts'
 
 export type ThreadRow =
   | { kind: 'day'; key: string; at: number }
-  | { kind: 'happened'; key: string; item: ActivityItem }
-  | { kind: 'said'; key: string; item: MessageItem; isLast: boolean; hasState: boolean }
+  | { kind: 'activity'; key: string; item: ActivityItem }
+  | { kind: 'message'; key: string; item: MessageItem; isLast: boolean; hasState: boolean }
 
-/** Times stand only where so much lies between. */
-const TOGETHER_MS = 5 * 60_000
+/** Messages that are closer together than this share one timestamp. */
+const GROUP_GAP_MS = 5 * 60_000
 
 export function buildThread(items: readonly TimelineItem[], me: string, now = Date.now()): ThreadRow[] {
-  const parts: ThreadRow[] = []
-  // What was said today needs no day.
+  const rows: ThreadRow[] = []
+  // A log that starts today needs no date separator.
   let day: number | undefined = dayNumber(now)
   const newest = findLast(items, item => item.kind === 'message' && item.agent === me && !item.isRecalled)
   items.forEach((item, at) => {
-    const today = dayNumber(item.at)
-    if (today !== day) parts.push({ kind: 'day', key: `day ${today}`, at: item.at })
-    day = today
-    if (item.kind === 'happened') parts.push({ kind: 'happened', key: item.key, item })
+    const itemDay = dayNumber(item.at)
+    if (itemDay !== day) rows.push({ kind: 'day', key: `day ${itemDay}`, at: item.at })
+    day = itemDay
+    if (item.kind === 'activity') rows.push({ kind: 'activity', key: item.key, item })
     else {
       const next = items[at + 1]
-      parts.push({ kind: 'said', key: item.key, item, isLast: !isSameGroup(item, next), hasState: item === newest })
+      rows.push({ kind: 'message', key: item.key, item, isLast: !isSameGroup(item, next), hasState: item === newest })
     }
   })
-  return parts
+  return rows
 }
 
 const isSameGroup = (item: MessageItem, next: TimelineItem | undefined) =>
@@ -35,23 +35,23 @@ const isSameGroup = (item: MessageItem, next: TimelineItem | undefined) =>
   item.kind === 'message' &&
   next.from === item.from &&
   next.agent === item.agent &&
-  next.at - item.at < TOGETHER_MS &&
+  next.at - item.at < GROUP_GAP_MS &&
   dayNumber(next.at) === dayNumber(item.at)
 
 export interface PastConversation {
-  /** The first message. */
+  /** The seq of the first message. */
   seq: number
   at: number
   text: string
   score: number | null
 }
 
-/** The conversations of a session that are over, the newest first. */
+/** Returns the closed conversations of a session, newest first. */
 export function pastConversations(items: readonly TimelineItem[]): PastConversation[] {
   const past: PastConversation[] = []
   let open: PastConversation | null = null
   for (const item of items) {
-    if (item.kind === 'happened') {
+    if (item.kind === 'activity') {
       if (item.what === 'closed' && open) past.unshift(open)
       if (item.what === 'closed') open = null
       if (item.what === 'reopened') open = past.shift() ?? null

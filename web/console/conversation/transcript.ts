@@ -3,7 +3,7 @@ import { personName, visitorName } from '../../ui/names.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import type { Desk } from '../desk/desk.ts'
 
-/** Saves what was said as a page to print or to send. */
+/** Downloads the transcript as an HTML page. */
 export async function downloadTranscript(desk: Desk, session: string, say: ConsoleTranslator): Promise<void> {
   const isEncrypted = desk.conversation(session).state.items.some(item => 'encryption' in item)
   const loading = isEncrypted
@@ -15,11 +15,11 @@ export async function downloadTranscript(desk: Desk, session: string, say: Conso
 
 /** It omits notes, because transcripts are sent to customers. */
 async function localTranscript(desk: Desk, session: string, say: ConsoleTranslator): Promise<Blob> {
-  const talk = desk.conversation(session)
-  await talk.loadBackTo(1)
-  if (talk.state.hasEarlier) throw new Error('the history is incomplete')
-  const name = visitorName(talk.row, session, say)
-  const lines = talk.state.items.flatMap(item => {
+  const conversation = desk.conversation(session)
+  await conversation.loadBackTo(1)
+  if (conversation.state.hasEarlier) throw new Error('the history is incomplete')
+  const name = visitorName(conversation.row, session, say)
+  const lines = conversation.state.items.flatMap(item => {
     if (item.kind !== 'message' || item.seq === null) return []
     const authors = { visitor: name, agent: personName(desk.state.people, item.agent), system: say('talk.system') }
     return { ...item, author: authors[item.from] }

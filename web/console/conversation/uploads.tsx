@@ -9,20 +9,20 @@ import { fileSize } from '../../ui/sizes.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import type { Conversation } from '../desk/conversation.ts'
 
-const WHY: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
+const FAILURE_TEXTS: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
   too_large: 'file.big',
   quota: 'file.quota',
   storage_full: 'file.storage_full',
   empty: 'file.empty',
   refused: 'file.refused',
 }
-const PICTURE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
+const IMAGE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
 
-/** The files that go with the next message. */
+/** Lists the files that are attached to the next message. */
 export function Uploads(props: {
   uploads: readonly Upload[]
-  talk: Conversation
-  /** Addresses of pictures, by key. */
+  conversation: Conversation
+  /** The URLs of image previews, by upload key. */
   previews: ReadonlyMap<string, string>
 }) {
   const say = useWords()
@@ -35,7 +35,7 @@ export function Uploads(props: {
         const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
         return (
           <li key={upload.key} class={upload.failure ? 'is-bad' : ''}>
-            {preview ? <img src={preview} alt="" /> : <Icon path={PICTURE.test(name) ? image : file} size={16} />}
+            {preview ? <img src={preview} alt="" /> : <Icon path={IMAGE.test(name) ? image : file} size={16} />}
             <span class="upload-lines">
               <span class="cut" dir="auto">
                 {name}
@@ -46,14 +46,14 @@ export function Uploads(props: {
               )}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
               {upload.failure && (
-                <small role="alert">{say(isProxyLimit ? 'file.big_proxy' : WHY[upload.failure])}</small>
+                <small role="alert">{say(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure])}</small>
               )}
             </span>
             <button
               type="button"
               class="ib small"
               aria-label={say(upload.state === 'done' ? 'file.remove' : 'file.cancel', { name })}
-              onClick={() => props.talk.cancelUpload(upload.key)}
+              onClick={() => props.conversation.cancelUpload(upload.key)}
             >
               <Icon path={close} size={14} />
             </button>

@@ -11,10 +11,14 @@ import type { ReplacementState } from './use-replacement.ts'
 
 export type ComposerAssist = ReturnType<typeof useComposerAssist>
 
-export function useComposerAssist(talk: Conversation, { field, text }: ComposerState, replacement: ReplacementState) {
-  const isOn = useHasAssist() && talk.isMine && talk.state.isEncrypted === false && field !== 'edit'
-  const { call, start, cancel } = useAssistCall(talk.session)
-  const { view } = talk.state
+export function useComposerAssist(
+  conversation: Conversation,
+  { field, text }: ComposerState,
+  replacement: ReplacementState,
+) {
+  const isOn = useHasAssist() && conversation.isMine && conversation.state.isEncrypted === false && field !== 'edit'
+  const { call, start, cancel } = useAssistCall(conversation.session)
+  const { view } = conversation.state
   const input = { field, text, language: validLanguage(view && factOf(view, 'language')) }
   useLayoutEffect(() => cancel, [field, text, isOn])
   return {

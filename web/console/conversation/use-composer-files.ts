@@ -6,23 +6,23 @@ import type { Mode } from '../desk/drafts.ts'
 import { useScreen } from '../use-screen.ts'
 import type { ComposerState } from './use-composer-state.ts'
 
-/** The files of the field that is shown. They can be dropped anywhere on the conversation pane. */
+/** Manages the files of the field that is shown. They can be dropped anywhere on the conversation pane. */
 export function useComposerFiles(
-  talk: Conversation,
-  writing: ComposerState,
+  conversation: Conversation,
+  composer: ComposerState,
   field: RefObject<HTMLTextAreaElement | null>,
 ): Files {
   const { drafts } = useScreen().desk
-  // A file keeps the mode in which the agent asked for it, even if the picker stays open while the field changes.
+  // A file keeps the mode in which the agent opened the picker, even if the field changes while the picker is open.
   const uploader = (mode: Mode) => ({
     upload(file: File) {
-      if (mode === 'note') drafts.setMode(talk.session, 'note')
-      return talk.upload(mode, file)
+      if (mode === 'note') drafts.setMode(conversation.session, 'note')
+      return conversation.upload(mode, file)
     },
   })
-  const reply = useFiles(uploader('reply'), talk.state.uploads.reply, writing.acceptFiles)
-  const note = useFiles(uploader('note'), talk.state.uploads.note, writing.acceptFiles)
-  const files = writing.field === 'note' ? note : reply
+  const reply = useFiles(uploader('reply'), conversation.state.uploads.reply, composer.acceptFiles)
+  const note = useFiles(uploader('note'), conversation.state.uploads.note, composer.acceptFiles)
+  const files = composer.field === 'note' ? note : reply
   useLayoutEffect(() => {
     const pane = field.current?.closest('main')
     const listeners = new AbortController()

@@ -6,7 +6,7 @@ import type { ComposerState } from './use-composer-state.ts'
 
 /** Lets shortcuts, menus and the list reach the composer, and keeps the focus in it when its field is replaced. */
 export function useComposerFocus(
-  writing: ComposerState,
+  composer: ComposerState,
   assist: ComposerAssist,
   field: RefObject<HTMLTextAreaElement | null>,
 ): void {
@@ -15,25 +15,25 @@ export function useComposerFocus(
   // Read while rendering, because the old field is gone when effects run.
   hadFocus.current = field.current !== null && document.activeElement === field.current
   useLayoutEffect(() => {
-    if (hadFocus.current || (screen.wantsFocus && writing.canReply)) field.current?.focus()
+    if (hadFocus.current || (screen.wantsFocus && composer.canReply)) field.current?.focus()
     screen.wantsFocus = false
-  }, [writing.field])
+  }, [composer.field])
 
   // A menu gives the focus back to its button first.
   const focusLater = () => setTimeout(() => field.current?.focus())
   useLayoutEffect(() => {
-    screen.writing = {
+    screen.composer = {
       focus(mode) {
-        if (mode === 'note' || (mode && mode !== writing.mode)) writing.setMode(mode)
-        // At once: the next key is a letter already, and must not be taken for a command.
+        if (mode === 'note' || (mode && mode !== composer.mode)) composer.setMode(mode)
+        // Focus synchronously, so that the next keystroke is text and does not trigger a shortcut.
         field.current?.focus()
       },
       answer(item) {
-        writing.aim({ kind: 'answer', item })
+        composer.selectTarget({ kind: 'answer', item })
         focusLater()
       },
       edit(item) {
-        writing.aim({ kind: 'edit', item })
+        composer.selectTarget({ kind: 'edit', item })
         focusLater()
       },
       canAssist: assist.can,
@@ -41,10 +41,10 @@ export function useComposerFocus(
         assist.run(task)
         focusLater()
       },
-      acceptFiles: writing.acceptFiles,
+      acceptFiles: composer.acceptFiles,
     }
     return () => {
-      screen.writing = null
+      screen.composer = null
     }
   })
 }

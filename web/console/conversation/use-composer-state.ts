@@ -16,25 +16,25 @@ export type Target = { kind: 'answer' | 'edit'; item: MessageItem }
 export type ComposerState = ReturnType<typeof useComposerState>
 
 /** Call it only once the conversation has loaded: its first call decides which field is shown. */
-export function useComposerState(talk: Conversation) {
+export function useComposerState(conversation: Conversation) {
   const screen = useScreen()
   const { desk } = screen
   const { drafts } = desk
-  const { session } = talk
+  const { session } = conversation
   const { claimed } = useStore(screen)
   const draft = useDraft(session)
-  const lost = { reply: useLostFiles(talk, 'reply', draft), note: useLostFiles(talk, 'note', draft) }
+  const lost = { reply: useLostFiles(conversation, 'reply', draft), note: useLostFiles(conversation, 'note', draft) }
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   const canInvite = screen.can('invite')
-  const canReply = talk.isMine || canInvite
-  const hasReply = draft.reply !== '' || talk.state.uploads.reply.length > 0
+  const canReply = conversation.isMine || canInvite
+  const hasReply = draft.reply !== '' || conversation.state.uploads.reply.length > 0
   const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
   const mode: Mode = draft.isNote || (opensAsNote && claimed !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
-  const canAttach = field === 'note' || (field === 'reply' && talk.isMine)
-  useEffect(() => () => talk.setTyping(false), [talk])
+  const canAttach = field === 'note' || (field === 'reply' && conversation.isMine)
+  useEffect(() => () => conversation.setTyping(false), [conversation])
 
   const setMode = (next: Mode) => {
     setTarget(null)
@@ -48,19 +48,20 @@ export function useComposerState(talk: Conversation) {
     else drafts.setText(session, field, change(drafts.get(session)[field]))
   }
 
-  const uploaded = (of: Mode) => talk.state.uploads[of].flatMap(({ key, state }) => (state === 'done' ? [key] : []))
+  const uploaded = (of: Mode) =>
+    conversation.state.uploads[of].flatMap(({ key, state }) => (state === 'done' ? [key] : []))
   const clear = (of: Mode) => {
     drafts.setText(session, of, '')
     drafts.setFileNames(session, of, [])
   }
   const sendNote = () => {
     const text = drafts.get(session).note.trim()
-    if (talk.sendNote(text, mentionsIn(text, desk.state.people), uploaded('note'))) clear('note')
+    if (conversation.sendNote(text, mentionsIn(text, desk.state.people), uploaded('note'))) clear('note')
   }
   const sendEdit = () => {
     const text = edit.trim()
-    if (!text || !target?.item.seq || !talk.isMine) return
-    if (text !== target.item.text) talk.sendAction({ edit: { of: target.item.seq, text } })
+    if (!text || !target?.item.seq || !conversation.isMine) return
+    if (text !== target.item.text) conversation.sendAction({ edit: { of: target.item.seq, text } })
     setTarget(null)
   }
   const sendInvitation = async () => {
@@ -74,7 +75,8 @@ export function useComposerState(talk: Conversation) {
   const sendReply = () => {
     const text = drafts.get(session).reply.trim()
     const files = uploaded('reply')
-    if (!talk.isMine || !talk.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined })) return
+    if (!conversation.isMine || !conversation.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined }))
+      return
     clear('reply')
     setTarget(was => (was === target ? null : was))
   }
@@ -88,8 +90,8 @@ export function useComposerState(talk: Conversation) {
     canInvite,
     hasReply,
     /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
-    isBlocked: field === 'edit' ? !talk.isMine : field === 'reply' && !canReply,
-    uploads: field === 'edit' ? [] : talk.state.uploads[field],
+    isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
+    uploads: field === 'edit' ? [] : conversation.state.uploads[field],
     canAttach,
     lostFiles: field === 'edit' ? [] : lost[field].names,
     dismissLostFiles: lost[mode].dismiss,
@@ -99,10 +101,10 @@ export function useComposerState(talk: Conversation) {
     update,
     setText(next: string) {
       if (field === 'note') drafts.setMode(session, 'note')
-      else if (field === 'reply') talk.setTyping(next !== '')
+      else if (field === 'reply') conversation.setTyping(next !== '')
       update(() => next)
     },
-    aim(next: Target | null) {
+    selectTarget(next: Target | null) {
       if (next) setMode('reply')
       setTarget(next)
       if (next?.kind === 'edit') setEdit(next.item.text)
@@ -127,16 +129,17 @@ export function useComposerState(talk: Conversation) {
 }
 
 /** Records the names of a field's files in the draft, and returns those that an earlier page had attached. */
-function useLostFiles(talk: Conversation, mode: Mode, draft: Draft) {
+function useLostFiles(conversation: Conversation, mode: Mode, draft: Draft) {
   const { drafts } = useScreen().desk
-  const attached = talk.state.uploads[mode].flatMap(({ name, failure }) => (failure ? [] : [name]))
+  const attached = conversation.state.uploads[mode].flatMap(({ name, failure }) => (failure ? [] : [name]))
   const previous = useRef<readonly string[]>([])
   const lostFiles = draft[FILE_NAMES[mode]].filter(name => !attached.includes(name) && !previous.current.includes(name))
   useLayoutEffect(() => {
-    if (attached.length || previous.current.length) drafts.setFileNames(talk.session, mode, [...lostFiles, ...attached])
+    if (attached.length || previous.current.length)
+      drafts.setFileNames(conversation.session, mode, [...lostFiles, ...attached])
     previous.current = attached
   }, [JSON.stringify(attached)])
-  return { names: lostFiles, dismiss: () => drafts.setFileNames(talk.session, mode, attached) }
+  return { names: lostFiles, dismiss: () => drafts.setFileNames(conversation.session, mode, attached) }
 }
 
 function useDraft(session: string) {

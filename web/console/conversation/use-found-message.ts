@@ -6,17 +6,21 @@ import type { Conversation } from '../desk/conversation.ts'
 export type MessageTarget = { seq: number } | null
 
 /** Loads the target's page and scrolls to it. Returns the seq of the message to highlight. */
-export function useFoundMessage(talk: Conversation, target: MessageTarget, scroll: ReturnType<typeof useScroll>) {
+export function useFoundMessage(
+  conversation: Conversation,
+  target: MessageTarget,
+  scroll: ReturnType<typeof useScroll>,
+) {
   const [found, setFound] = useState<MessageTarget>(null)
   const shown = useRef<MessageTarget>(null)
   useEffect(() => {
     if (!target) return
     let isCurrent = true
-    void talk.loadBackTo(target.seq).then(seq => isCurrent && setFound({ seq }))
+    void conversation.loadBackTo(target.seq).then(seq => isCurrent && setFound({ seq }))
     return () => {
       isCurrent = false
     }
-  }, [talk, target])
+  }, [conversation, target])
   // Runs after every render, because the message can appear a render later than its seq.
   useLayoutEffect(() => {
     const element = shown.current !== found && scroll.log.current?.querySelector('.found')

@@ -12,9 +12,9 @@ interface Replacement {
 export type ReplacementState = ReturnType<typeof useReplacement>
 
 /** Replaces the composer's text with a suggestion, and remembers the agent's own text for undo. */
-export function useReplacement(writing: ComposerState) {
+export function useReplacement(composer: ComposerState) {
   const [last, setLast] = useState<Replacement | null>(null)
-  const { field, text } = writing
+  const { field, text } = composer
   useEffect(() => setLast(was => (was?.field === field && text ? was : null)), [field, text === ''])
   const current = last?.field === field && text ? last : null
   return {
@@ -23,11 +23,11 @@ export function useReplacement(writing: ComposerState) {
     canUndo: current?.after === text,
     /** Applies to the draft that was shown when this function was created, and only if its text is unchanged. */
     replace(after: string, sources: readonly string[]) {
-      writing.update(now => (now === text ? after : now))
+      composer.update(now => (now === text ? after : now))
       setLast({ field, before: text, after, sources })
     },
     undo() {
-      if (current) writing.update(now => (now === current.after ? current.before : now))
+      if (current) composer.update(now => (now === current.after ? current.before : now))
       setLast(null)
     },
   }

@@ -17,7 +17,7 @@ export interface Suggestions {
   close(): void
 }
 
-/** What is offered for the text before the caret; null: nothing was asked for, or it was put away. */
+/** Returns the suggestions for the text before the caret, or null if there is no query or the agent closed the list. */
 export function useSuggestions(
   view: ConversationView | null,
   text: string,
@@ -30,27 +30,27 @@ export function useSuggestions(
   const [, setLoaded] = useState(replies.known)
   const [at, setAt] = useState(0)
   const [closed, setClosed] = useState('')
-  const asked = queryAtCaret(text, caret, mode)
-  const sought = asked && (asked.kind !== 'macro' || canRunMacros) ? asked : null
-  const what = sought ? `${sought.kind} ${sought.from}` : ''
+  const typedQuery = queryAtCaret(text, caret, mode)
+  const activeQuery = typedQuery && (typedQuery.kind !== 'macro' || canRunMacros) ? typedQuery : null
+  const queryKey = activeQuery ? `${activeQuery.kind} ${activeQuery.from}` : ''
   useEffect(() => {
-    if (what) void replies.load().then(setLoaded)
+    if (queryKey) void replies.load().then(setLoaded)
     else setClosed('')
-  }, [what])
-  useEffect(() => setAt(0), [what, sought?.query])
-  if (!sought || closed === what) return null
+  }, [queryKey])
+  useEffect(() => setAt(0), [queryKey, activeQuery?.query])
+  if (!activeQuery || closed === queryKey) return null
   const values = { view, site: account.site, username: account.name, displayName: replies.known.displayName }
-  const choices = findSuggestions(sought, { ...replies.known, people }).map(choice =>
+  const choices = findSuggestions(activeQuery, { ...replies.known, people }).map(choice =>
     choice.canned ? { ...choice, text: fillVariables(choice.text, values) } : choice,
   )
-  // Somebody who writes `1/2` or a path wants nothing.
-  if (choices.length === 0 && (sought.query || sought.isInSentence)) return null
+  // Text such as `1/2` or a path is not a query, so an empty list would be in the way.
+  if (choices.length === 0 && (activeQuery.query || activeQuery.isInSentence)) return null
   return {
-    ...sought,
+    ...activeQuery,
     choices,
     canRunMacros,
     at: Math.min(at, Math.max(0, choices.length - 1)),
     move: by => setAt(was => (was + by + choices.length) % Math.max(1, choices.length)),
-    close: () => setClosed(what),
+    close: () => setClosed(queryKey),
   }
 }

@@ -8,7 +8,7 @@ import { useCustomerWords } from './words.ts'
 const PREVIEW_CHARS_MAX = 200
 
 interface Summary {
-  /** Of the first message. */
+  /** The seq of the first message. */
   seq: number
   at: number
   text: string
@@ -21,7 +21,7 @@ function summarize(items: readonly TimelineItem[]): Summary[] {
   const all: Summary[] = []
   for (const item of items) {
     const last = all[all.length - 1]
-    if (item.kind === 'happened') {
+    if (item.kind === 'activity') {
       if (last && (item.what === 'closed' || item.what === 'reopened')) last.isClosed = item.what === 'closed'
       if (last && item.what === 'rated') last.score = item.event.score ?? null
     } else if (item.kind === 'message' && item.seq !== null && (!last || last.isClosed)) {

@@ -66,7 +66,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
                 )
               }
             />
-            <Details view={view} online={online} talk={conversation} />
+            <Details view={view} online={online} conversation={conversation} />
           </div>
           <section class="customer-history" aria-label={say('con.list')}>
             <h2>{say('con.list')}</h2>

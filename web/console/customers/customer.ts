@@ -1,4 +1,4 @@
-// A customer as the API returns it, and how the pages name and list customers.
+// The API's customer type, and helpers that name and fetch customers.
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { AttributeView } from '../../api/types.ts'

@@ -4,7 +4,7 @@ import { CustomerList } from './customer-list.tsx'
 import './customers.css'
 
 interface Props {
-  /** The customer to show. Null: the list. */
+  /** The customer to show, or null to show the list. */
   session: string | null
   onSelect(session: string | null): void
   onOpenConversation(session: string): void

@@ -7,7 +7,7 @@ import { useCustomerWords } from './words.ts'
 
 const PREVIEW_ROWS = 5
 const IGNORED_CHARS_MAX = 300
-/** The download has all of them. */
+/** The download includes all rejected rows. */
 const REJECTED_SHOWN_MAX = 50
 
 /** The first customers as they will be stored, and the columns that are left out. */

@@ -7,7 +7,7 @@ import { normalizeContact, VALUE_BYTES_MAX } from '../visitor/contact.ts'
 import { expandExponent, parseAttribute } from './import-values.ts'
 import type { CustomerKey } from './words.ts'
 
-/** In the order in which they identify a customer. */
+/** The fields that identify a customer, in order of precedence. */
 const IDENTIFIERS = ['session', 'user', 'email', 'phone'] as const
 const FIELDS = ['name', 'email', 'phone', 'user', 'session'] as const
 const TITLES = {

@@ -6,7 +6,7 @@ const YES = new Set(['true', 'yes', 'y', '1', 'wahr', 'ja', '是'])
 const NO = new Set(['false', 'no', 'n', '0', 'falsch', 'nein', '否'])
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ')
 
-/** Null if the cell is not valid for the attribute. `delimiter` is the one of the file. */
+/** Returns null if the cell is not valid for the attribute. `delimiter` is the file's delimiter. */
 export function parseAttribute({ type, options }: AttributeView, cell: string, delimiter: string): string | null {
   if (type === 'text') return cell
   const text = fold(cell)

@@ -14,7 +14,7 @@ import { useCustomerWords } from './words.ts'
 
 const CANDIDATES_MAX = 10
 
-/** `stored` are the visitor attributes, without what the visitor has only entered in a form. */
+/** `stored` has the visitor attributes, without the values that the visitor has only entered in a form. */
 type Candidate = Customer & { stored: ConversationView['attributes']['visitor'] }
 type Pair = readonly [removed: Candidate, kept: Candidate]
 

@@ -1,6 +1,6 @@
 import { isTemporary } from '../../api/site-api.ts'
 
-/** In total longer than a failover takes. */
+/** Together, these pauses are longer than a failover takes. */
 const PAUSES_MS = [500, 1000, 2000, 4000, 8000]
 
 /** Repeats a request a few times while it fails temporarily. Once `signal` is aborted, no request is sent. */

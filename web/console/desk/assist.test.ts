@@ -6,7 +6,7 @@ import { Assist } from './assist.ts'
 
 afterEach(() => vi.unstubAllGlobals())
 
-async function begin() {
+async function setUp() {
   const site = new FakeSite()
   vi.stubGlobal('fetch', site.fetch)
   const controller = new AbortController()
@@ -18,27 +18,27 @@ async function begin() {
 }
 
 test('chunks are joined, and the result has the sources', async () => {
-  const { server, seen, result } = await begin()
+  const { server, seen, result } = await setUp()
   server.send({ text: '您好' }, { text: '!' }, { done: true, sources: ['Greeting'] })
   expect(await result).toEqual({ text: '您好!', sources: ['Greeting'] })
   expect(seen).toEqual(['您好', '您好!'])
 })
 
 test("an error event discards the text and returns the server's explanation", async () => {
-  const { server, result } = await begin()
+  const { server, result } = await setUp()
   server.send({ text: 'Hel' }, { error: 'the LLM timed out' })
   expect(await result).toEqual({ error: 'the LLM timed out' })
 })
 
 test('a stream that breaks off is an error', async () => {
-  const { server, result } = await begin()
+  const { server, result } = await setUp()
   server.send({ text: 'Hel' })
   server.breakOff()
   expect(await result).toEqual({ error: '' })
 })
 
 test('canceling closes the stream', async () => {
-  const { server, controller, result } = await begin()
+  const { server, controller, result } = await setUp()
   controller.abort()
   expect(await result).toEqual({ error: '' })
   expect(server.isOpen).toBe(false)

@@ -4,13 +4,13 @@ import { rowFromConversation } from './inbox-row.ts'
 import { buildTimeline } from './timeline.ts'
 import { filtersOf, matchesFilters } from './views.ts'
 
-function begin() {
+function setUp() {
   const site = new FakeSite()
   const held = site.add('s')
   site.visitor('s', 'How do I return it?', 60_000)
   site.bot('s', 'Within **30 days**.', { step: 'knowledge', entries: ['Returns'] })
   const items = () => buildTimeline({ events: held.events, unsent: [], failed: [], me: 'a1', base: '', theirRead: 0 })
-  const kinds = () => items().map(item => (item.kind === 'happened' ? item.what : item.kind))
+  const kinds = () => items().map(item => (item.kind === 'activity' ? item.what : item.kind))
   return { site, held, items, kinds, row: () => rowFromConversation(held.view, held.events) }
 }
 
@@ -18,13 +18,13 @@ const detect = (site: FakeSite, name: string, value: string) =>
   site.append('s', { kind: 'attribute', from: { kind: 'system' }, bot: BOT, whose: 'conversation', name, value })
 
 test("an answer's record belongs to the answer and is not a note", () => {
-  const { items, kinds } = begin()
+  const { items, kinds } = setUp()
   expect(kinds()).toEqual(['message', 'message'])
   expect(items()[1]).toMatchObject({ record: { entries: ['Returns'] } })
 })
 
 test.each(['before', 'after'])('a handoff is one card if `queued` comes %s its record', order => {
-  const { site, held, items, kinds } = begin()
+  const { site, held, items, kinds } = setUp()
   const { seq } = site.visitor('s', 'Order 10-2418 leaks')
   detect(site, 'order', '10-2418')
   site.handOff('s', { handoff: 'low_confidence', question_seq: seq })
@@ -36,7 +36,7 @@ test.each(['before', 'after'])('a handoff is one card if `queued` comes %s its r
 })
 
 test("a handoff card omits an earlier conversation's entities", () => {
-  const { site, items } = begin()
+  const { site, items } = setUp()
   detect(site, 'order', '10-2418')
   site.append('s', { kind: 'closed', by: { kind: 'system' } })
   site.visitor('s', 'A person, please')
@@ -45,7 +45,7 @@ test("a handoff card omits an earlier conversation's entities", () => {
 })
 
 test("a bot's note is the summary after a handoff, and a normal note before it", () => {
-  const { site, items, kinds } = begin()
+  const { site, items, kinds } = setUp()
   site.botNote('s', 'Check the receipt')
   detect(site, 'email', 'ivy@mail.example')
   site.handOff('s', { handoff: 'entry' })
@@ -56,7 +56,7 @@ test("a bot's note is the summary after a handoff, and a normal note before it",
 })
 
 test('a conversation with a bot waits for an agent only from the handoff', () => {
-  const { site, held, row } = begin()
+  const { site, held, row } = setUp()
   const views = () => (['bot', 'waiting', 'all'] as const).filter(id => matchesFilters(filtersOf(id, []) ?? {}, row()))
   expect(row()).toMatchObject({ waitsSince: null, unread: 0 })
   expect(views()).toEqual(['bot'])

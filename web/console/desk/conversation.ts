@@ -1,6 +1,6 @@
-// One session as the console holds it: what happened in it, what the agent has not sent yet, who writes and who has read.
-// Invariant: the events are those of the server, without gaps; what the socket does not bring is asked for.
-// Replies and notes have separate uploads, and each way to send takes only its own.
+// The console's model of one session: its events, the agent's unsent messages, typing indicators and read receipts.
+// Invariant: the events match the server's, without gaps. Events that the socket does not deliver are fetched.
+// Replies and notes have separate uploads, and each kind of message takes only its own.
 
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConversationView } from '../../api/types.ts'
@@ -28,33 +28,33 @@ import { buildTimeline, type TimelineItem } from './timeline.ts'
 
 const PAGE = 100
 const PAGE_MAX = 200
-const TYPING_LAPSES_MS = 6000
+const TYPING_TIMEOUT_MS = 6000
 const TYPING_EVERY_MS = 2000
-/** One request for a burst of events. */
-const LOOK_AFTER_MS = 150
-const AGAIN_MS = 3000
-const SENT_LOOK_MS = 50
-const MINE_WITHIN_MS = 5000
+/** This delay combines a burst of events into one request. */
+const REFRESH_DELAY_MS = 150
+const RETRY_MS = 3000
+const POLL_MS = 50
+const ASSIGNMENT_TIMEOUT_MS = 5000
 const FILES_FRESH_MS = 50 * 60_000
 
 export interface ConversationState {
   session: string
-  /** Null until the first answer. */
+  /** Null until the first response. */
   view: ConversationView | null
   items: readonly TimelineItem[]
   hasEarlier: boolean
   isLoading: boolean
-  /** There is no such conversation, or it may not be read. */
+  /** The conversation does not exist, or the agent may not read it. */
   isGone: boolean
-  /** Undefined until that is known. */
+  /** Undefined until the conversation has loaded. */
   isEncrypted: boolean | undefined
   /** The visitor's key, if it has changed within the conversation. Replies are blocked until the agent accepts it. */
   unacceptedKey: string | undefined
-  /** What the visitor writes just now; null: nothing. */
+  /** The text that the visitor is typing, or null if they are not typing. */
   visitorDraft: string | null
   /** The answer that a bot is writing. Only supervisors who watch the conversation receive it. */
   botDraft: BotDraft | null
-  /** Whether the visitor has a page open; null: nobody said so. */
+  /** Whether the visitor has a page open, or null if no presence frame has arrived. */
   isVisitorOnline: boolean | null
   uploads: Readonly<Record<Mode, readonly Upload[]>>
 }
@@ -63,13 +63,13 @@ export interface ConversationOptions {
   api: SiteApi
   store: Store
   encryption: DeskEncryption
-  /** The agent, and under which name the device keeps what they have not sent. */
+  /** The agent's ID, and the key under which the device stores their unsent messages. */
   me: string
   account: string
-  ask: SendRequest
-  /** The address of the node that is talked to. */
+  request: SendRequest
+  /** Returns the base URL of the connected node. */
   base(): string
-  onChange(talk: Conversation): void
+  onChange(conversation: Conversation): void
 }
 
 export class Conversation extends Observable<ConversationState> {
@@ -90,25 +90,25 @@ export class Conversation extends Observable<ConversationState> {
   #isFollowed = false
   #loadingEarlier: Promise<void> | null = null
   #state: ConversationState | null = null
-  #told: ConversationState | null = null
-  #line: InboxRow | undefined
-  #lapse: ReturnType<typeof setTimeout> | undefined
+  #notifiedState: ConversationState | null = null
+  #row: InboxRow | undefined
+  #typingTimer: ReturnType<typeof setTimeout> | undefined
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #refreshing: Promise<void> | null = null
   #isOutdated = false
   #typedAt = 0
   #filesAt = Date.now()
 
-  constructor(session: string, parts: ConversationOptions) {
+  constructor(session: string, options: ConversationOptions) {
     super()
     this.session = session
-    this.#options = parts
-    const sender = new Sender(parts.api, session)
-    this.#outbox = new Outbox(parts.store, `${parts.account}/${session}`, {
-      request: (body, onAnswer) => !parts.api.isStopped && gate.request(body, onAnswer),
+    this.#options = options
+    const sender = new Sender(options.api, session)
+    this.#outbox = new Outbox(options.store, `${options.account}/${session}`, {
+      request: (body, onAnswer) => !options.api.isStopped && gate.request(body, onAnswer),
       onAck: (entry, ack) => this.#handleAck(entry, ack),
       onChange: () => this.#changed(),
-      // Whoever spoke before: over HTTP every lane can be sent at once.
+      // A socket would have to authenticate again here. Over HTTP, the outbox can continue immediately.
       onSpeaker: () => queueMicrotask(() => this.#outbox.restart()),
     })
     const gate: SendGate = new SendGate({
@@ -123,35 +123,35 @@ export class Conversation extends Observable<ConversationState> {
         ? null
         : {
             isEncrypted: this.isEncrypted,
-            base: parts.base(),
-            token: parts.api.token,
+            base: options.base(),
+            token: options.api.token,
             path: `conversations/${session}/attachments`,
           }
     const createUploads = () => new Uploads(target, () => this.#changed())
     this.#uploads = { reply: createUploads(), note: createUploads() }
-    // What an earlier page left is older: nothing is sent before it is here.
-    const who = { visitor: parts.me, session, token: '' }
+    // Messages that an earlier page left unsent are older, so they are loaded before anything is sent.
+    const identity = { visitor: options.me, session, token: '' }
     void this.#outbox
       .adopt()
-      .then(() => this.#outbox.identify(who))
+      .then(() => this.#outbox.identify(identity))
       .then(() => this.#outbox.restart())
   }
 
-  // --- the state
+  // --- State
 
   get state(): ConversationState {
-    this.#state ??= reuseUnchanged(this.#told, this.#computeState())
+    this.#state ??= reuseUnchanged(this.#notifiedState, this.#computeState())
     return this.#state
   }
 
-  /** As a list shows it; undefined until the first answer. */
+  /** The conversation as an inbox row. Undefined until the first response. */
   get row(): InboxRow | undefined {
     if (!this.#view) return undefined
-    this.#line = reuseUnchanged(this.#line, rowFromConversation(this.#view, this.#log.events, this.#myRead))
-    return this.#line
+    this.#row = reuseUnchanged(this.#row, rowFromConversation(this.#view, this.#log.events, this.#myRead))
+    return this.#row
   }
 
-  /** The last event without a gap before it; undefined: nothing is known yet. */
+  /** The seq of the last event that has no gap before it. Undefined until events have loaded. */
   get head(): number | undefined {
     return this.#log.cursor
   }
@@ -161,17 +161,19 @@ export class Conversation extends Observable<ConversationState> {
     return this.#view.state === 'open' && this.#view.agent === this.#options.me
   }
 
-  /** Undefined until that is known. */
+  /** Undefined until the conversation has loaded. */
   get isEncrypted(): boolean | undefined {
     return countOpenKeys(this.#log.events) > 0 || (this.#view ? this.#view.encrypted === true : undefined)
   }
 
-  /** Somebody looks at it, has it, or has written what is not there yet. */
+  /**
+   * Whether the conversation must stay in memory: it is displayed, is assigned to this agent, or has unsent messages.
+   */
   get isNeeded(): boolean {
     return this.isMine || this.hasListeners || this.#outbox.unsent.length > 0
   }
 
-  /** The node tells what happens in it, so it is this agent's, whatever else is known. */
+  /** Records that the node pushes this session's events. Until its view has loaded, it counts as this agent's. */
   follow(): void {
     this.#isFollowed = true
   }
@@ -211,17 +213,17 @@ export class Conversation extends Observable<ConversationState> {
     this.#state = null
     this.schedule(() => {
       const { state } = this
-      // A list shows what the log does not: how much is unread.
+      // The inbox row can change even if the state has not, because only the row has the unread count.
       this.#options.onChange(this)
-      if (state === this.#told) return
-      this.#told = state
+      if (state === this.#notifiedState) return
+      this.#notifiedState = state
       this.notify(() => state)
     })
   }
 
-  // --- what the server has
+  // --- Loading from the server
 
-  /** Asks for everything that is not here yet. Resolves when the screen equals the server's truth, or will later. */
+  /** Fetches the conversation and its missing events. After a temporary failure, it resolves and retries later. */
   refresh(): Promise<void> {
     if (this.#refreshing) this.#isOutdated = true
     this.#refreshing ??= this.#refresh().finally(() => {
@@ -245,7 +247,7 @@ export class Conversation extends Observable<ConversationState> {
         this.#isGone = false
       } catch (error) {
         this.#isGone = error instanceof ApiError && !error.isTemporary
-        if (!this.#isGone) this.#refreshLater(AGAIN_MS)
+        if (!this.#isGone) this.#refreshLater(RETRY_MS)
       }
       this.#changed()
     } while (this.#isOutdated)
@@ -259,12 +261,12 @@ export class Conversation extends Observable<ConversationState> {
         if (cursor !== undefined && !this.#log.get(event.seq)) this.#botStream.handleEvent(event)
         this.#log.push(event)
       }
-      // A session in which nothing has happened.
+      // The session has no events yet.
       if (events.length === 0) break
     }
   }
 
-  /** Addresses of files are good for an hour, and this page is open all day. */
+  /** File URLs expire after an hour, but the console stays open all day. */
   async #renewFiles() {
     if (!this.hasOldFiles) return
     this.#log.addHistory(await this.#fetchPage(`limit=${PAGE_MAX}`))
@@ -325,7 +327,7 @@ export class Conversation extends Observable<ConversationState> {
     this.#changed()
   }
 
-  #refreshLater(wait = LOOK_AFTER_MS) {
+  #refreshLater(wait = REFRESH_DELAY_MS) {
     clearTimeout(this.#refreshTimer)
     this.#refreshTimer = setTimeout(() => void this.refresh(), wait)
   }
@@ -355,7 +357,7 @@ export class Conversation extends Observable<ConversationState> {
     return of !== undefined && of < seq ? this.loadBackTo(of) : seq
   }
 
-  /** The number of the conversation that is open, or was last; null when that cannot be told now. */
+  /** Returns the number of the open or most recent conversation, or null if it cannot be determined now. */
   async lastConversation(): Promise<number | null> {
     if (this.#view?.conversation) return this.#view.conversation
     await this.refresh()
@@ -363,16 +365,16 @@ export class Conversation extends Observable<ConversationState> {
     return this.#view?.conversation ?? (lastConversation(this.#log.events) || null)
   }
 
-  // --- what the socket brings
+  // --- Frames from the socket
 
   push(event: SessionEvent): void {
     if (event.from?.kind === 'visitor') this.#setVisitorDraft(null)
     if (event.seq > (this.#log.cursor ?? 0)) this.#botStream.handleEvent(event)
-    // What lies between was not this agent's, so nobody told it.
-    const isWhole = this.#log.push(event)
-    if (isWhole && this.#view) this.#view = applyEvent(this.#view, event)
+    // There is a gap if events happened while the conversation was not this agent's, because those are not pushed.
+    const isContiguous = this.#log.push(event)
+    if (isContiguous && this.#view) this.#view = applyEvent(this.#view, event)
     const changesLimits = this.#view?.link && (event.delivery || event.from?.kind === 'visitor')
-    if (!isWhole || needsRefresh(event) || changesLimits || !this.#view) this.#refreshLater()
+    if (!isContiguous || needsRefresh(event) || changesLimits || !this.#view) this.#refreshLater()
     this.#changed()
   }
 
@@ -390,24 +392,24 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   #setVisitorDraft(draft: string | null) {
-    clearTimeout(this.#lapse)
+    clearTimeout(this.#typingTimer)
     this.#visitorDraft = draft
     if (draft === null) return
-    this.#lapse = setTimeout(() => {
+    this.#typingTimer = setTimeout(() => {
       this.#visitorDraft = null
       this.#changed()
-    }, TYPING_LAPSES_MS)
+    }, TYPING_TIMEOUT_MS)
   }
 
-  /** The network has come back: nothing is on its way any more. */
+  /** Retries unsent messages and waiting uploads, for example after the network has come back. */
   wake(): void {
     this.#outbox.restart()
     for (const uploads of Object.values(this.#uploads)) uploads.wake()
   }
 
-  // --- what the agent does
+  // --- The agent's actions
 
-  /** False when there is nothing to send, or it is too long: then it is still the composer's. */
+  /** Returns false if the message is empty or too large, in which case the composer keeps it. */
   sendMessage(
     text: string,
     { files = [], replyTo }: { files?: readonly string[]; replyTo?: number | undefined } = {},
@@ -438,7 +440,7 @@ export class Conversation extends Observable<ConversationState> {
     await this.refresh()
   }
 
-  /** Queues a message again that the platform did not deliver. */
+  /** Resends a message that the platform did not deliver. */
   async resend(seq: number): Promise<void> {
     await this.#options.api.write('POST', `conversations/${this.session}/resend`, { seq })
     await this.refresh()
@@ -449,26 +451,26 @@ export class Conversation extends Observable<ConversationState> {
     await this.#options.api.write('POST', `conversations/${this.session}/template`)
   }
 
-  /** Everything else that is kept with the messages. */
+  /** Queues an action other than a message. It goes through the outbox, so it stays in order with the messages. */
   sendAction(body: Pick<SendBody, 'edit' | 'recall' | 'react' | 'label' | 'snooze' | 'reopen'>): void {
     this.#outbox.add(body)
   }
 
-  /** Sends a message again that was refused. */
+  /** Resends a message that was rejected. */
   retry(key: string): void {
     const entry = this.#outbox.discard(key)
     if (entry) this.#outbox.add(entry.body, entry.files)
   }
 
-  /** Resolves once nothing of what was written is on its way. */
+  /** Resolves once the outbox is empty. */
   async whenSent(): Promise<void> {
-    while (this.#outbox.unsent.length) await new Promise(resolve => setTimeout(resolve, SENT_LOOK_MS))
+    while (this.#outbox.unsent.length) await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
 
-  /** Resolves once the agent has the conversation; false: they do not get it just now. */
+  /** Waits until the conversation is assigned to this agent. Returns false after a timeout. */
   async whenMine(): Promise<boolean> {
-    const until = Date.now() + MINE_WITHIN_MS
-    while (!this.isMine && Date.now() < until) await new Promise(resolve => setTimeout(resolve, SENT_LOOK_MS))
+    const until = Date.now() + ASSIGNMENT_TIMEOUT_MS
+    while (!this.isMine && Date.now() < until) await new Promise(resolve => setTimeout(resolve, POLL_MS))
     return this.isMine
   }
 
@@ -489,28 +491,28 @@ export class Conversation extends Observable<ConversationState> {
   setTyping(isTyping: boolean): void {
     if (!this.isMine || (isTyping && Date.now() - this.#typedAt < TYPING_EVERY_MS)) return
     this.#typedAt = isTyping ? Date.now() : 0
-    this.#options.ask('typing', { session: this.session, on: isTyping })
+    this.#options.request('typing', { session: this.session, on: isTyping })
   }
 
-  /** Everything that is there was seen. */
+  /** Marks all loaded events as read. */
   markRead(): void {
     const { cursor } = this.#log
     if (!cursor || !this.isMine || this.#myRead >= cursor) return
     this.#myRead = cursor
-    this.#options.ask('cursor', { session: this.session, received: cursor, read: cursor })
+    this.#options.request('cursor', { session: this.session, received: cursor, read: cursor })
     this.#changed()
   }
 
   stop(): void {
     this.#botStream.clear()
-    clearTimeout(this.#lapse)
+    clearTimeout(this.#typingTimer)
     clearTimeout(this.#refreshTimer)
   }
 
   #handleAck({ body, files, sealed }: OutboxEntry, { seq, ts, text }: NonNullable<ServerFrame['ack']>) {
     const own = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
     const event = withStoredText({ ...own, encrypted: sealed?.encrypted }, text)
-    // What an earlier page left may be acked before anything else is here: then the log must not begin with it.
+    // A message from an earlier page can be acknowledged before the history has loaded. The log must not start with it.
     if (this.#log.cursor === undefined) this.#refreshLater(0)
     else if (!this.#log.get(seq)) this.push(event)
   }
@@ -518,14 +520,14 @@ export class Conversation extends Observable<ConversationState> {
 
 const isTooLong = (text: string) => new TextEncoder().encode(text).length > TEXT_BYTES_MAX
 
-/** The event that comes of a send of this agent. */
+/** Builds the event that the server creates for a message or action of this agent. */
 function ownEvent(
   { text, reply_to, note, edit, recall, react, label, snooze, reopen }: SendBody,
-  place: { session: string; seq: number; ts: number },
+  position: { session: string; seq: number; ts: number },
   me: string,
   attachments: OutboxEntry['files'],
 ): SessionEvent {
-  const head = { ...place, from: { kind: 'agent', id: me } as const }
+  const head = { ...position, from: { kind: 'agent', id: me } as const }
   if (note)
     return { ...head, kind: 'note', text: note.text, mentions: note.mentions ?? [], attachments: attachments ?? [] }
   if (edit) return { ...head, kind: 'edited', ...edit }

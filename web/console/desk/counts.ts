@@ -1,4 +1,4 @@
-// How many conversations wait, are open or laid aside, by team and saved view, and how many visitors are on the site.
+// Polls the sidebar's counts: conversations by state, team and saved view, and online visitors.
 
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
@@ -28,26 +28,26 @@ export interface CountsState {
 export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved: {}, onSite: null }
 
 /** Changes trigger a count, but conversations become at risk without one. */
-const LOOK_EVERY_MS = 15_000
-const LOOK_EVERY_MS_MIN = 4000
-/** Each saved view is a request. */
+const POLL_MS = 15_000
+const POLL_MS_MIN = 4000
+/** Counting takes one request for each saved view. */
 const SAVED_MAX = 20
 const SAVED_EVERY_MS = 30_000
 
 export class Counts {
   #api: SiteApi
-  #onChange: (figures: CountsState) => void
-  #figures = NO_COUNTS
+  #onChange: (viewCounts: CountsState) => void
+  #state = NO_COUNTS
   #views: readonly SavedView[] = []
-  #lookedAt = 0
+  #refreshedAt = 0
   #savedAt = 0
   #dueAt = Number.POSITIVE_INFINITY
   #timer: ReturnType<typeof setTimeout> | undefined
   #isStopped = false
-  /** Nobody tells of changes. */
-  isBlind = true
+  /** Whether the socket is not pushing inbox changes, so that the counts must be polled more often. */
+  isPollingOnly = true
 
-  constructor(api: SiteApi, onChange: (figures: CountsState) => void) {
+  constructor(api: SiteApi, onChange: (viewCounts: CountsState) => void) {
     this.#api = api
     this.#onChange = onChange
     void this.#refresh()
@@ -66,7 +66,7 @@ export class Counts {
 
   /** Counts again soon. A further call never postpones that, so a steady stream of changes cannot freeze the counts. */
   refreshSoon(): void {
-    const wait_ms = Math.max(300, this.#lookedAt + LOOK_EVERY_MS_MIN - Date.now())
+    const wait_ms = Math.max(300, this.#refreshedAt + POLL_MS_MIN - Date.now())
     if (Date.now() + wait_ms < this.#dueAt) this.#schedule(wait_ms)
   }
 
@@ -77,7 +77,7 @@ export class Counts {
   }
 
   async #refresh() {
-    this.#lookedAt = Date.now()
+    this.#refreshedAt = Date.now()
     this.#dueAt = Number.POSITIVE_INFINITY
     const [site, online] = await Promise.all([
       this.#api.get<CountsView>('inbox/counts').catch(() => null),
@@ -85,30 +85,30 @@ export class Counts {
     ])
     const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
     // Saved views are counted less often, but the start and the end of an outage affect them too.
-    if (siteAccuracy !== this.#figures.siteAccuracy) this.#savedAt = 0
-    const onSite = online ? countOf(online.count, online.partial) : markStale(this.#figures.onSite)
+    if (siteAccuracy !== this.#state.siteAccuracy) this.#savedAt = 0
+    const onSite = online ? countOf(online.count, online.partial) : markStale(this.#state.onSite)
     this.#update({ ...(site && { site }), siteAccuracy, onSite })
     this.#update({ saved: await this.#countSaved() })
-    this.#schedule(pollInterval(this.isBlind || siteAccuracy !== 'exact' ? LOOK_EVERY_MS_MIN : LOOK_EVERY_MS))
+    this.#schedule(pollInterval(this.isPollingOnly || siteAccuracy !== 'exact' ? POLL_MS_MIN : POLL_MS))
   }
 
   async #countSaved(): Promise<CountsState['saved']> {
-    if (Date.now() - this.#savedAt < SAVED_EVERY_MS) return this.#figures.saved
+    if (Date.now() - this.#savedAt < SAVED_EVERY_MS) return this.#state.saved
     this.#savedAt = Date.now()
     const counted = this.#views.slice(0, SAVED_MAX).map(async ({ name, filters }) => {
       if (isSearch(filters) || !isCounted(filters)) return []
       const page = await this.#api.get<InboxPage>(`inbox?limit=1&${queryOf(filters)}`).catch(() => null)
-      const count = page ? countOf(page.total, page.partial) : markStale(this.#figures.saved[name])
+      const count = page ? countOf(page.total, page.partial) : markStale(this.#state.saved[name])
       return count ? [[name, count] as const] : []
     })
     return Object.fromEntries((await Promise.all(counted)).flat())
   }
 
   #update(part: Partial<CountsState>) {
-    const figures = reuseUnchanged(this.#figures, { ...this.#figures, ...part })
-    if (figures === this.#figures || this.#isStopped) return
-    this.#figures = figures
-    this.#onChange(figures)
+    const viewCounts = reuseUnchanged(this.#state, { ...this.#state, ...part })
+    if (viewCounts === this.#state || this.#isStopped) return
+    this.#state = viewCounts
+    this.#onChange(viewCounts)
   }
 }
 

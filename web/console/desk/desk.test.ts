@@ -1,4 +1,4 @@
-// An agent's desk on a network that loses requests, answers and connections by a seed.
+// Tests an agent's desk on a simulated network that drops requests, responses and connections, driven by a seed.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore, type Store } from '../../protocol/store.ts'
 import { seededRandom } from '../../protocol/testing/random.ts'
@@ -21,7 +21,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-function begin(seed = 1) {
+function setUp(seed = 1) {
   const random = seededRandom(seed)
   vi.spyOn(Math, 'random').mockImplementation(random)
   site = new FakeSite(random)
@@ -37,21 +37,21 @@ async function open(store: Store = memoryStore(), onLogout = () => {}): Promise<
   return desk
 }
 
-const isSaid = (item: TimelineItem): item is MessageItem => item.kind !== 'happened'
-/** What is still on its way ends in a dot. */
+const isMessage = (item: TimelineItem): item is MessageItem => item.kind !== 'activity'
+/** Returns the displayed texts. A text that is still being sent ends in a dot. */
 const shown = (desk: Desk, session: string) =>
   desk
     .conversation(session)
-    .state.items.filter(isSaid)
+    .state.items.filter(isMessage)
     .map(({ text, delivery }) => text + (delivery === 'sending' ? '.' : ''))
     .join(' ')
-const there = (session: string) =>
+const onServer = (session: string) =>
   (site.sessions.get(session)?.events ?? []).flatMap(({ kind, text }) =>
     kind === 'message' || kind === 'note' ? [text ?? ''] : [],
   )
 
-test('an offer is accepted, and the conversation is there from its first message', async () => {
-  begin()
+test('an accepted offer loads the conversation from its first message', async () => {
+  setUp()
   const desk = await open()
   site.visitor('s1', 'My tent leaks')
   const offer = site.offer('s1')
@@ -64,20 +64,20 @@ test('an offer is accepted, and the conversation is there from its first message
 })
 
 test('a slow response does not undo an assignment that arrived meanwhile', async () => {
-  begin()
+  setUp()
   site.visitor('s1', 'My tent leaks')
   const desk = await open()
-  const talk = desk.conversation('s1')
+  const conversation = desk.conversation('s1')
   await vi.advanceTimersByTimeAsync(500)
   vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
     const response = await site.fetch(url, init)
     await new Promise(resolve => setTimeout(resolve, 100))
     return response
   })
-  void talk.refresh()
+  void conversation.refresh()
   await vi.advanceTimersByTimeAsync(50)
   const states = new Set<string | undefined>()
-  talk.subscribe(({ view }) => states.add(view?.state))
+  conversation.subscribe(({ view }) => states.add(view?.state))
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(1000)
   expect([...states]).toEqual(['open'])
@@ -85,7 +85,7 @@ test('a slow response does not undo an assignment that arrived meanwhile', async
 })
 
 test("a transferred conversation's row has the earlier messages", async () => {
-  begin()
+  setUp()
   site.visitor('s1', 'My tent leaks', 13 * MINUTE)
   site.assign('s1', 'a2')
   const desk = await open()
@@ -96,8 +96,8 @@ test("a transferred conversation's row has the earlier messages", async () => {
   desk.stop()
 })
 
-test('an offer that somebody else has taken is told as that', async () => {
-  begin()
+test('accepting an offer fails if another agent has taken it', async () => {
+  setUp()
   const desk = await open()
   site.visitor('s1', 'My tent leaks')
   const offer = site.offer('s1')
@@ -107,7 +107,7 @@ test('an offer that somebody else has taken is told as that', async () => {
   desk.stop()
 })
 
-/** Lets time pass until it is done. */
+/** Advances the fake timers until the action has settled. */
 async function run<T>(action: Promise<T>): Promise<T> {
   let isDone = false
   void action.finally(() => {
@@ -118,52 +118,52 @@ async function run<T>(action: Promise<T>): Promise<T> {
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`nothing an agent writes is lost, doubled or out of order, whatever the network does (seed ${seed})`, async () => {
-    const random = begin(seed)
+  test(`messages arrive once and in order on a faulty network (seed ${seed})`, async () => {
+    const random = setUp(seed)
     const store = memoryStore()
     site.visitor('s1', 'Hello')
     site.assign('s1')
-    site.faults = { lostRequests: 0.1, lostAnswers: 0.1 }
+    site.faults = { lostRequests: 0.1, lostResponses: 0.1 }
     let desk = await open(store)
     const sent: string[] = []
     for (let step = 0; step < 40; step++) {
-      const dice = random()
-      if (dice < 0.6) {
+      const roll = random()
+      if (roll < 0.6) {
         sent.push(`${step}`)
-        if (dice < 0.1) desk.conversation('s1').sendNote(`${step}`)
+        if (roll < 0.1) desk.conversation('s1').sendNote(`${step}`)
         else desk.conversation('s1').sendMessage(`${step}`)
-      } else if (dice < 0.75) site.visitor('s1', `v${step}`)
-      else if (dice < 0.85) site.cut(random() < 0.5)
-      else if (dice < 0.95) site.isAway = false
+      } else if (roll < 0.75) site.visitor('s1', `v${step}`)
+      else if (roll < 0.85) site.cut(random() < 0.5)
+      else if (roll < 0.95) site.isDown = false
       else {
         desk.stop()
         desk = await open(store)
       }
       await vi.advanceTimersByTimeAsync(random() * 2000)
     }
-    site.isAway = false
-    site.faults = { lostRequests: 0, lostAnswers: 0 }
+    site.isDown = false
+    site.faults = { lostRequests: 0, lostResponses: 0 }
     await vi.advanceTimersByTimeAsync(MINUTE)
     expect(
-      there('s1')
+      onServer('s1')
         .filter(text => /^\d/.test(text))
         .join(' '),
     ).toBe(sent.join(' '))
-    expect(shown(desk, 's1')).toBe(there('s1').join(' '))
+    expect(shown(desk, 's1')).toBe(onServer('s1').join(' '))
     desk.stop()
   })
 }
 
-test("a resolve that is taken back is the same agent's again, without an offer to accept", async () => {
-  begin()
+test('undoing a resolve reassigns the conversation without an offer', async () => {
+  setUp()
   const desk = await open()
   site.visitor('s1', 'Hello')
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(300)
-  const conversation = desk.conversation('s1').state.view?.conversation ?? 0
+  const conversationNumber = desk.conversation('s1').state.view?.conversation ?? 0
   await run(desk.resolve('s1'))
   expect(desk.state.mine).toEqual([])
-  await run(desk.reopen('s1', conversation))
+  await run(desk.reopen('s1', conversationNumber))
   site.offer('s1')
   await vi.advanceTimersByTimeAsync(500)
   expect(desk.state.offers).toEqual([])
@@ -171,8 +171,8 @@ test("a resolve that is taken back is the same agent's again, without an offer t
   desk.stop()
 })
 
-test('pictures can be seen all day, though their addresses last an hour', async () => {
-  begin()
+test('image URLs are renewed before they expire', async () => {
+  setUp()
   const desk = await open()
   const picture = { id: 'f1', name: 'tent.png', type: 'image/png', bytes: 1, url: '/v1/images/f1?until=1' }
   const sent = site.append('s1', { kind: 'message', from: { kind: 'visitor', id: 'v1' }, attachments: [picture] })
@@ -180,34 +180,34 @@ test('pictures can be seen all day, though their addresses last an hour', async 
   await vi.advanceTimersByTimeAsync(500)
   sent.attachments = [{ ...picture, url: '/v1/images/f1?until=2' }]
   await vi.advanceTimersByTimeAsync(55 * MINUTE)
-  const [item] = desk.conversation('s1').state.items.filter(isSaid)
+  const [item] = desk.conversation('s1').state.items.filter(isMessage)
   expect(item?.files[0]?.url).toBe('http://node/v1/images/f1?until=2')
   desk.stop()
 })
 
-test('who sets a new password stays logged in, though every login ends', async () => {
-  begin()
-  let isOut = false
+test('an agent stays signed in after changing their password', async () => {
+  setUp()
+  let isSignedOut = false
   const desk = await open(memoryStore(), () => {
-    isOut = true
+    isSignedOut = true
   })
   site.visitor('s1', 'Hello')
   await run(desk.setPassword('old', 'new'))
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(500)
   expect(desk.api.token).toBe('at_2')
-  expect([isOut, desk.state.connection]).toEqual([false, 'online'])
+  expect([isSignedOut, desk.state.connection]).toEqual([false, 'online'])
   expect(desk.state.mine.map(({ session }) => session)).toEqual(['s1'])
   desk.stop()
 })
 
-test('an offer that passed says why the agent is away', async () => {
-  begin()
+test('a missed offer explains why the agent is away', async () => {
+  setUp()
   const desk = await open()
   site.visitor('s1', 'Hello')
   site.offer('s1', 5000)
   await vi.advanceTimersByTimeAsync(5000)
-  site.sit({ state: 'away', offers: [] })
+  site.updateSeat({ state: 'away', offers: [] })
   await vi.advanceTimersByTimeAsync(10)
   expect(desk.state).toMatchObject({ seat: 'away', hasMissed: true })
   await run(desk.setSeat('online'))

@@ -1,5 +1,5 @@
-// An agent's desk: their seat and offers, the conversations that they have, and everybody they work with. What is written goes
-// over HTTP (see sender.ts); the socket tells what happens.
+// An agent's desk: their seat, offers and conversations, and the site's teams and people.
+// Writes use HTTP (see sender.ts), and events arrive over the socket.
 
 import { type Account, clearAccount, saveAccount } from '../../api/account.ts'
 import { fetchPeople } from '../../api/people.ts'
@@ -36,14 +36,14 @@ import { Replies } from './replies.ts'
 import { hasTargets, type SlaSettings } from './sla.ts'
 import { SuggestedReplies } from './suggested-replies.ts'
 
-const LOOK_EVERY_MS = 5000
-const AGAIN_MS = 1000
-/** Conversations that are held beside the agent's own and the one that is open. */
-const TALKS_MAX = 60
+const POLL_MS = 5000
+const RETRY_MS = 1000
+/** The size of the conversation cache. The agent's own conversations and the open one are never evicted. */
+const CONVERSATIONS_MAX = 60
 const PEOPLE_EVERY_MS = 60_000
-/** After a change of ours the figures are asked for at once, but not before the change is there. */
-const LOOK_AFTER_MS = 300
-/** Who takes a resolve back, or has written first, gets the conversation without being asked. */
+/** The delay between a change and the refresh that follows it, which gives the server time to apply the change. */
+const REFRESH_DELAY_MS = 300
+/** For this long after an undo or an invitation, an offer of that conversation is accepted automatically. */
 const UNDONE_MS = 20_000
 const INVITED_MS = 600_000
 
@@ -53,28 +53,28 @@ export interface DeskState {
   seat: Seat['state']
   offers: readonly Offer[]
   mentions: readonly { session: string; seq: number }[]
-  /** The agent's conversations, in no order. Undefined where nothing is known yet but the session. */
+  /** The agent's conversations, unordered. `line` is undefined until the conversation has loaded. */
   mine: readonly { session: string; line: InboxRow | undefined }[]
-  /** Null until it was asked for once. */
+  /** Null until the first response. */
   site: DeskView | null
   people: readonly Person[]
-  /** Those with a colour; agents may put others on conversations, too. */
+  /** The labels that the site has defined, with their colors. Agents can also use other labels. */
   labels: readonly LabelView[]
   attributes: readonly AttributeView[]
   /** The site or one of its teams has a response target. */
   hasSla: boolean
-  /** An offer passed, so the agent is away now. */
+  /** The agent's status was set to Away because they missed an offer. */
   hasMissed: boolean
-  /** `mine` is known. */
+  /** Whether the seat has arrived, which means that `mine` is known. */
   isSeated: boolean
-  /** When the open password link for this account expires. Null: there is none. */
+  /** When the open password link for this account expires, or null if there is none. */
   passwordLinkExpiresMs: number | null
 }
 
-/** Hears which conversations of the site have changed, whoever has them. */
+/** Receives the changes to all conversations of the site, whoever they are assigned to. */
 export interface InboxSubscriber {
-  hear(changes: InboxChanges): void
-  /** Whether changes are told from now on; each `true` may follow some that were missed. */
+  onChanges(changes: InboxChanges): void
+  /** Reports whether changes are being pushed. Changes may have been missed before each `true`. */
   setLive(isLive: boolean): void
 }
 
@@ -107,13 +107,13 @@ export class Desk extends Observable<DeskState> {
   #store: Store
   #connection: Connection
   #device = `d-${randomId(8)}`
-  /** With which the socket speaks. */
+  /** The token that the socket authenticated with. */
   #token = ''
   #conversations = new Map<string, Conversation>()
   #mine = new Map<string, DeskState['mine'][number]>()
   #watched = new Set<string>()
   #subscriber: InboxSubscriber | null = null
-  /** Sessions whose offer is accepted at once, until when. */
+  /** The sessions whose offers are accepted automatically, each with its deadline. */
   #expected = new Map<string, number>()
   #state: DeskState
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
@@ -121,22 +121,22 @@ export class Desk extends Observable<DeskState> {
   #isLoggingOut = false
   #stopNetwork = () => {}
 
-  constructor(account: Account, parts: DeskOptions) {
+  constructor(account: Account, options: DeskOptions) {
     super()
     this.account = account
-    this.#options = parts
-    this.#store = parts.store ?? deferredStore(openStore())
-    this.api = new SiteApi(parts.nodes, account.token, () => this.#end())
+    this.#options = options
+    this.#store = options.store ?? deferredStore(openStore())
+    this.api = new SiteApi(options.nodes, account.token, () => this.#end())
     this.replies = new Replies(this.api)
     this.suggestedReplies = new SuggestedReplies(this.api)
     this.assist = new Assist(this.api)
     this.encryption = new DeskEncryption(this.api, this.#store, account.agent)
     this.encryption.subscribe(() => {
-      for (const talk of this.#conversations.values()) void talk.decryptAgain()
+      for (const conversation of this.#conversations.values()) void conversation.decryptAgain()
     })
     this.drafts = new Drafts(this.#store, this.#accountKey)
     const fallback = new Fallback({ mayStore: () => true, onBetter: () => this.#connection.restartWhenIdle() })
-    this.#connection = new Connection(parts.nodes, parts.connect ?? fallback.connect, {
+    this.#connection = new Connection(options.nodes, options.connect ?? fallback.connect, {
       hello: () => {
         this.#token = this.api.token
         return { token: this.#token, device: this.#device, resume: this.#heads() }
@@ -181,7 +181,7 @@ export class Desk extends Observable<DeskState> {
     await this.drafts.load()
     const { agent } = await this.#loadMe()
     this.#set({ me: { agent: agent.agent, name: agent.name, role: agent.role } })
-    // Viewers have no seat: they read over HTTP alone.
+    // Viewers have no seat, so they use only HTTP.
     if (agent.role === 'viewer') this.#set({ connection: 'online', isSeated: true })
     else this.#connection.open()
     void this.refresh()
@@ -194,7 +194,7 @@ export class Desk extends Observable<DeskState> {
       } catch (error) {
         if (!isTemporary(error)) throw error
         this.#set({ connection: 'offline' })
-        await new Promise(resolve => setTimeout(resolve, AGAIN_MS))
+        await new Promise(resolve => setTimeout(resolve, RETRY_MS))
       }
     }
   }
@@ -205,7 +205,7 @@ export class Desk extends Observable<DeskState> {
     this.api.stop()
     clearTimeout(this.#refreshTimer)
     this.drafts.stop()
-    for (const talk of this.#conversations.values()) talk.stop()
+    for (const conversation of this.#conversations.values()) conversation.stop()
   }
 
   #end() {
@@ -226,7 +226,7 @@ export class Desk extends Observable<DeskState> {
     this.#set({ passwordLinkExpiresMs: null })
   }
 
-  /** The name or picture that visitors see. Rejects with `ApiError`. */
+  /** Changes the name or photo that visitors see. Rejects with `ApiError`. */
   async changeProfile(path: string, body: object): Promise<ProfileView> {
     const profile = await this.api.write<ProfileView>('PUT', path, body)
     this.#peopleAt = 0
@@ -252,7 +252,7 @@ export class Desk extends Observable<DeskState> {
     this.#end()
   }
 
-  // --- the state
+  // --- State
 
   get state(): DeskState {
     return this.#state
@@ -263,55 +263,55 @@ export class Desk extends Observable<DeskState> {
     this.schedule(() => this.notify(() => this.#state))
   }
 
-  #updateMine(talk: Conversation) {
-    const { session } = talk
-    if (talk.isMine) this.#mine.set(session, { session, line: talk.row })
+  #updateMine(conversation: Conversation) {
+    const { session } = conversation
+    if (conversation.isMine) this.#mine.set(session, { session, line: conversation.row })
     else if (!this.#mine.delete(session)) return this.#set({})
     this.#set({ mine: [...this.#mine.values()] })
   }
 
-  /** A session, also one that is somebody else's. It is loaded when it was not there yet. */
+  /** Returns the model of any session, and starts loading it if it is not cached. */
   conversation(session: string): Conversation {
-    const known = this.#conversations.get(session)
-    if (known) {
-      // The one that was used last stands last.
+    const cached = this.#conversations.get(session)
+    if (cached) {
+      // Inserting it again keeps the map in least-recently-used order.
       this.#conversations.delete(session)
-      this.#conversations.set(session, known)
-      return known
+      this.#conversations.set(session, cached)
+      return cached
     }
     this.#evictOldest()
-    const talk = new Conversation(session, {
+    const conversation = new Conversation(session, {
       api: this.api,
       store: this.#store,
       encryption: this.encryption,
       me: this.account.agent,
       account: this.#accountKey,
-      ask: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
+      request: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
       base: () => this.#connection.base,
       onChange: changed => this.#updateMine(changed),
     })
-    this.#conversations.set(session, talk)
-    void talk.refresh()
-    return talk
+    this.#conversations.set(session, conversation)
+    void conversation.refresh()
+    return conversation
   }
 
-  /** What is known of a session without asking. */
+  /** Returns the cached row of a session, without a request. */
   rowOf(session: string): InboxRow | undefined {
     return this.#conversations.get(session)?.row
   }
 
-  /** A day has thousands of conversations: those that nobody needs here any more are let go. */
+  /** Evicts the least recently used conversation that is not needed, because an agent can see thousands in a day. */
   #evictOldest() {
-    if (this.#conversations.size < TALKS_MAX) return
-    for (const [session, talk] of this.#conversations) {
-      if (talk.isNeeded) continue
-      talk.stop()
+    if (this.#conversations.size < CONVERSATIONS_MAX) return
+    for (const [session, conversation] of this.#conversations) {
+      if (conversation.isNeeded) continue
+      conversation.stop()
       this.#conversations.delete(session)
       return
     }
   }
 
-  /** Supervisors are told what happens in a conversation of somebody else. Returns how to stop. */
+  /** Subscribes a supervisor to another agent's conversation. Returns a function that unsubscribes. */
   watch(session: string): () => void {
     const { role } = this.#state.me
     if (role === 'viewer' || role === 'agent') return () => {}
@@ -324,42 +324,48 @@ export class Desk extends Observable<DeskState> {
     }
   }
 
-  subscribeToInbox(follower: InboxSubscriber): void {
-    this.#subscriber = follower
+  subscribeToInbox(subscriber: InboxSubscriber): void {
+    this.#subscriber = subscriber
     this.#requestInbox()
   }
 
-  /** Nodes of before the inbox refuse it. */
+  /** Subscribes to inbox changes. Older nodes without the inbox API reject the request. */
   #requestInbox() {
-    const answered = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
-    if (this.#subscriber) this.#connection.request('inbox', { on: true }, answered)
+    const onResponse = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
+    if (this.#subscriber) this.#connection.request('inbox', { on: true }, onResponse)
   }
 
-  // --- the site and its people
+  // --- The site and its people
 
-  /** Teams, seats, how many wait, and everybody's names; then again and again while the page is seen. */
+  /** Loads the teams, seats, queue length and people, and schedules the next poll. */
   async refresh(): Promise<void> {
     clearTimeout(this.#refreshTimer)
     void this.encryption.refresh()
-    const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
-    const [site, people, named, defined, account, sla] = await Promise.all([
+    const isPeopleDue = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
+    const [site, people, labelList, attributeList, account, sla] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
-      isToAskPeople ? fetchPeople(this.api).catch(() => null) : null,
-      isToAskPeople ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
-      isToAskPeople ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
-      isToAskPeople ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
-      isToAskPeople ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
+      isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
+      isPeopleDue ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
+      isPeopleDue ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
+      isPeopleDue ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
+      isPeopleDue ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
     ])
     if (sla) this.#set({ hasSla: hasTargets(sla) })
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
     if (people) this.#peopleAt = Date.now()
-    // Nobody tells what another device of this agent has read.
-    for (const talk of this.#conversations.values()) {
-      if ((talk.isMine && talk.row?.unread) || (talk.isNeeded && talk.hasOldFiles)) void talk.refresh()
+    // The server does not push what this agent has read on another device.
+    for (const conversation of this.#conversations.values()) {
+      if ((conversation.isMine && conversation.row?.unread) || (conversation.isNeeded && conversation.hasOldFiles))
+        void conversation.refresh()
     }
-    this.#set({ ...(site && { site }), ...named, ...defined, ...(people && { people, me: this.#findMe(people) }) })
+    this.#set({
+      ...(site && { site }),
+      ...labelList,
+      ...attributeList,
+      ...(people && { people, me: this.#findMe(people) }),
+    })
     clearTimeout(this.#refreshTimer)
-    this.#refreshTimer = setTimeout(() => void this.refresh(), pollInterval(LOOK_EVERY_MS))
+    this.#refreshTimer = setTimeout(() => void this.refresh(), pollInterval(POLL_MS))
   }
 
   #findMe(people: readonly Person[]) {
@@ -369,17 +375,17 @@ export class Desk extends Observable<DeskState> {
 
   #refreshSoon() {
     clearTimeout(this.#refreshTimer)
-    this.#refreshTimer = setTimeout(() => void this.refresh(), LOOK_AFTER_MS)
+    this.#refreshTimer = setTimeout(() => void this.refresh(), REFRESH_DELAY_MS)
   }
 
-  // --- the seat
+  // --- The seat
 
   async setSeat(state: Seat['state']): Promise<void> {
     this.#set({ seat: state, hasMissed: false })
     await this.api.writeWithRetry('PUT', 'me/seat', { state })
   }
 
-  /** False: somebody else has it, or it is over. */
+  /** Returns false if another agent has the conversation, or if the offer has ended. */
   async accept({ session, offer }: Offer): Promise<boolean> {
     return this.#take('accept', session, { offer })
   }
@@ -389,18 +395,18 @@ export class Desk extends Observable<DeskState> {
     await this.api.writeWithRetry('POST', `conversations/${session}/decline`, { offer }).catch(() => {})
   }
 
-  /** Takes one out of the queue. */
+  /** Takes a conversation from the queue. */
   async take(session: string, conversation: number): Promise<boolean> {
     return this.#take('take', session, { conversation })
   }
 
-  /** Takes a conversation from its bot. False: it is not this agent's now. */
+  /** Takes a conversation from its bot. Returns whether it is now assigned to this agent. */
   async takeFromBot(session: string): Promise<boolean> {
     return (await this.#take('takeover', session)) || this.conversation(session).isMine
   }
 
-  async #take(how: 'accept' | 'take' | 'takeover', session: string, body?: object): Promise<boolean> {
-    const isTaken = await this.api.writeWithRetry('POST', `conversations/${session}/${how}`, body).then(
+  async #take(route: 'accept' | 'take' | 'takeover', session: string, body?: object): Promise<boolean> {
+    const isTaken = await this.api.writeWithRetry('POST', `conversations/${session}/${route}`, body).then(
       () => true,
       () => false,
     )
@@ -410,7 +416,7 @@ export class Desk extends Observable<DeskState> {
     return isTaken
   }
 
-  /** Writes first to a visitor who is on the site. False: they are in talk, have declined, or are gone. */
+  /** Invites an online visitor. Returns false if they already have a conversation, have declined, or have left. */
   async invite(session: string, text: string): Promise<boolean> {
     const isDone = await this.api.writeWithRetry('POST', `conversations/${session}/invite`, { text }).then(
       () => true,
@@ -426,28 +432,28 @@ export class Desk extends Observable<DeskState> {
     await this.api.writeWithRetry('DELETE', `me/mentions/${session}/${seq}`).catch(() => {})
   }
 
-  // --- what ends a conversation here
+  // --- Resolving, transferring and reopening
 
-  /** Ends it once everything that was written is there. */
+  /** Resolves the conversation once all its messages are sent. */
   async resolve(session: string): Promise<void> {
-    const talk = this.conversation(session)
-    await talk.whenSent()
-    await this.#change(session, 'close', { seen: talk.head ?? 0 })
+    const conversation = this.conversation(session)
+    await conversation.whenSent()
+    await this.#change(session, 'close', { seen: conversation.head ?? 0 })
   }
 
   async transfer(session: string, to: Recipient): Promise<void> {
-    const talk = this.conversation(session)
+    const conversation = this.conversation(session)
     // The transfer's own note would be plain text.
-    const note = talk.isEncrypted !== false && to.note
-    if (note && !talk.sendNote(note)) throw new RangeError('the note is too long')
-    await talk.whenSent()
+    const note = conversation.isEncrypted !== false && to.note
+    if (note && !conversation.sendNote(note)) throw new RangeError('the note is too long')
+    await conversation.whenSent()
     await this.#change(session, 'transfer', note ? { ...to, note: undefined } : to)
   }
 
-  /** Rejects with `ApiError` when it is not this agent's to do. */
-  async #change(session: string, what: 'close' | 'transfer', body: object): Promise<void> {
+  /** Rejects with `ApiError` if this agent may not make the change. */
+  async #change(session: string, route: 'close' | 'transfer', body: object): Promise<void> {
     try {
-      await this.api.writeWithRetry<ConversationView>('POST', `conversations/${session}/${what}`, body)
+      await this.api.writeWithRetry<ConversationView>('POST', `conversations/${session}/${route}`, body)
     } finally {
       await this.conversation(session).refresh()
       this.#updateMine(this.conversation(session))
@@ -455,18 +461,21 @@ export class Desk extends Observable<DeskState> {
     }
   }
 
-  /** Takes back a resolve or a snooze: the conversation waits again, comes to this agent first, and is taken. 0 opens the first one. */
-  async reopen(session: string, conversation: number): Promise<void> {
+  /**
+   * Undoes a resolve or a snooze. The conversation returns to the queue, is offered to this agent first, and is
+   * accepted automatically. The number 0 opens the session's first conversation.
+   */
+  async reopen(session: string, conversationNumber: number): Promise<void> {
     this.#expected.set(session, Date.now() + UNDONE_MS)
-    const talk = this.conversation(session)
-    talk.sendAction({ reopen: { conversation } })
-    await talk.whenSent()
-    // Who is online is offered it, or given it; who is not takes it out of the queue.
-    if (this.#state.seat !== 'online') await this.take(session, Math.max(1, conversation))
+    const conversation = this.conversation(session)
+    conversation.sendAction({ reopen: { conversation: conversationNumber } })
+    await conversation.whenSent()
+    // An online agent is offered or assigned the conversation. Any other agent has to take it from the queue.
+    if (this.#state.seat !== 'online') await this.take(session, Math.max(1, conversationNumber))
     this.#refreshSoon()
   }
 
-  // --- the socket
+  // --- The socket
 
   #heads() {
     return [...this.#conversations.values()].flatMap(({ session, head, isMine }) => {
@@ -476,21 +485,21 @@ export class Desk extends Observable<DeskState> {
     })
   }
 
-  /** Everything that is shown is asked for again: from here on it equals the server's truth. */
+  /** Reloads everything that is displayed, because events may have been missed while the socket was disconnected. */
   #handleWelcome(followed: readonly string[]) {
     for (const session of followed) this.conversation(session).follow()
     this.#requestInbox()
-    for (const talk of this.#conversations.values()) {
-      this.#updateMine(talk)
-      talk.wake()
-      if (talk.isNeeded) void talk.refresh()
+    for (const conversation of this.#conversations.values()) {
+      this.#updateMine(conversation)
+      conversation.wake()
+      if (conversation.isNeeded) void conversation.refresh()
     }
     void this.refresh()
   }
 
   #wake() {
     this.#connection.wake()
-    for (const talk of this.#conversations.values()) talk.wake()
+    for (const conversation of this.#conversations.values()) conversation.wake()
     void this.refresh()
   }
 
@@ -500,18 +509,18 @@ export class Desk extends Observable<DeskState> {
     if (event) this.#handleEvent(event)
     else if (session) this.#conversations.get(session)?.handleFrame(frame)
     for (const { session, head } of pong?.heads ?? []) {
-      const talk = this.#conversations.get(session)
-      if (talk && head > (talk.head ?? 0)) void talk.refresh()
+      const conversation = this.#conversations.get(session)
+      if (conversation && head > (conversation.head ?? 0)) void conversation.refresh()
     }
     if (seat) this.#applySeat(seat)
-    if (inbox) this.#subscriber?.hear(inbox)
+    if (inbox) this.#subscriber?.onChanges(inbox)
   }
 
   #handleEvent(event: SessionEvent) {
-    const talk = this.conversation(event.session)
+    const conversation = this.conversation(event.session)
     // A log that began with a transfer would lack the messages before it, and so would the conversation's row.
-    if (talk.head === undefined && event.seq > 1) void talk.refresh()
-    else talk.push(event)
+    if (conversation.head === undefined && event.seq > 1) void conversation.refresh()
+    else conversation.push(event)
   }
 
   #applySeat({ state, offers, mentions = [] }: Seat) {
@@ -520,9 +529,9 @@ export class Desk extends Observable<DeskState> {
       this.#expected.delete(offer.session)
       void this.accept(offer)
     }
-    // Its first words stand in the offer, and the rest is there when it is accepted.
+    // Preload the conversation, because the offer shows the visitor's message and the agent is about to open it.
     for (const { session } of offers) this.conversation(session)
-    const isLate = ({ until }: Offer) => until - this.api.skewMs <= Date.now() + LOOK_AFTER_MS
+    const isLate = ({ until }: Offer) => until - this.api.skewMs <= Date.now() + REFRESH_DELAY_MS
     const hasMissed = state === 'away' && this.#state.seat !== 'away' && this.#state.offers.some(isLate)
     this.#set({
       isSeated: true,

@@ -11,7 +11,7 @@ export interface Draft {
   /** The names of the reply's files, and of the note's. The files themselves do not survive a reload. */
   fileNames: readonly string[]
   noteFileNames: readonly string[]
-  /** The agent chose the note field or wrote in it. Tabs do not share this, so one tab cannot switch another's field. */
+  /** The agent chose the note field or wrote in it. This is per tab, so one tab cannot switch another's field. */
   isNote: boolean
 }
 

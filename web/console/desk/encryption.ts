@@ -9,7 +9,7 @@ import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { Store } from '../../protocol/store.ts'
 
 const FRESH_MS = 60_000
-/** On a site with keys, where this device can be approved or removed at any time. */
+/** A site with keys is checked more often, because this device can be approved or removed at any time. */
 const FRESH_WITH_KEYS_MS = 2000
 
 const loadKeys = () => import('../encryption/keys.ts')

@@ -14,7 +14,7 @@ function sessionOf(...events: (Partial<SessionEvent> & { kind: string })[]) {
   return session
 }
 
-it('says since when a visitor waits, and how much of it is new', () => {
+it('a row has the waiting time and the unread count', () => {
   const { view, events } = sessionOf(
     { kind: 'message', from: visitor, text: 'Hello' },
     { kind: 'assigned', agent: 'a1' },
@@ -32,7 +32,7 @@ it('says since when a visitor waits, and how much of it is new', () => {
   expect(rowFromConversation(view, events, 4)).toMatchObject({ unread: 1 })
 })
 
-it('shows the last words as they are now', () => {
+it('a row shows the edited text of the last message', () => {
   const { view, events } = sessionOf(
     { kind: 'message', from: visitor, text: 'Helo' },
     { kind: 'edited', from: visitor, of: 1, text: 'Hello' },
@@ -40,7 +40,7 @@ it('shows the last words as they are now', () => {
   expect(rowFromConversation(view, events).text).toBe('Hello')
 })
 
-it('nobody waits in a conversation that is over', () => {
+it('a closed conversation has no waiting time', () => {
   const { view, events } = sessionOf({ kind: 'message', from: visitor, text: 'Thanks' }, { kind: 'closed', by: fern })
   expect(rowFromConversation(view, events)).toMatchObject({ waitsSince: null, unread: 0, state: 'closed' })
 })
@@ -48,11 +48,11 @@ it('nobody waits in a conversation that is over', () => {
 it('counts conversations as nodes do', () => {
   const count = (...events: (Partial<SessionEvent> & { kind: string })[]) =>
     lastConversation(sessionOf(...events).events)
-  const said = { kind: 'message', from: visitor, text: 'Hello' }
+  const message = { kind: 'message', from: visitor, text: 'Hello' }
   const closed = { kind: 'closed', by: fern }
   expect(count()).toBe(0)
-  expect(count({ kind: 'prompt', text: 'May I help?' }, said, said, closed)).toBe(1)
-  expect(count(said, closed, said, closed)).toBe(2)
-  expect(count(said, closed, { kind: 'reopened', conversation: 1 }, said, closed, said)).toBe(2)
-  expect(count({ kind: 'reopened', conversation: 0 }, { kind: 'assigned', agent: 'a1' }, said)).toBe(1)
+  expect(count({ kind: 'prompt', text: 'May I help?' }, message, message, closed)).toBe(1)
+  expect(count(message, closed, message, closed)).toBe(2)
+  expect(count(message, closed, { kind: 'reopened', conversation: 1 }, message, closed, message)).toBe(2)
+  expect(count({ kind: 'reopened', conversation: 0 }, { kind: 'assigned', agent: 'a1' }, message)).toBe(1)
 })

@@ -1,4 +1,4 @@
-// One conversation as a list shows it.
+// Builds inbox rows, which summarize one conversation for a list.
 
 import type { ConversationView } from '../../api/types.ts'
 import type { LineView, SessionState } from '../../protocol/agent-frames.ts'
@@ -7,28 +7,28 @@ import type { SessionEvent } from '../../protocol/frames.ts'
 export interface InboxRow {
   session: string
   visitor: string
-  /** What the visitor calls themselves. */
+  /** The name that the visitor has given. */
   name: string | null
   email: string | null
   state: SessionState
-  /** Whose it is, or was last. */
+  /** The current or last assigned agent. */
   agent: string | null
   team: string | null
   labels: readonly string[]
   channel: string
-  /** The last words, by whom and when. */
+  /** The text, author and time of the last message. */
   text: string
   by: 'visitor' | 'agent' | 'system' | null
   author: string | null
   at: number
-  /** What the visitor said last. */
-  asked: string
-  /** Since when the visitor waits for an answer. */
+  /** The text of the visitor's last message. */
+  lastQuestion: string
+  /** When the visitor started waiting for a reply. */
   waitsSince: number | null
   /** The visitor's messages that the conversation's agent has not read. */
   unread: number
   score: number | null
-  /** What the visitor said with it, as far as it is known. */
+  /** The comment of the rating, if it is known. */
   comment: string | null
   snoozedUntil: number | null
   /** The response target for the visitor's unanswered message. */
@@ -69,7 +69,7 @@ export function rowFromConversation(
       question = event
       if (event.seq > read) unread++
     } else if (event.from?.kind === 'agent') {
-      // Who answers has read what was said.
+      // An agent who replies has read the earlier messages.
       waitsSince = null
       unread = 0
     }
@@ -93,7 +93,7 @@ export function rowFromConversation(
     text: (shown && edits.get(shown.seq)) ?? (shown?.text || shown?.attachments?.[0]?.name || ''),
     by: shown?.from?.kind ?? null,
     author: shown?.from?.kind === 'agent' ? shown.from.id : null,
-    asked: (question && edits.get(question.seq)) ?? question?.text ?? '',
+    lastQuestion: (question && edits.get(question.seq)) ?? question?.text ?? '',
     at: last?.ts ?? events.at(-1)?.ts ?? 0,
     waitsSince: needsNoAgent ? null : waitsSince,
     unread: needsNoAgent ? 0 : unread,
@@ -116,7 +116,7 @@ export const rowFromView = (view: LineView): InboxRow => ({
   text: view.text,
   by: view.by,
   author: view.author,
-  asked: view.by === 'visitor' ? view.text : '',
+  lastQuestion: view.by === 'visitor' ? view.text : '',
   at: view.at_ms,
   waitsSince: view.state === 'bot' ? null : view.waits_since_ms,
   unread: view.state === 'bot' ? 0 : view.unread,
@@ -127,7 +127,7 @@ export const rowFromView = (view: LineView): InboxRow => ({
   hasLeft: view.left_ms != null,
 })
 
-/** What a page knows of its own conversation, where a node listed it before: places in lists are the node's to tell. */
+/** Merges the console's own, newer row into the one that the server listed. The server's times decide the order. */
 export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   ...own,
   team: own.team ?? listed.team,
@@ -138,13 +138,13 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   waitsSince: own.waitsSince && (listed.waitsSince ?? own.waitsSince),
 })
 
-/** What was proved counts more than what a page says. */
+/** Returns a detail of the visitor. A stored attribute takes precedence over a fact that their page reports. */
 export const factOf = (view: ConversationView, name: string): string | null =>
   view.attributes.visitor[name] || view.facts.find(fact => fact.name === name)?.value || null
 
 export const nameOf = (view: ConversationView) => factOf(view, 'name') ?? factOf(view, 'email')
 
-/** A session as it is after an event, until the API has told it anew. */
+/** Applies an event to a session locally, until the API returns the new state. */
 export function applyEvent(view: ConversationView, event: SessionEvent): ConversationView {
   const head = Math.max(view.head, event.seq)
   switch (event.kind) {
@@ -166,17 +166,20 @@ export function applyEvent(view: ConversationView, event: SessionEvent): Convers
   }
 }
 
-/** Kinds behind which the API has more to tell than the event. */
+/** Whether the event changes more of the session than `applyEvent` can derive from it. */
 export const needsRefresh = ({ kind }: SessionEvent) =>
   ['assigned', 'queued', 'reopened', 'snoozed', 'closed', 'attribute', 'rated', 'merged', 'erased'].includes(kind)
 
-/** The number of the newest conversation of a session, whose events are all here: nodes tell it only while one is open. */
+/**
+ * Returns the number of a session's newest conversation, given all its events. Nodes report this number only while a
+ * conversation is open.
+ */
 export function lastConversation(events: readonly SessionEvent[]): number {
   let count = 0
   let isOpen = false
   for (const { kind, from, conversation } of events) {
     if (kind === 'closed') isOpen = false
-    // The first one is opened by an agent as number 0.
+    // An agent opens a session's first conversation with the number 0.
     else if (kind === 'reopened' || kind === 'snoozed') count = Math.max(1, conversation ?? count)
     const opens = (kind === 'message' && from?.kind === 'visitor') || kind === 'assigned'
     if (opens && !isOpen) count++

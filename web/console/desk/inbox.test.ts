@@ -1,4 +1,4 @@
-// The list of a site that changes all the time, on a network that loses requests, answers and connections by a seed.
+// Tests the lists of a busy site on a simulated network that drops requests, responses and connections.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { seededRandom } from '../../protocol/testing/random.ts'
@@ -28,7 +28,7 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-function begin(seed = 1) {
+function setUp(seed = 1) {
   const random = seededRandom(seed)
   vi.spyOn(Math, 'random').mockImplementation(random)
   site = new FakeSite(random)
@@ -47,8 +47,8 @@ async function open(view: ViewId) {
 
 const shown = () => lists.state.entries.map(({ session, line }) => `${session}: ${line?.text}`)
 
-/** What a node lists for the view that is shown: as much of it as the page holds. */
-function there(): string[] {
+/** Returns the rows that a node lists for the current view, as many as the console has loaded. */
+function onServer(): string[] {
   const { view, order, saved, entries } = lists.state
   const query = queryOf(filtersOf(view, saved) ?? {})
   query.set('sort', order)
@@ -56,22 +56,22 @@ function there(): string[] {
   return inboxPage(site.sessions.values(), query).lines.map(({ session, text }) => `${session}: ${text}`)
 }
 
-test('a conversation comes, moves and goes as it is told, without asking again', async () => {
-  begin()
+test('pushes add, update and remove rows without another request', async () => {
+  setUp()
   for (const session of ['s1', 's2']) site.visitor(session, 'Hello', MINUTE)
   await open('waiting')
-  const asked = vi.spyOn(site, 'fetch')
+  const fetchSpy = vi.spyOn(site, 'fetch')
   expect(shown()).toEqual(['s1: Hello', 's2: Hello'])
   site.visitor('s3', 'Me too')
   site.visitor('s2', 'Still there')
   site.assign('s1', 'a2')
   await vi.advanceTimersByTimeAsync(600)
   expect(shown()).toEqual(['s2: Still there', 's3: Me too'])
-  expect(asked).not.toHaveBeenCalled()
+  expect(fetchSpy).not.toHaveBeenCalled()
 })
 
-test('of a long list only what is looked at is loaded, and its length is known', async () => {
-  begin()
+test('a long list loads only the visible rows, and knows its length', async () => {
+  setUp()
   for (let at = 0; at < 1000; at++) site.visitor(`s${at}`, 'Hello', at * 1000)
   await open('waiting')
   expect(lists.state).toMatchObject({ total: 1000, isLoaded: true })
@@ -79,11 +79,11 @@ test('of a long list only what is looked at is loaded, and its length is known',
   lists.setVisibleRange(600, 620)
   await vi.advanceTimersByTimeAsync(100)
   expect(lists.state.entries.length).toBeGreaterThan(620)
-  expect(shown()).toEqual(there())
+  expect(shown()).toEqual(onServer())
 })
 
-test('a node of before the inbox is asked again, until it can answer', async () => {
-  begin()
+test('a node without the inbox API is retried until it responds', async () => {
+  setUp()
   site.hasInbox = false
   site.visitor('s1', 'Hello')
   await open('all')
@@ -93,8 +93,8 @@ test('a node of before the inbox is asked again, until it can answer', async () 
   expect(shown()).toEqual(['s1: Hello'])
 })
 
-test('lines of a shard without a leader stay as they were', async () => {
-  begin()
+test('rows of a shard without a leader stay in the list', async () => {
+  setUp()
   for (const session of ['s1', 's2']) site.visitor(session, 'Hello', MINUTE)
   await open('waiting')
   site.missing = ['s1']
@@ -106,8 +106,8 @@ test('lines of a shard without a leader stay as they were', async () => {
   expect(shown()).toEqual(['s2: Hello'])
 })
 
-test("an agent's own conversations stand in the lists of their teams", async () => {
-  begin()
+test("an agent's own conversations appear in their team's list", async () => {
+  setUp()
   site.add('s1').team = 't1'
   site.visitor('s1', 'Hello')
   site.assign('s1')
@@ -118,8 +118,8 @@ test("an agent's own conversations stand in the lists of their teams", async () 
   expect(shown()).toEqual(['s1: Good day'])
 })
 
-test('what the agent resolved today stands below their own, the newest first', async () => {
-  begin()
+test("the agent's conversations resolved today are listed newest first", async () => {
+  setUp()
   for (const [session, ago] of [
     ['s1', 60 * 24],
     ['s2', 5],
@@ -133,9 +133,9 @@ test('what the agent resolved today stands below their own, the newest first', a
   expect(lists.state.done.map(({ session }) => session)).toEqual(['s3', 's2'])
 })
 
-test('pushes alone keep a list true, also one of which only the beginning is here', async () => {
+test("pushes keep a partly loaded list equal to the server's", async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const random = begin(seed)
+    const random = setUp(seed)
     for (let at = 0; at < 400; at++) site.visitor(`s${at}`, 'Hello', Math.floor(random() * 1e6))
     await open('waiting')
     lists.setOrder(random() < 0.5 ? 'wait' : 'last')
@@ -147,48 +147,45 @@ test('pushes alone keep a list true, also one of which only the beginning is her
       if (random() < 0.2) site.append(`s${Math.floor(random() * 400)}`, { kind: 'queued', by: { kind: 'system' } })
       if (random() < 0.1) lists.setVisibleRange(0, Math.floor(random() * 400))
       await vi.advanceTimersByTimeAsync(600)
-      expect(shown()).toEqual(there())
+      expect(shown()).toEqual(onServer())
     }
     lists.stop()
     desk.stop()
   }
 })
 
-test.each(['all', 'waiting', 'mine'] as const)(
-  'the list "%s" comes to equal the server\'s, whatever happens',
-  async view => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const random = begin(seed)
-      for (let at = 0; at < 300; at++) site.visitor(`s${at}`, 'Hello', Math.floor(random() * 1e6))
-      await open(view)
-      site.faults = { lostRequests: 0.1, lostAnswers: 0.1 }
-      for (let step = 0; step < 60; step++) {
-        const session = `s${Math.floor(random() * 320)}`
-        const agent = random() < 0.1 ? 'a1' : 'a2'
-        const dice = random()
-        if (dice < 0.4) site.visitor(session, `v${step}`)
-        else if (dice < 0.6) site.assign(session, agent)
-        else if (dice < 0.75) site.agent(session, `a${step}`, 0, agent)
-        else if (dice < 0.85) site.append(session, { kind: 'closed', by: { kind: 'agent', id: agent } })
-        else if (dice < 0.9) site.cut(random() < 0.3)
-        else if (dice < 0.95) lists.setVisibleRange(0, Math.floor(random() * 300))
-        else site.isAway = false
-        await vi.advanceTimersByTimeAsync(random() * 1000)
-      }
-      site.isAway = false
-      site.faults = { lostRequests: 0, lostAnswers: 0 }
-      await vi.advanceTimersByTimeAsync(2 * MINUTE)
-      if (view === 'mine') {
-        const mine = [...site.sessions.values()].filter(each => each.view.state === 'open' && each.view.agent === 'a1')
-        expect(lists.state.entries.map(({ session }) => session).sort()).toEqual(
-          mine.map(each => each.view.session).sort(),
-        )
-      } else {
-        expect(shown()).toEqual(there())
-        expect(shown().length).toBeGreaterThan(10)
-      }
-      lists.stop()
-      desk.stop()
+test.each(['all', 'waiting', 'mine'] as const)('the list "%s" converges on a faulty network', async view => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const random = setUp(seed)
+    for (let at = 0; at < 300; at++) site.visitor(`s${at}`, 'Hello', Math.floor(random() * 1e6))
+    await open(view)
+    site.faults = { lostRequests: 0.1, lostResponses: 0.1 }
+    for (let step = 0; step < 60; step++) {
+      const session = `s${Math.floor(random() * 320)}`
+      const agent = random() < 0.1 ? 'a1' : 'a2'
+      const roll = random()
+      if (roll < 0.4) site.visitor(session, `v${step}`)
+      else if (roll < 0.6) site.assign(session, agent)
+      else if (roll < 0.75) site.agent(session, `a${step}`, 0, agent)
+      else if (roll < 0.85) site.append(session, { kind: 'closed', by: { kind: 'agent', id: agent } })
+      else if (roll < 0.9) site.cut(random() < 0.3)
+      else if (roll < 0.95) lists.setVisibleRange(0, Math.floor(random() * 300))
+      else site.isDown = false
+      await vi.advanceTimersByTimeAsync(random() * 1000)
     }
-  },
-)
+    site.isDown = false
+    site.faults = { lostRequests: 0, lostResponses: 0 }
+    await vi.advanceTimersByTimeAsync(2 * MINUTE)
+    if (view === 'mine') {
+      const mine = [...site.sessions.values()].filter(each => each.view.state === 'open' && each.view.agent === 'a1')
+      expect(lists.state.entries.map(({ session }) => session).sort()).toEqual(
+        mine.map(each => each.view.session).sort(),
+      )
+    } else {
+      expect(shown()).toEqual(onServer())
+      expect(shown().length).toBeGreaterThan(10)
+    }
+    lists.stop()
+    desk.stop()
+  }
+})

@@ -1,5 +1,6 @@
-// The conversations of one view, as a node lists them. Invariant: what is held is the beginning of the view in its order,
-// without gaps; lines that changed move, come and go as they are told, and a new look at the node mends what was missed.
+// The conversations of one view, as the inbox API lists them.
+// Invariant: the loaded rows are a prefix of the view in its sort order, without gaps. Pushed changes move, add and
+// remove rows, and a reload repairs missed changes.
 
 import type { SiteApi } from '../../api/site-api.ts'
 import type { InboxPage } from '../../api/types.ts'
@@ -9,8 +10,8 @@ import { compareBy, type Filters, matchesFilters, type Order, queryOf } from './
 
 const PAGE_MIN = 50
 const PAGE_MAX = 200
-/** Rows below those in sight that are loaded before somebody scrolls there. */
-const AHEAD = 100
+/** How many rows below the visible ones are preloaded. */
+const PRELOAD_ROWS = 100
 
 interface RowUpdate {
   line: InboxRow
@@ -20,24 +21,24 @@ interface RowUpdate {
 export class Inbox {
   readonly filters: Filters
   lines: readonly InboxRow[] = []
-  /** How many lines the view has; null: nobody counts them. */
+  /** The number of rows in the view, or null if the server does not count them. */
   total: number | null = null
   isLoaded = false
   hasFailed = false
-  /** A part of the site did not answer: its lines are the last known. */
+  /** A shard did not respond, so its rows are missing or out of date. */
   isPartial = false
   #api: SiteApi
   #order: Order
   #onChange: () => void
-  #known = new Map<string, InboxRow>()
+  #bySession = new Map<string, InboxRow>()
   #next: string | null = null
-  /** The last line of the last page, as it was then: the next page begins behind it. */
-  #edge: InboxRow | undefined
+  /** The last row of the last page, as it was when it loaded. The next page starts after it. */
+  #lastLoaded: InboxRow | undefined
   #wanted = 0
   #isOutdated = false
-  #working: Promise<void> | null = null
-  /** What was told since the request that is under way: its answer may be older. */
-  #heard: RowUpdate[] = []
+  #loading: Promise<void> | null = null
+  /** The updates that arrived during the current request. They are applied again, because the response may be older. */
+  #updatesDuringLoad: RowUpdate[] = []
 
   constructor(api: SiteApi, filters: Filters, order: Order, onChange: () => void) {
     this.#api = api
@@ -51,59 +52,59 @@ export class Inbox {
   }
 
   get(session: string): InboxRow | undefined {
-    return this.#known.get(session)
+    return this.#bySession.get(session)
   }
 
-  /** So many rows, from the first on, are looked at. */
+  /** Sets how many rows, counted from the first, must be loaded. */
   setVisibleCount(count: number): void {
-    this.#wanted = count + AHEAD
+    this.#wanted = count + PRELOAD_ROWS
     if (this.isLoaded) void this.#startLoading()
   }
 
-  /** Asks for everything that is looked at again. */
+  /** Reloads the visible rows and those before them. */
   load(): Promise<void> {
     this.#isOutdated = true
     return this.#startLoading()
   }
 
-  /** A conversation has changed, in this view or elsewhere. `isOwn`: the page knows it before the node tells. */
+  /** Applies a change to any conversation of the site. `isOwn`: the change is local, and was not pushed by a node. */
   applyChange(line: InboxRow, isOwn = false): void {
-    if (this.#working) this.#heard.push({ line, isOwn })
+    if (this.#loading) this.#updatesDuringLoad.push({ line, isOwn })
     if (!this.#put({ line, isOwn })) return
     this.#onChange()
     void this.#startLoading()
   }
 
-  /** It is in no list any more. */
+  /** Removes a session that no longer belongs in any list. */
   remove(session: string): void {
-    const known = this.#known.get(session)
+    const known = this.#bySession.get(session)
     if (!known) return
-    this.#known.delete(session)
+    this.#bySession.delete(session)
     this.lines = this.lines.filter(each => each !== known)
     if (this.total !== null) this.total--
     this.#onChange()
   }
 
   #startLoading(): Promise<void> {
-    this.#working ??= this.#loadAll().finally(() => {
-      this.#working = null
+    this.#loading ??= this.#loadAll().finally(() => {
+      this.#loading = null
     })
-    return this.#working
+    return this.#loading
   }
 
   async #loadAll() {
     while (this.#isOutdated || (this.isLoaded && this.hasMore && this.lines.length < this.#wanted)) {
-      const isAgain = this.#isOutdated
+      const isReload = this.#isOutdated
       this.#isOutdated = false
-      this.#heard = []
+      this.#updatesDuringLoad = []
       try {
-        if (isAgain) await this.#reload()
+        if (isReload) await this.#reload()
         else this.#append(await this.#fetchPage(this.#next, this.#wanted - this.lines.length))
         this.hasFailed = false
       } catch {
         this.hasFailed = true
       }
-      for (const told of this.#heard) this.#put(told)
+      for (const update of this.#updatesDuringLoad) this.#put(update)
       this.#onChange()
       if (this.hasFailed) return
     }
@@ -122,10 +123,10 @@ export class Inbox {
     } while (next !== null && found.length < this.#wanted)
     const sessions = new Set(found.map(({ session }) => session))
     const missed = isPartial ? this.lines.filter(({ session }) => !sessions.has(session)) : []
-    const before = this.#known
-    this.#known = new Map()
+    const before = this.#bySession
+    this.#bySession = new Map()
     this.#next = next
-    this.#edge = found.at(-1)
+    this.#lastLoaded = found.at(-1)
     this.total = total === null ? null : total + missed.length
     this.isPartial = isPartial
     this.isLoaded = true
@@ -135,21 +136,22 @@ export class Inbox {
   #append({ lines, next, total, partial }: InboxPage) {
     const found = lines.map(rowFromView)
     this.#next = next
-    this.#edge = found.at(-1) ?? this.#edge
+    this.#lastLoaded = found.at(-1) ?? this.#lastLoaded
     this.total = total
     this.isPartial ||= partial
     const [last, first] = [this.lines.at(-1), found[0]]
-    const isBehind = !last || !first || compareBy(this.#order)(last, first) < 0
-    if (!isBehind || found.some(({ session }) => this.#known.has(session))) return this.#add(found, this.#known)
-    // Thousands of lines need not be put in order again for each page.
-    for (const line of found) this.#known.set(line.session, line)
+    const isAfterLast = !last || !first || compareBy(this.#order)(last, first) < 0
+    if (!isAfterLast || found.some(({ session }) => this.#bySession.has(session)))
+      return this.#add(found, this.#bySession)
+    // Appending avoids sorting thousands of rows again for each page.
+    for (const line of found) this.#bySession.set(line.session, line)
     this.lines = [...this.lines, ...found]
   }
 
-  /** Lines that did not change stay the same objects, so that their rows are not drawn again. */
+  /** Unchanged rows keep their identity, so that they are not rendered again. */
   #add(lines: readonly InboxRow[], before: ReadonlyMap<string, InboxRow>) {
-    for (const line of lines) this.#known.set(line.session, reuseUnchanged(before.get(line.session), line))
-    this.lines = [...this.#known.values()].sort(compareBy(this.#order))
+    for (const line of lines) this.#bySession.set(line.session, reuseUnchanged(before.get(line.session), line))
+    this.lines = [...this.#bySession.values()].sort(compareBy(this.#order))
   }
 
   #fetchPage(after: string | null, wanted: number): Promise<InboxPage> {
@@ -160,21 +162,21 @@ export class Inbox {
     return this.#api.get<InboxPage>(`inbox?${query}`)
   }
 
-  /** True: the list is another one now. */
-  #put(told: RowUpdate): boolean {
+  /** Inserts, moves or removes a row. Returns whether the list has changed. */
+  #put(update: RowUpdate): boolean {
     if (!this.isLoaded) return false
-    const known = this.#known.get(told.line.session)
-    const line = reuseUnchanged(known, known && told.isOwn ? mergeRows(known, told.line) : told.line)
+    const known = this.#bySession.get(update.line.session)
+    const line = reuseUnchanged(known, known && update.isOwn ? mergeRows(known, update.line) : update.line)
     if (line === known) return false
     const others = known ? this.lines.filter(each => each !== known) : [...this.lines]
     const compare = compareBy(this.#order)
-    // What stands behind the pages that are here comes with its own.
+    // A row that sorts after the loaded pages will arrive with its own page.
     const isMatch = matchesFilters(this.filters, line, Date.now() + this.#api.skewMs)
-    const isHere = isMatch && (!this.hasMore || !this.#edge || compare(line, this.#edge) <= 0)
-    if (!isHere && !known) return false
-    if (isHere) others.splice(insertionIndex(others, line, compare), 0, line)
-    if (isHere) this.#known.set(line.session, line)
-    else this.#known.delete(line.session)
+    const isInLoadedRange = isMatch && (!this.hasMore || !this.#lastLoaded || compare(line, this.#lastLoaded) <= 0)
+    if (!isInLoadedRange && !known) return false
+    if (isInLoadedRange) others.splice(insertionIndex(others, line, compare), 0, line)
+    if (isInLoadedRange) this.#bySession.set(line.session, line)
+    else this.#bySession.delete(line.session)
     if (this.total !== null && !this.hasMore) this.total = others.length
     else if (this.total !== null && known && !isMatch) this.total--
     this.lines = others
@@ -182,7 +184,7 @@ export class Inbox {
   }
 }
 
-/** Where a line stands in lines that are in order. */
+/** Finds the position of a row in sorted rows, by binary search. */
 function insertionIndex(
   lines: readonly InboxRow[],
   line: InboxRow,

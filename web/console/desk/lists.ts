@@ -1,5 +1,6 @@
-// The list that is shown, whichever view it is. The inbox of the site is held and kept true (see inbox.ts); the agent's own
-// conversations are known from the socket alone; what else a line says is asked for session by session (row-loader.ts).
+// The state of the conversation list, for every kind of view.
+// Most views come from the inbox API (inbox.ts), and the agent's own conversations come from the socket. The rows of
+// other sessions are loaded on demand (row-loader.ts).
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { isTemporary } from '../../api/site-api.ts'
@@ -32,9 +33,9 @@ import {
 export interface ListEntry {
   session: string
   line: InboxRow | undefined
-  /** The note that mentions the agent; without its text until that was asked for. */
+  /** The note that mentions the agent. `note` is missing until it has loaded. */
   mention?: { seq: number; note?: SessionEvent }
-  /** Of a visitor who is on the site. */
+  /** Set in the list of online visitors. */
   online?: OnlineView
   /** The newest message that matches a search. */
   hit?: Pick<HitView, 'seq' | 'snippet'>
@@ -47,9 +48,9 @@ export interface ListState {
   view: ViewId
   order: Order
   entries: readonly ListEntry[]
-  /** With those that are not loaded yet. */
+  /** The number of entries, including those that are not loaded yet. */
   total: number
-  /** What the agent has resolved today; only in `mine`. */
+  /** The conversations that the agent has resolved today. Only `mine` has them. */
   done: readonly ListEntry[]
   /** The agent's open conversations, whichever view is shown. */
   ownRows: readonly InboxRow[]
@@ -58,16 +59,16 @@ export interface ListState {
   /** Part of the cluster did not respond, so entries may be missing or out of date. */
   isPartial: boolean
   saved: readonly SavedView[]
-  figures: CountsState
+  viewCounts: CountsState
 }
 
 type SearchResult = Omit<ListEntry, 'line'>
 
 /** A reload picks up missed updates, and visitors who have left the queue. */
-const MEND_EVERY_MS = 30_000
+const RESYNC_MS = 30_000
 /** Conversations become at risk without an update. */
-const RISK_EVERY_MS = 10_000
-const LOOK_EVERY_MS = 4000
+const RISK_RESYNC_MS = 10_000
+const POLL_MS = 4000
 /** The delay before an incomplete or failed list is loaded again. It grows with the duration of the request. */
 const RETRY_MS_MIN = 2000
 const RETRY_MS_MAX = 10_000
@@ -75,10 +76,10 @@ const VISITORS_PAGE = 200
 const VISITORS_MAX = 10_000
 const HITS_MAX = 100
 const TEAMS_MAX = 10_000
-/** Lists that were looked at before are there at once. */
+/** Recently shown lists are cached, so that they appear immediately. */
 const INBOXES_MAX = 12
-/** Rows that somebody is about to see. */
-const AHEAD_OF_TOTAL = 10
+/** The minimum number of placeholder rows at the end of a list that has more pages. */
+const PLACEHOLDER_ROWS = 10
 
 export class Lists extends Observable<ListState> {
   #desk: Desk
@@ -93,41 +94,41 @@ export class Lists extends Observable<ListState> {
     hasFailed: false,
     isPartial: false,
     saved: [],
-    figures: NO_COUNTS,
+    viewCounts: NO_COUNTS,
   }
-  /** By what they were asked for; the one that was shown last stands last. */
+  /** The cached lists by order and filters, least recently used first. */
   #inboxes = new Map<string, Inbox>()
   /** The agent's closed conversations. */
   #closed: Inbox
   /** The agent's open conversations. Only the inbox API has their teams and response targets. */
   #open: Inbox
   #openLoadedAt = 0
-  /** By session, of all that was told to have changed. */
+  /** The team of each session for which a change was pushed. */
   #teams = new Map<string, string | null>()
   #counts: Counts
-  #asked: RowLoader
-  /** What a view has that is none of the inbox. */
-  #found: readonly SearchResult[] = []
-  #isFound = false
+  #rowLoader: RowLoader
+  /** The results of a view that does not use the inbox API: a search or the online visitors. */
+  #results: readonly SearchResult[] = []
+  #hasResults = false
   #hasFailed = false
   #isPartial = false
   #isLive = false
-  /** The agent's conversations of a moment ago. */
+  /** The agent's conversations at the last update. */
   #own = new Map<string, InboxRow | undefined>()
   #entries = new WeakMap<InboxRow | SearchResult, ListEntry>()
   #mentions = new Map<string, SearchResult>()
   #timer: ReturnType<typeof setTimeout> | undefined
   #stop: () => void
-  #turn = 0
+  #refreshId = 0
 
   constructor(desk: Desk) {
     super()
     this.#desk = desk
-    this.#asked = new RowLoader(desk.api, () => this.#changed())
-    this.#counts = new Counts(desk.api, figures => {
+    this.#rowLoader = new RowLoader(desk.api, () => this.#changed())
+    this.#counts = new Counts(desk.api, viewCounts => {
       // The counts are polled more often than a live list, so they notice an outage first.
-      const isNewOutage = figures.siteAccuracy === 'partial' && this.#state.figures.siteAccuracy !== 'partial'
-      this.#state = { ...this.#state, figures }
+      const isNewOutage = viewCounts.siteAccuracy === 'partial' && this.#state.viewCounts.siteAccuracy !== 'partial'
+      this.#state = { ...this.#state, viewCounts }
       this.#changed()
       if (isNewOutage) void this.#refresh()
     })
@@ -135,7 +136,10 @@ export class Lists extends Observable<ListState> {
     this.#closed = new Inbox(desk.api, { state: 'closed', agent }, 'last', () => this.#changed())
     this.#open = new Inbox(desk.api, { state: 'open', agent }, 'last', () => this.#changed())
     this.#stop = desk.subscribe(({ mine }) => this.#syncOwnRows(mine))
-    desk.subscribeToInbox({ hear: changes => this.#handleChanges(changes), setLive: isLive => this.#setLive(isLive) })
+    desk.subscribeToInbox({
+      onChanges: changes => this.#handleChanges(changes),
+      setLive: isLive => this.#setLive(isLive),
+    })
     void this.#refresh()
     void this.loadSaved()
   }
@@ -143,9 +147,9 @@ export class Lists extends Observable<ListState> {
   stop(): void {
     this.#stop()
     this.#counts.stop()
-    this.#asked.stop()
+    this.#rowLoader.stop()
     clearTimeout(this.#timer)
-    this.#turn = -1
+    this.#refreshId = -1
   }
 
   get state(): ListState {
@@ -154,8 +158,8 @@ export class Lists extends Observable<ListState> {
 
   selectView(view: ViewId): void {
     if (view === this.#state.view) return
-    this.#found = []
-    this.#isFound = this.#hasFailed = this.#isPartial = false
+    this.#results = []
+    this.#hasResults = this.#hasFailed = this.#isPartial = false
     this.#state = { ...this.#state, view }
     this.#state = this.#computeState()
     this.#changed()
@@ -168,56 +172,56 @@ export class Lists extends Observable<ListState> {
     void this.#refresh()
   }
 
-  /** The rows from `first` to `end` are in sight. */
+  /** Reports that the rows from `first` to `end` are visible. */
   setVisibleRange(first: number, end: number): void {
     this.#inbox()?.setVisibleCount(end)
     if (this.#state.view === 'mine') this.#closed.setVisibleCount(end - this.#state.entries.length)
-    const seen = this.#state.entries.slice(first, end).filter(({ line, online }) => !line || online)
-    if (seen.length) this.#asked.setVisible(seen.map(({ session }) => session))
+    const visible = this.#state.entries.slice(first, end).filter(({ line, online }) => !line || online)
+    if (visible.length) this.#rowLoader.setVisible(visible.map(({ session }) => session))
   }
 
-  /** What is said of these is needed, whatever list is shown. */
+  /** Loads the rows of these sessions, whichever list is shown. */
   requestRows(sessions: readonly string[]): void {
-    this.#asked.setVisible(sessions)
+    this.#rowLoader.setVisible(sessions)
   }
 
-  /** What is known of a session, wherever it stands. */
+  /** Returns a session's row from whichever list or cache has it. */
   row(session: string): InboxRow | undefined {
-    const held = this.#desk.state.mine.find(each => each.session === session)?.line
+    const own = this.#desk.state.mine.find(each => each.session === session)?.line
     const listed = this.#inbox()?.get(session) ?? this.#closed.get(session)
-    return held ?? listed ?? this.#asked.get(session) ?? this.#desk.rowOf(session)
+    return own ?? listed ?? this.#rowLoader.get(session) ?? this.#desk.rowOf(session)
   }
 
-  /** The team that a conversation waits for, or was given to, by its name. */
+  /** Returns the name of the team that a conversation is queued for or assigned to. */
   teamOf(session: string): string | null {
     const listed = this.#allInboxes.map(inbox => inbox.get(session)).find(line => line?.team)
     const team = listed?.team ?? this.#teams.get(session)
     return this.#desk.state.site?.teams.find(each => each.team === team)?.name ?? null
   }
 
-  /** Those of the site first, then what else stands on the conversations that are listed here. */
+  /** The site's labels, followed by any others that the loaded conversations have. */
   get labels(): readonly string[] {
-    const named = this.#desk.state.labels.map(({ label }) => label)
+    const siteLabels = this.#desk.state.labels.map(({ label }) => label)
     const listed = this.#allInboxes.flatMap(({ lines }) => lines.flatMap(({ labels }) => labels))
-    return [...new Set([...named, ...listed.sort()])]
+    return [...new Set([...siteLabels, ...listed.sort()])]
   }
 
-  /** It is open again: it leaves the resolved ones at once. */
+  /** Removes a reopened conversation from the resolved ones, without waiting for the server. */
   markReopened(session: string): void {
     const line = this.row(session)
     if (line) this.#applyOwnRow({ ...line, state: 'waiting' })
   }
 
   async loadSaved(): Promise<void> {
-    const told = await this.#desk.api.get<SiteSchema<'Views'>>('views').catch(() => null)
-    if (!told) return
-    this.#state = { ...this.#state, saved: told.views }
-    this.#counts.setViews(told.views)
+    const response = await this.#desk.api.get<SiteSchema<'Views'>>('views').catch(() => null)
+    if (!response) return
+    this.#state = { ...this.#state, saved: response.views }
+    this.#counts.setViews(response.views)
     this.#changed()
     if (this.#state.view.startsWith('saved:')) void this.#refresh()
   }
 
-  /** False: a node refuses it. */
+  /** Returns false if the server rejects the view. */
   saveView(name: string, filters: Filters, mine: boolean): Promise<boolean> {
     return this.#changeView('PUT', encodeURIComponent(name), { filters, mine })
   }
@@ -235,9 +239,9 @@ export class Lists extends Observable<ListState> {
     return isDone
   }
 
-  // --- the inbox
+  // --- Inbox views
 
-  /** That of the view that is shown, if it has one. */
+  /** Returns the inbox of the current view, if the view has one. */
   #inbox(): Inbox | null {
     const { view, order, saved } = this.#state
     const filters = filtersOf(view, saved)
@@ -272,7 +276,7 @@ export class Lists extends Observable<ListState> {
     for (const inbox of this.#allInboxes) inbox.applyChange(line, true)
   }
 
-  /** What the agent does is seen in every list at once, not when the node tells it. */
+  /** Applies the agent's own changes to every list, without waiting for the server's push. */
   #syncOwnRows(mine: Desk['state']['mine']) {
     const before = this.#own
     this.#open.setVisibleCount(mine.length)
@@ -288,46 +292,46 @@ export class Lists extends Observable<ListState> {
   #setLive(isLive: boolean) {
     if (!isLive && !this.#isLive) return
     this.#isLive = isLive
-    this.#counts.isBlind = !isLive
+    this.#counts.isPollingOnly = !isLive
     this.#counts.refreshSoon()
-    // What happened before the first push is in no push.
+    // Reload the list, because changes from before the subscription are never pushed.
     void this.#refresh()
   }
 
-  // --- looking again and again
+  // --- Polling
 
   async #refresh() {
     clearTimeout(this.#timer)
-    const turn = ++this.#turn
-    const begun = Date.now()
+    const refreshId = ++this.#refreshId
+    const startedAt = Date.now()
     const { view } = this.#state
     const inbox = this.#inbox()
-    const isOpenDue = view === 'mine' || begun - this.#openLoadedAt >= MEND_EVERY_MS
-    if (isOpenDue) this.#openLoadedAt = begun
+    const isOpenDue = view === 'mine' || startedAt - this.#openLoadedAt >= RESYNC_MS
+    if (isOpenDue) this.#openLoadedAt = startedAt
     const loadingOpen = isOpenDue && this.#open.load()
     if (inbox) await inbox.load()
     else if (view === 'mine') await Promise.all([loadingOpen, this.#closed.load()])
-    else if (view !== 'mentions') await this.#loadResults(view, turn)
-    if (turn !== this.#turn) return
+    else if (view !== 'mentions') await this.#loadResults(view, refreshId)
+    if (refreshId !== this.#refreshId) return
     this.#changed()
-    const isMended = this.#isLive && (inbox || view === 'mine')
-    const mendEvery = view === 'risk' ? RISK_EVERY_MS : MEND_EVERY_MS
+    const isPushed = this.#isLive && (inbox || view === 'mine')
+    const resync_ms = view === 'risk' ? RISK_RESYNC_MS : RESYNC_MS
     // Long lists are loaded less often. A request that is slow because of an outage must not delay the recovery.
-    const backoff_ms = 10 * (Date.now() - begun)
+    const backoff_ms = 10 * (Date.now() - startedAt)
     const { isPartial, hasFailed } = this.#computeState()
     const delay_ms =
       isPartial || hasFailed
         ? Math.min(Math.max(RETRY_MS_MIN, backoff_ms), RETRY_MS_MAX)
-        : Math.max(isMended ? mendEvery : LOOK_EVERY_MS, backoff_ms)
+        : Math.max(isPushed ? resync_ms : POLL_MS, backoff_ms)
     this.#timer = setTimeout(() => void this.#refresh(), pollInterval(delay_ms))
   }
 
-  async #loadResults(view: ViewId, turn: number) {
+  async #loadResults(view: ViewId, refreshId: number) {
     const found = await (view === 'visitors' ? this.#fetchVisitors() : this.#fetchHits(view)).catch(() => null)
-    if (turn !== this.#turn) return
-    if (found) this.#found = reuseUnchanged(this.#found, found.items)
+    if (refreshId !== this.#refreshId) return
+    if (found) this.#results = reuseUnchanged(this.#results, found.items)
     this.#isPartial = found?.isPartial ?? false
-    this.#isFound ||= found !== null
+    this.#hasResults ||= found !== null
     this.#hasFailed = found === null
   }
 
@@ -344,7 +348,9 @@ export class Lists extends Observable<ListState> {
     return { items: found, isPartial }
   }
 
-  /** Customers whose name or address matches, and then conversations with a matching message, the newest first. */
+  /**
+   * Returns the customers whose name or email matches, then the conversations with a matching message, newest first.
+   */
   async #fetchHits(view: ViewId): Promise<SearchItems<SearchResult>> {
     const filters = filtersOf(view, this.#state.saved)
     if (!filters) return { items: [], isPartial: false }
@@ -366,7 +372,7 @@ export class Lists extends Observable<ListState> {
     }
     const isPartial = !messages || customers.isPartial
     // Results that are already shown stay until a complete response replaces them.
-    for (const shown of isPartial ? this.#found : []) {
+    for (const shown of isPartial ? this.#results : []) {
       if (!messages || !found.has(shown.session)) found.set(shown.session, shown)
     }
     return { items: [...found.values()], isPartial }
@@ -390,7 +396,7 @@ export class Lists extends Observable<ListState> {
     return found
   }
 
-  // --- the state
+  // --- State
 
   #changed() {
     this.schedule(() => {
@@ -407,28 +413,28 @@ export class Lists extends Observable<ListState> {
     if (inbox) {
       const { isLoaded, hasFailed, isPartial, hasMore } = inbox
       const entries = inbox.lines.map(line => this.#entryOf({ session: line.session }, line))
-      const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? AHEAD_OF_TOTAL : 0))
+      const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? PLACEHOLDER_ROWS : 0))
       return this.#stateWith(entries, { total, isLoaded, hasFailed, isPartial })
     }
     if (view === 'mine') {
       const isPartial = this.#open.isPartial || this.#closed.isPartial
       return this.#stateWith(this.#ownEntries(), { done: this.#resolvedEntries(), isLoaded: isSeated, isPartial })
     }
-    const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#found
+    const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#results
     const entries = found.map(each => this.#entryOf(each, this.row(each.session)))
-    return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#isFoundState)
+    return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#resultsStatus)
   }
 
-  get #isFoundState() {
-    return { isLoaded: this.#isFound, hasFailed: this.#hasFailed, isPartial: this.#isPartial }
+  get #resultsStatus() {
+    return { isLoaded: this.#hasResults, hasFailed: this.#hasFailed, isPartial: this.#isPartial }
   }
 
   #stateWith(entries: readonly ListEntry[], more: Partial<ListState>): ListState {
     const { entries: before, done } = this.#state
-    const blank = { total: entries.length, done: [], isLoaded: false, hasFailed: false, isPartial: false }
+    const defaults = { total: entries.length, done: [], isLoaded: false, hasFailed: false, isPartial: false }
     return {
       ...this.#state,
-      ...blank,
+      ...defaults,
       ...more,
       entries: reuseIfEqual(before, entries),
       done: reuseIfEqual(done, more.done ?? []),
@@ -459,10 +465,10 @@ export class Lists extends Observable<ListState> {
       .map(line => this.#entryOf({ session: line.session }, line))
   }
 
-  /** The same object while nothing changed, so that its row is not drawn again. */
+  /** Returns the same object while nothing has changed, so that its row is not rendered again. */
   #entryOf(found: SearchResult, line: InboxRow | undefined): ListEntry {
-    const isOfList = !found.online && !found.mention && !found.hit && line
-    const key = isOfList ? line : found
+    const isInboxRow = !found.online && !found.mention && !found.hit && line
+    const key = isInboxRow ? line : found
     const known = this.#entries.get(key)
     if (known && known.line === line) return known
     const entry = { ...found, line }
@@ -471,6 +477,6 @@ export class Lists extends Observable<ListState> {
   }
 }
 
-/** Lists may have 10,000 entries: what stayed is told by the objects themselves. */
+/** Compares by identity, because a list can have 10,000 entries. */
 const reuseIfEqual = <T>(before: readonly T[], next: readonly T[]): readonly T[] =>
   before.length === next.length && before.every((each, at) => each === next[at]) ? before : next

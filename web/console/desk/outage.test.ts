@@ -15,7 +15,7 @@ let latency_ms: number
 
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 const sessions = () => lists.state.entries.map(({ session }) => session).sort()
-const openCount = () => siteCount(lists.state.figures, ({ open, waiting }) => open + waiting)
+const openCount = () => siteCount(lists.state.viewCounts, ({ open, waiting }) => open + waiting)
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
@@ -76,7 +76,7 @@ test('slow responses during an outage do not delay the recovery', async () => {
 test('counts are lower bounds during an outage, and exact after it', async () => {
   site.views = [{ name: 'queue', filters: { state: 'waiting' }, mine: true }]
   await open('all')
-  const counts = () => [openCount(), lists.state.figures.saved.queue]
+  const counts = () => [openCount(), lists.state.viewCounts.saved.queue]
   site.missing = ['s1']
   await pass(16_000)
   expect(counts()).toEqual(Array(2).fill({ value: 1, accuracy: 'partial' }))

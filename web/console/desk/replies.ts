@@ -1,4 +1,4 @@
-// Canned replies and macros: asked for when somebody wants one, and kept for a while.
+// Loads canned replies and macros on demand, and caches them.
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
@@ -16,19 +16,19 @@ export interface ReplyLibrary {
 export class Replies {
   known: ReplyLibrary = { canned: [], macros: [], displayName: null }
   #api: SiteApi
-  #at = 0
-  #asking: Promise<ReplyLibrary> | null = null
+  #loadedAt = 0
+  #loading: Promise<ReplyLibrary> | null = null
 
   constructor(api: SiteApi) {
     this.#api = api
   }
 
   load(maxAge_ms = FRESH_MS): Promise<ReplyLibrary> {
-    if (Date.now() - this.#at < maxAge_ms) return Promise.resolve(this.known)
-    this.#asking ??= this.#fetch().finally(() => {
-      this.#asking = null
+    if (Date.now() - this.#loadedAt < maxAge_ms) return Promise.resolve(this.known)
+    this.#loading ??= this.#fetch().finally(() => {
+      this.#loading = null
     })
-    return this.#asking
+    return this.#loading
   }
 
   async #fetch(): Promise<ReplyLibrary> {
@@ -37,7 +37,7 @@ export class Replies {
       this.#api.get<SiteSchema<'Macros'>>('macros').catch(() => null),
       this.#api.get<ProfileView>('me/profile').catch(() => null),
     ])
-    if (canned && macros) this.#at = Date.now()
+    if (canned && macros) this.#loadedAt = Date.now()
     this.known = {
       canned: canned?.canned ?? this.known.canned,
       macros: macros?.macros ?? this.known.macros,
@@ -68,7 +68,7 @@ export class Replies {
     this.known = { ...this.known, canned }
   }
 
-  /** False: it stopped on the way. */
+  /** Returns false if the macro stopped before its last step. */
   runMacro(session: string, { name }: MacroView): Promise<boolean> {
     return this.#api.writeWithRetry('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`).then(
       () => true,

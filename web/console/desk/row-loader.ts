@@ -1,5 +1,5 @@
-// What lists say of sessions that the inbox does not list: who is on the site, who was mentioned, where something was found.
-// It is asked for when they are in sight, many at a time.
+// Loads the rows of sessions that do not come from an inbox view: online visitors, mentions and search hits.
+// Rows are fetched in batches as they become visible.
 
 import type { SiteApi } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
@@ -18,7 +18,7 @@ export class RowLoader {
   #wanted = new Set<string>()
   #visible: readonly string[] = []
   #retryTimer: ReturnType<typeof setTimeout> | undefined
-  #isAsking = false
+  #isFetching = false
 
   constructor(api: SiteApi, onChange: () => void) {
     this.#api = api
@@ -29,7 +29,7 @@ export class RowLoader {
     return this.#lines.get(session)?.line
   }
 
-  /** These sessions are in sight. */
+  /** Loads the rows of these sessions, unless they were loaded recently. */
   setVisible(sessions: readonly string[]): void {
     this.#visible = sessions
     for (const session of sessions) {
@@ -46,18 +46,19 @@ export class RowLoader {
   }
 
   async #fetchNext() {
-    if (this.#isAsking || !this.#wanted.size) return
-    this.#isAsking = true
-    // What comes into sight in the same moment is asked for together.
+    if (this.#isFetching || !this.#wanted.size) return
+    this.#isFetching = true
+    // Wait for a microtask, so that rows that become visible together share one request.
     await Promise.resolve()
     const sessions = [...this.#wanted].slice(0, SESSIONS_MAX)
     for (const session of sessions) this.#wanted.delete(session)
     const path = `inbox/lines?sessions=${sessions.join(',')}`
-    const told = await this.#api.get<{ lines: LineView[]; partial: boolean }>(path).catch(() => null)
-    this.#isAsking = false
+    const response = await this.#api.get<{ lines: LineView[]; partial: boolean }>(path).catch(() => null)
+    this.#isFetching = false
     // A row that is missing from a partial response may still exist, so the cached one stays until the retry.
-    if (told) this.#cacheRows(told.partial ? told.lines.map(({ session }) => session) : sessions, told.lines)
-    if (told?.partial) {
+    if (response)
+      this.#cacheRows(response.partial ? response.lines.map(({ session }) => session) : sessions, response.lines)
+    if (response?.partial) {
       clearTimeout(this.#retryTimer)
       this.#retryTimer = setTimeout(() => this.setVisible(this.#visible), pollInterval(RETRY_MS))
     }
@@ -65,10 +66,10 @@ export class RowLoader {
   }
 
   #cacheRows(sessions: readonly string[], lines: readonly LineView[]) {
-    const told = new Map(lines.map(line => [line.session, rowFromView(line)]))
+    const rows = new Map(lines.map(line => [line.session, rowFromView(line)]))
     const at = Date.now()
     for (const session of sessions) {
-      const line = told.get(session)
+      const line = rows.get(session)
       this.#lines.set(session, { line: line && reuseUnchanged(this.get(session), line), at })
     }
     this.#onChange()

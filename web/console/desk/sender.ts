@@ -1,5 +1,5 @@
-// Carries what the outbox holds to the site's API, one after the other and each until it is answered. It goes under its `cid`
-// as `Idempotency-Key`, so it is there once, however often and from whichever tab it is sent.
+// Sends the outbox's messages to the site's API in order, and retries each until it gets a response.
+// A message's `cid` is its `Idempotency-Key`, so it is stored once, however often and from whichever tab it is sent.
 
 import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
@@ -17,7 +17,7 @@ interface PendingSend {
 export class Sender {
   #api: SiteApi
   #session: string
-  /** By `cid`, in the order in which they were written. */
+  /** The pending messages by `cid`, in the order in which they were written. */
   #waiting = new Map<string, PendingSend>()
   #isSending = false
   #resume = () => {}
@@ -27,7 +27,9 @@ export class Sender {
     this.#session = session
   }
 
-  /** As the outbox asks. It may ask again for what is on its way: that keeps its place, and is tried at once. */
+  /**
+   * Queues a message for the outbox. A message that is already queued keeps its position and is retried immediately.
+   */
   request = (body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean => {
     if (this.#api.isStopped) return false
     this.#waiting.set(body.cid, { body, onAnswer })
@@ -42,12 +44,12 @@ export class Sender {
       const [next] = this.#waiting.entries()
       if (!next) break
       const [cid, { body }] = next
-      const answer = await this.#send(body)
-      if (answer === 'retry') continue
-      if (answer) {
-        const asked = this.#waiting.get(cid)
+      const response = await this.#send(body)
+      if (response === 'retry') continue
+      if (response) {
+        const pending = this.#waiting.get(cid)
         this.#waiting.delete(cid)
-        asked?.onAnswer(answer)
+        pending?.onAnswer(response)
         pause_ms = PAUSE_MS_MIN
       } else {
         await this.#pause(pause_ms)
@@ -67,7 +69,7 @@ export class Sender {
     })
   }
 
-  /** Null: nobody knows yet what has become of it. `retry`: it was rate limited, and the wait is over. */
+  /** Returns null if the outcome is unknown, and `retry` after waiting out a rate limit. */
   async #send({ cid, n: _, session: __, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/events`
@@ -81,7 +83,7 @@ export class Sender {
         await new Promise(resolve => setTimeout(resolve, wait_ms))
         if (wait_ms > 0) return 'retry'
       }
-      // Who logs in again sends it then.
+      // After a 401, the message stays in the outbox and is sent when the agent signs in again.
       if (isTemporary(error) || status === 0 || status === 401) return null
       // A filter's rejection has status 422.
       const code = status === 413 ? 'too_large' : status === 403 || status === 422 ? 'forbidden' : 'bad_request'

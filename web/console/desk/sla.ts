@@ -1,4 +1,4 @@
-// Where a conversation stands against its response target.
+// Computes the status of a conversation's response target.
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { InboxRow } from './inbox-row.ts'
 

@@ -38,7 +38,7 @@ it('hides the attributes that are recorded at sign-in', () => {
   expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan'])
 })
 
-it('shows messages as they are now', () => {
+it('applies edits, recalls and reactions to messages', () => {
   const items = read(
     eventsOf(
       { kind: 'message', from: visitor, text: 'good mornign' },
@@ -58,7 +58,7 @@ it('shows messages as they are now', () => {
   expect(items[0]?.reactions).toEqual([{ emoji: '👍', byAgent: false, byVisitor: true }])
 })
 
-it('tells who passed a conversation on, and not twice that somebody has it', () => {
+it('records the previous agent of a transfer, and skips repeats', () => {
   const items = read(
     eventsOf(
       { kind: 'assigned', agent: 'a2' },
@@ -76,7 +76,7 @@ it('tells who passed a conversation on, and not twice that somebody has it', () 
   ])
 })
 
-it('shows what is on its way, but not beside its own event', () => {
+it('shows an unsent message until its event arrives', () => {
   const events = eventsOf({ kind: 'message', from: fern, text: 'Hello', ts: 9001 })
   const entries = [unsent({ text: 'Hello' }), unsent({ text: 'And?' }, { cid: 'c2' })]
   const items = read(events, { unsent: entries, theirRead: 1 }) as MessageItem[]

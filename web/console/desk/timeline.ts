@@ -1,4 +1,4 @@
-// Turns the events of a session, and what an agent has not sent yet, into what the log shows. Pure.
+// Pure functions that turn a session's events and the agent's unsent messages into the items of the log.
 import type { ChannelLink } from '../../api/types.ts'
 import { encryptionOf } from '../../protocol/end-to-end/events.ts'
 import type { Bot, BotRecord, Delivery, Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
@@ -10,9 +10,9 @@ import { findLast } from '../../ui/list.ts'
 export type TimelineItem = MessageItem | ActivityItem
 
 interface Item {
-  /** Stays the same for as long as the item is there. */
+  /** Stable for the lifetime of the item. */
   key: string
-  /** Null until a node has it. */
+  /** Null until the server has stored it. */
   seq: number | null
   at: number
 }
@@ -20,9 +20,9 @@ interface Item {
 export interface MessageItem extends Item {
   kind: 'message' | 'note' | 'prompt'
   from: 'visitor' | 'agent' | 'system'
-  /** The agent who said it. */
+  /** The agent who wrote it. */
   agent: string | null
-  /** As whom a trigger spoke. */
+  /** The sender name that a trigger used. */
   name: string | null
   /** The bot that wrote it, and how it found this answer. */
   bot?: Bot
@@ -37,7 +37,7 @@ export interface MessageItem extends Item {
   isRecalled: boolean
   reactions: readonly Reaction[]
   choices: readonly string[]
-  /** Of the reader's own; null for others. */
+  /** Set only for this agent's own messages. */
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
   /** The visitor's device has it. Until then, `delivered` only means that the server has stored it. */
   isReceived: boolean
@@ -54,9 +54,9 @@ export interface Reaction {
   byVisitor: boolean
 }
 
-/** What was done beside writing. */
+/** An event other than a message, such as an assignment. */
 export interface ActivityItem extends Item {
-  kind: 'happened'
+  kind: 'activity'
   what:
     | 'assigned'
     | 'queued'
@@ -71,7 +71,7 @@ export interface ActivityItem extends Item {
     | 'handoff'
   by: 'visitor' | 'agent' | 'system'
   agent: string | null
-  /** Who had it before, when it was `assigned` without waiting in between. */
+  /** The previous agent, if the conversation was transferred without passing through the queue. */
   before: string | null
   event: SessionEvent
   /** Set for `handoff`. */
@@ -95,9 +95,9 @@ export interface TimelineInput {
   unsent: readonly OutboxEntry[]
   failed: readonly OutboxEntry[]
   me: string
-  /** The node's address, for files. */
+  /** The node's base URL, for file URLs. */
   base: string
-  /** How far the visitor has read. */
+  /** The last event that the visitor has read. */
   theirRead: number
   /** The last event that the visitor's device has received. */
   theirReceived?: number
@@ -106,7 +106,7 @@ export interface TimelineInput {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
-const HAPPENED = new Set<string>([
+const ACTIVITY_KINDS = new Set<string>([
   'assigned',
   'queued',
   'closed',
@@ -119,43 +119,43 @@ const HAPPENED = new Set<string>([
   'declined',
 ])
 
-export function buildTimeline(facts: TimelineInput): TimelineItem[] {
+export function buildTimeline(input: TimelineInput): TimelineItem[] {
   const items: TimelineItem[] = []
-  const said = new Map<number, Mutable<MessageItem>>()
-  let holder: string | null = null
-  for (const event of facts.events) {
-    const target = said.get(event.of ?? -1)
+  const messages = new Map<number, Mutable<MessageItem>>()
+  let assignee: string | null = null
+  for (const event of input.events) {
+    const target = messages.get(event.of ?? -1)
     // After a handoff, the only note that a bot adds is the summary.
     const handoff = event.bot && event.kind === 'note' ? lastHandoff(items) : undefined
-    if (event.delivery) applyDelivery(said.get(event.delivery.of), event.delivery, facts)
+    if (event.delivery) applyDelivery(messages.get(event.delivery.of), event.delivery, input)
     else if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
     else if (handoff) handoff.summary = event.text ?? ''
     else if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
-      const item = toMessageItem(event, facts)
-      said.set(event.seq, item)
+      const item = toMessageItem(event, input)
+      messages.set(event.seq, item)
       items.push(item)
     } else if (target) applyChange(target, event)
-    else if (HAPPENED.has(event.kind)) {
+    else if (ACTIVITY_KINDS.has(event.kind)) {
       const what = event.kind as ActivityItem['what']
       const agent = event.agent ?? idOf(event.by ?? event.from)
       // Reopening and a handoff already imply that the conversation is queued.
-      const isSaid = what === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
-      const isSame = (what === 'assigned' && agent === holder) || isSaid
-      if (!isSame && !isIdentityAttribute(event))
-        items.push(toActivityItem(event, what, agent, what === 'assigned' ? holder : null))
-      if (what === 'assigned') holder = agent
-      else if (['queued', 'closed', 'snoozed'].includes(what)) holder = null
+      const isImplied = what === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
+      const isRedundant = (what === 'assigned' && agent === assignee) || isImplied
+      if (!isRedundant && !isIdentityAttribute(event))
+        items.push(toActivityItem(event, what, agent, what === 'assigned' ? assignee : null))
+      if (what === 'assigned') assignee = agent
+      else if (['queued', 'closed', 'snoozed'].includes(what)) assignee = null
     }
   }
-  const waiting = [...facts.failed, ...facts.unsent].sort((a, b) => a.at - b.at)
-  for (const entry of waiting) addUnsent(items, said, entry, facts)
+  const waiting = [...input.failed, ...input.unsent].sort((a, b) => a.at - b.at)
+  for (const entry of waiting) addUnsent(items, messages, entry, input)
   return items
 }
 
 /** The visitor's cursor can pass a message that failed or waits to be resent, so it counts only for sent ones. */
-function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, facts: TimelineInput) {
+function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, input: TimelineInput) {
   if (!item) return
-  const state = of <= facts.theirRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
+  const state = of <= input.theirRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
   item.outbound = delivery.state === 'sent' ? { state } : delivery
 }
 
@@ -165,11 +165,11 @@ const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
 const isIdentityAttribute = ({ kind, name = '', by, from, bot }: SessionEvent) =>
   kind === 'attribute' && !bot && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
 
-const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'happened' ? item.what : undefined)
+const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'activity' ? item.what : undefined)
 
 function lastHandoff(items: readonly TimelineItem[]): Handoff | undefined {
   const last = findLast(currentItems(items), item => activityOf(item) === 'handoff')
-  return last?.kind === 'happened' ? last.handoff : undefined
+  return last?.kind === 'activity' ? last.handoff : undefined
 }
 
 /** The items since the last conversation ended. */
@@ -186,7 +186,7 @@ function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: 
   const question = current.find(({ seq }) => seq === record.question_seq)
   const entities = new Map<string, string | undefined>()
   for (const item of current) {
-    const isDetected = item.kind === 'happened' && item.what === 'attribute' && item.by === 'system'
+    const isDetected = item.kind === 'activity' && item.what === 'attribute' && item.by === 'system'
     if (isDetected && item.event.whose !== 'visitor') entities.set(item.event.name ?? '', item.event.value)
   }
   const handoff = {
@@ -237,7 +237,7 @@ function toMessageItem(
 
 const toActivityItem = (event: SessionEvent, what: ActivityItem['what'], agent: string | null, before: string | null) =>
   ({
-    kind: 'happened',
+    kind: 'activity',
     key: `s${event.seq}`,
     seq: event.seq,
     at: event.ts,
@@ -261,7 +261,7 @@ function applyChange(item: Mutable<MessageItem>, { kind, text = '', emoji = '', 
   }
 }
 
-/** What is done beside writing is shown as if a node had done it. */
+/** Converts an unsent edit, recall or reaction to its event, so that it is shown immediately. */
 function changeOf({ edit, recall, react }: SendBody): Pick<SessionEvent, 'kind' | 'of'> | null {
   if (edit) return { kind: 'edited', ...edit }
   if (recall) return { kind: 'recalled', ...recall }
@@ -270,33 +270,33 @@ function changeOf({ edit, recall, react }: SendBody): Pick<SessionEvent, 'kind' 
 
 function addUnsent(
   items: TimelineItem[],
-  said: Map<number, Mutable<MessageItem>>,
+  messages: Map<number, Mutable<MessageItem>>,
   entry: OutboxEntry,
-  facts: TimelineInput,
+  input: TimelineInput,
 ) {
   const { body, cid, at, files = [], failure } = entry
-  const done = changeOf(body)
-  const target = said.get(done?.of ?? -1)
-  if (done && target)
-    applyChange(target, { session: '', seq: 0, ts: at, from: { kind: 'agent', id: facts.me }, ...done })
+  const change = changeOf(body)
+  const target = messages.get(change?.of ?? -1)
+  if (change && target)
+    applyChange(target, { session: '', seq: 0, ts: at, from: { kind: 'agent', id: input.me }, ...change })
   const text = body.note?.text ?? body.text
-  if (text === undefined || done) return
+  if (text === undefined || change) return
   const kind = body.note ? 'note' : 'message'
-  // The event of a message may come before the answer to its request.
-  const isThere = items.some(
-    item => item.kind === kind && item.agent === facts.me && item.at >= at && item.text === text && !failure,
+  // A message's event can arrive before the response to its request.
+  const hasArrived = items.some(
+    item => item.kind === kind && item.agent === input.me && item.at >= at && item.text === text && !failure,
   )
-  if (isThere) return
+  if (hasArrived) return
   items.push({
     kind,
     key: cid,
     seq: null,
     at,
     from: 'agent',
-    agent: facts.me,
+    agent: input.me,
     name: null,
     text,
-    files: files.map(file => fileInfo(facts.base, file)),
+    files: files.map(file => fileInfo(input.base, file)),
     mentions: body.note?.mentions ?? [],
     replyTo: body.reply_to ?? null,
     isEdited: false,

@@ -1,9 +1,9 @@
-// What a list of conversations holds, and in which order. Pure.
+// Pure functions that define the filters and the sort order of each view.
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { isAtRisk } from './sla.ts'
 
-/** `mine`, `waiting`, ..., `team:t1`, `saved:refunds`, and `filter:` with what narrows it: `filter:state=open&label=vip`. */
+/** A built-in view such as `mine`, or `team:t1`, `saved:refunds` or `filter:state=open&label=vip`. */
 export type ViewId =
   | 'mine'
   | 'waiting'
@@ -21,18 +21,18 @@ export type ViewId =
 export const isView = (text: string): text is ViewId =>
   /^(mine|waiting|risk|bot|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
 
-/** `wait`: who waits longest for an answer comes first. `last`: what happened last. */
+/** `wait` puts the longest wait for a reply first, and `last` puts the latest activity first. */
 export type Order = 'wait' | 'last'
 
-/** What narrows a list, as the API takes it. What is left out does not matter. */
+/** The API's filters. An omitted filter matches everything. */
 export type Filters = SiteSchema<'Filters'> & { sla?: 'at_risk' }
 
 export type SavedView = SiteSchema<'ViewView'>
 
-const FIGURES = new Set(['rating_min', 'rating_max', 'from', 'to'])
+const NUMERIC_FILTERS = new Set(['rating_min', 'rating_max', 'from', 'to'])
 const UNRESOLVED = 'open,waiting'
 
-/** What the conversations of a view have in common; null: it is found in another way. */
+/** Returns the filters of a view, or null if the view is not defined by filters. */
 export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | null {
   if (view === 'waiting' || view === 'bot' || view === 'snoozed') return { state: view }
   if (view === 'all') return { state: UNRESOLVED }
@@ -42,11 +42,11 @@ export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | 
   if (kind === 'team') return { state: UNRESOLVED, team: rest }
   if (kind === 'saved') return saved.find(({ name }) => name === rest)?.filters ?? null
   if (kind !== 'filter') return null
-  const told = Array.from(new URLSearchParams(rest), ([name, value]) => [
+  const pairs = Array.from(new URLSearchParams(rest), ([name, value]) => [
     name,
-    FIGURES.has(name) ? Number(value) : value,
+    NUMERIC_FILTERS.has(name) ? Number(value) : value,
   ])
-  return Object.fromEntries(told)
+  return Object.fromEntries(pairs)
 }
 
 export const filterView = (filters: Filters): ViewId => `filter:${queryOf(filters)}`
@@ -54,20 +54,20 @@ export const filterView = (filters: Filters): ViewId => `filter:${queryOf(filter
 export const queryOf = (filters: Filters): URLSearchParams =>
   new URLSearchParams(Object.entries(filters).map(([name, value]) => [name, String(value)]))
 
-/** Words are searched for; everything else is a list of the inbox. */
+/** Text and author filters need the search API. All others use the inbox API. */
 export const isSearch = (filters: Filters) => filters.q !== undefined || filters.by !== undefined
 
-/** Nobody waits where everything is resolved or rated: what happened last comes first. */
+/** Whether the agent can choose the order. Views in which nobody waits are always sorted by latest activity. */
 export const hasOrder = ({ state, rating_min, rating_max }: Filters) =>
   !(state === 'closed' || state === 'snoozed' || state === 'bot' || rating_min || rating_max)
 
-/** Whether the list has an end that is known. */
+/** Whether the server counts the list, which it does only if closed conversations are excluded. */
 export const isCounted = ({ state }: Filters) => state !== undefined && !state.split(',').includes('closed')
 
 /** Whether a node would list this line. `now` is by the server's clock. */
 export function matchesFilters(filters: Filters, line: InboxRow, now = Date.now()): boolean {
   const { state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
-  const isRated = low === undefined && high === undefined
+  const ignoresRating = low === undefined && high === undefined
   return (
     (state === undefined || state.split(',').includes(line.state)) &&
     (agent === undefined || line.agent === agent) &&
@@ -75,7 +75,7 @@ export function matchesFilters(filters: Filters, line: InboxRow, now = Date.now(
     (team === undefined || line.team === team) &&
     (label === undefined || line.labels.includes(label)) &&
     (channel === undefined || line.channel === channel) &&
-    (isRated || (line.score !== null && line.score >= (low ?? 1) && line.score <= (high ?? 5))) &&
+    (ignoresRating || (line.score !== null && line.score >= (low ?? 1) && line.score <= (high ?? 5))) &&
     (from === undefined || line.at >= from) &&
     (to === undefined || line.at < to)
   )

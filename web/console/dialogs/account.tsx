@@ -25,7 +25,7 @@ import { useDesk, useScreen } from '../use-screen.ts'
 import { Modal } from './picker.tsx'
 import './account.css'
 
-/** One's own name, picture, sign-in methods and logins. */
+/** Manages the agent's own name, photo, sign-in methods and logins. */
 export function AccountDialog() {
   const say = useWords()
   const screen = useScreen()
@@ -56,12 +56,12 @@ export function AccountDialog() {
 
 type SaveResult = { is: 'done' | 'bad'; text: ConsoleKey } | null
 
-/** What became of it, beside what was pressed. */
-function Outcome({ told }: { told: SaveResult }) {
+/** Shows the result of saving a form, next to its button. */
+function Outcome({ result }: { result: SaveResult }) {
   const say = useWords()
   return (
-    <p class={`hint ${told?.is === 'bad' ? 'bad' : ''}`} role={told?.is === 'bad' ? 'alert' : 'status'}>
-      {told && say(told.text)}
+    <p class={`hint ${result?.is === 'bad' ? 'bad' : ''}`} role={result?.is === 'bad' ? 'alert' : 'status'}>
+      {result && say(result.text)}
     </p>
   )
 }
@@ -71,7 +71,7 @@ function Profile() {
   const { desk } = useScreen()
   const { me } = useDesk()
   const [profile, setProfile] = useState<ProfileView | null>(null)
-  const [told, setTold] = useState<SaveResult>(null)
+  const [result, setResult] = useState<SaveResult>(null)
   const file = useRef<HTMLInputElement>(null)
   useEffect(() => {
     desk.api.get<ProfileView>('me/profile').then(setProfile, () => {})
@@ -79,9 +79,9 @@ function Profile() {
   const change = async (path: string, body: object, refused: ConsoleKey) => {
     try {
       setProfile(await desk.changeProfile(path, body))
-      setTold({ is: 'done', text: 'you.saved' })
+      setResult({ is: 'done', text: 'you.saved' })
     } catch {
-      setTold({ is: 'bad', text: refused })
+      setResult({ is: 'bad', text: refused })
     }
   }
   const setPicture = (picture: Blob) => change('me/picture', picture, 'you.no_picture')
@@ -135,33 +135,33 @@ function Profile() {
           {say('who.save')}
         </button>
       </form>
-      <Outcome told={told} />
+      <Outcome result={result} />
     </section>
   )
 }
 
 const NOT_ALLOWED = { on: null, off: null, blocked: 'notice.blocked', none: 'notice.failed' } as const
 
-/** Notices while no page of the console is open. Browsers that cannot show them are not asked. */
+/** Turns push notifications on or off. A browser that does not support them gets no button. */
 function BrowserNotifications() {
   const say = useWords()
   const { api } = useScreen().desk
-  const [notices, setNotices] = useState<NotificationStatus>('none')
-  const [told, setTold] = useState<SaveResult>(null)
+  const [status, setStatus] = useState<NotificationStatus>('none')
+  const [result, setResult] = useState<SaveResult>(null)
   useEffect(() => {
-    notificationStatus(api).then(setNotices, () => {})
+    notificationStatus(api).then(setStatus, () => {})
   }, [])
   const change = async () => {
     try {
-      const next = await (notices === 'on' ? disableNotifications(api) : enableNotifications(api, say))
+      const next = await (status === 'on' ? disableNotifications(api) : enableNotifications(api, say))
       const text = NOT_ALLOWED[next]
-      setNotices(next)
-      setTold(text && { is: 'bad', text })
+      setStatus(next)
+      setResult(text && { is: 'bad', text })
     } catch {
-      setTold({ is: 'bad', text: 'notice.failed' })
+      setResult({ is: 'bad', text: 'notice.failed' })
     }
   }
-  if (notices === 'none') {
+  if (status === 'none') {
     return needsInstall() ? (
       <section>
         <h3>{say('notice.title')}</h3>
@@ -174,31 +174,34 @@ function BrowserNotifications() {
       <h3>{say('notice.title')}</h3>
       <p class="hint">{say('notice.why')}</p>
       <button type="button" class="btn" onClick={() => void change()}>
-        {say(notices === 'on' ? 'notice.off' : 'notice.on')}
+        {say(status === 'on' ? 'notice.off' : 'notice.on')}
       </button>
-      <Outcome told={told} />
+      <Outcome result={result} />
     </section>
   )
 }
 
-const WHY_NOT: Record<number, ConsoleKey> = { 403: 'in.sso_required', 422: 'you.wrong', 429: 'in.many' }
+const PASSWORD_ERRORS: Record<number, ConsoleKey> = { 403: 'in.sso_required', 422: 'you.wrong', 429: 'in.many' }
 
 function Password() {
   const say = useWords()
   const { desk } = useScreen()
-  const [told, setTold] = useState<SaveResult>(null)
+  const [result, setResult] = useState<SaveResult>(null)
   const change = async (form: HTMLFormElement) => {
     const { old = '', next = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>
     try {
       await desk.setPassword(old, next)
       form.reset()
-      // The notices belonged to the login that has ended with the old password.
+      // The push subscription belonged to the login that the password change has ended.
       renewSubscription(desk.api, say).catch(() => {})
-      setTold({ is: 'done', text: 'you.changed' })
+      setResult({ is: 'done', text: 'you.changed' })
     } catch (error) {
-      setTold({
+      setResult({
         is: 'bad',
-        text: (await passwordProblem(error)) ?? WHY_NOT[error instanceof ApiError ? error.status : 0] ?? 'in.nobody',
+        text:
+          (await passwordProblem(error)) ??
+          PASSWORD_ERRORS[error instanceof ApiError ? error.status : 0] ??
+          'in.nobody',
       })
     }
   }
@@ -220,7 +223,7 @@ function Password() {
         <input class="in" type="password" name="next" autocomplete="new-password" minLength={8} required />
       </label>
       <p class="hint">{say('you.new_why')}</p>
-      <Outcome told={told} />
+      <Outcome result={result} />
       <button type="submit" class="btn">
         {say('you.change')}
       </button>
@@ -232,15 +235,15 @@ function Logins() {
   const say = useWords()
   const { api } = useScreen().desk
   const [logins, setLogins] = useState<readonly LoginView[]>([])
-  const look = () =>
+  const load = () =>
     api.get<SiteResponse<'Logins'>>('me/logins').then(
-      told => setLogins(told.logins),
+      result => setLogins(result.logins),
       () => {},
     )
-  useEffect(() => void look(), [])
+  useEffect(() => void load(), [])
   const end = async (ended: readonly LoginView[]) => {
     await Promise.all(ended.map(({ login }) => api.writeWithRetry('DELETE', `me/logins/${login}`).catch(() => {})))
-    await look()
+    await load()
   }
   const others = logins.filter(({ current }) => !current)
   return (

@@ -26,10 +26,10 @@ const DAYS = [
   [7, 'filter.week'],
   [30, 'filter.month'],
 ] as const
-/** Of people and labels; the others are found by typing. */
+/** The limit for each group. The agent finds further options by typing. */
 const OPTIONS_MAX = 8
 
-/** Narrows the list that is shown. It stays open, so that several things can be chosen. */
+/** Filters the current list. The dialog stays open, so that the agent can choose several filters. */
 export function Filter() {
   const say = useWords()
   const screen = useScreen()
@@ -39,7 +39,7 @@ export function Filter() {
   const own: Filters = view === 'mine' ? { state: 'open', agent: me.agent } : {}
   const filters = filtersOf(view, saved) ?? own
 
-  /** One of those that exclude each other: `names` are theirs. */
+  /** Builds an option that replaces the filters in `names`, or clears them if it is already selected. */
   const option = (
     text: string,
     part: Filters,
@@ -72,7 +72,7 @@ export function Filter() {
   const groups = [
     group(
       'filter.state',
-      // Nobody has those that wait.
+      // Queued conversations have no agent, so choosing them also clears the agent filter.
       STATES.map(state =>
         option(stateName(state, say), { state }, state === 'waiting' ? ['state', 'agent'] : ['state']),
       ),
@@ -115,5 +115,5 @@ export function Filter() {
   )
 }
 
-/** The beginning of the day so many days ago. */
+/** Returns the start of the day that was `days` days ago. */
 const midnight = (days: number) => new Date(new Date().setHours(0, 0, 0, 0) - days * 86_400_000).setHours(0, 0, 0, 0)

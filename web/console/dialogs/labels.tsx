@@ -10,7 +10,7 @@ import { LabelDot } from '../label-dot.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
-/** Puts labels on the open conversation and takes them off. */
+/** Adds labels to the open conversation, and removes them. */
 export function Labels() {
   const screen = useScreen()
   const { chosen } = useStore(screen)
@@ -26,13 +26,13 @@ export function newLabel(query: string, known: readonly string[]): string {
 function LabelsOf({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.conversation(session)
-  const { view } = useStore(talk)
+  const conversation = screen.desk.conversation(session)
+  const { view } = useStore(conversation)
   const { labels } = useDesk()
   const [query, setQuery] = useState('')
   const on = view?.labels ?? []
   const set = (label: string, isOn: boolean) => {
-    talk.sendAction({ label: { label, on: isOn } })
+    conversation.sendAction({ label: { label, on: isOn } })
     setQuery('')
   }
   const known = [...new Set([...on, ...screen.lists.labels])]

@@ -20,12 +20,12 @@ import { isSupervisor } from '../permissions.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
-const ASK_AFTER_MS = 200
+const DEBOUNCE_MS = 200
 const OTHERS_MAX = 6
 
-const isCheck = (command: string) => command.startsWith('bulk.')
+const isSelectionCommand = (command: string) => command.startsWith('bulk.')
 
-/** Every verb, everybody, and everything that was said. */
+/** Searches commands, views, customers and messages. */
 export function CommandPalette() {
   const say = useWords()
   const screen = useScreen()
@@ -33,20 +33,20 @@ export function CommandPalette() {
   const { saved } = useStore(screen.lists)
   const [query, setQuery] = useState('')
   const { hits, customers: visitors, status, retry } = useQuickSearch(query)
-  const sought = query.trim()
+  const searchText = query.trim()
 
-  const optionOf = (act: Command): Option => ({
-    key: act.name,
-    text: say(act.name),
-    icon: act.icon,
-    hint: act.key && keysOf(act.key).map(key => <kbd key={key}>{key}</kbd>),
-    pick: () => act.run(screen),
+  const optionOf = (command: Command): Option => ({
+    key: command.name,
+    text: say(command.name),
+    icon: command.icon,
+    hint: command.key && keysOf(command.key).map(key => <kbd key={key}>{key}</kbd>),
+    pick: () => command.run(screen),
   })
   const can = (group: Command['group']) =>
-    COMMANDS.filter(act => act.group === group && act.name !== 'con.find' && (!act.can || act.can(screen))).map(
-      optionOf,
-    )
-  const places: Option[] = [
+    COMMANDS.filter(
+      command => command.group === group && command.name !== 'con.find' && (!command.can || command.can(screen)),
+    ).map(optionOf)
+  const views: Option[] = [
     ...(site?.teams ?? []).map(({ team, name }) => ({
       key: `team ${team}`,
       text: name,
@@ -62,13 +62,13 @@ export function CommandPalette() {
   ]
   // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
   const verb = say('do.transfer').toLowerCase()
-  const recipient = sought.toLowerCase().startsWith(verb) ? sought.slice(verb.length).trim() : ''
+  const recipient = searchText.toLowerCase().startsWith(verb) ? searchText.slice(verb.length).trim() : ''
   const transfers: Option[] =
     !recipient || !screen.can('transfer')
       ? []
       : people
           .filter(({ agent, suspended }) => agent !== me.agent && !suspended)
-          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(say('give.named', { name }), sought))
+          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(say('give.named', { name }), searchText))
           .slice(0, OTHERS_MAX)
           .map(({ agent, name }) => ({
             key: `person ${agent}`,
@@ -77,9 +77,11 @@ export function CommandPalette() {
             pick: () => screen.transfer({ agent, ...(isSupervisor(me.role) && { force: true }) }),
           }))
   // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
-  const commands = [...can('bulk'), ...can('list').filter(({ key }) => !isCheck(key)), ...can('talk')].filter(
-    ({ text }) => text.toLowerCase().startsWith(sought.toLowerCase()),
-  )
+  const commands = [
+    ...can('bulk'),
+    ...can('list').filter(({ key }) => !isSelectionCommand(key)),
+    ...can('talk'),
+  ].filter(({ text }) => text.toLowerCase().startsWith(searchText.toLowerCase()))
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,
     text: plainSnippet(hit)
@@ -89,12 +91,12 @@ export function CommandPalette() {
     hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, say)} · ${timeFormats(say.locale).ago(hit.ts, say('now'))}`,
     pick: () => screen.select(hit.session, hit.seq),
   }))
-  if (sought) {
+  if (searchText) {
     found.push({
       key: 'all',
-      text: say('find.all', { text: sought }),
+      text: say('find.all', { text: searchText }),
       icon: search,
-      pick: () => screen.openView(filterView({ q: sought })),
+      pick: () => screen.openView(filterView({ q: searchText })),
     })
   }
   // On a phone the keyboard would cover the conversation.
@@ -106,14 +108,17 @@ export function CommandPalette() {
     hint: [email ?? phone, timeFormats(say.locale).ago(at_ms, say('now'))].filter(Boolean).join(' · '),
     pick: () => (conversations > 0 ? open(session) : screen.openPage('customers', session)),
   }))
-  const narrow = (options: readonly Option[], max = OTHERS_MAX) =>
+  const matching = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
     { title: say('find.this'), options: [...commands, ...transfers] },
-    { title: say('find.go'), options: narrow([...can('go'), ...places], 12) },
+    { title: say('find.go'), options: matching([...can('go'), ...views], 12) },
     { title: say('con.customers'), options: customers },
     { title: say('find.said'), options: found },
-    { title: say('find.you'), options: narrow([...can('other'), ...can('list').filter(({ key }) => isCheck(key))], 8) },
+    {
+      title: say('find.you'),
+      options: matching([...can('other'), ...can('list').filter(({ key }) => isSelectionCommand(key))], 8),
+    },
   ]
   return (
     <Picker label={say('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
@@ -143,7 +148,7 @@ function useQuickSearch(query: string) {
         lists.requestRows(next.hits.map(({ session }) => session))
         setResults(next)
       })
-    const timer = setTimeout(search, ASK_AFTER_MS)
+    const timer = setTimeout(search, DEBOUNCE_MS)
     return () => {
       isCurrent = false
       clearTimeout(timer)

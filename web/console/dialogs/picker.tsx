@@ -3,7 +3,7 @@ import { Modal as PlainModal } from '../../ui/modal.tsx'
 import { type Option, type PickerProps, Picker as PlainPicker } from '../../ui/picker.tsx'
 import { useScreen } from '../use-screen.ts'
 
-/** A picker of the console: it closes when an option was picked that opens no other dialog. */
+/** A picker that closes after an option is picked, unless that option opens another dialog. */
 export function Picker(props: Omit<PickerProps, 'onPick' | 'onClose'>) {
   const screen = useScreen()
   const pick = (option: Option) => {
@@ -14,7 +14,7 @@ export function Picker(props: Omit<PickerProps, 'onPick' | 'onClose'>) {
   return <PlainPicker {...props} onPick={pick} onClose={() => screen.open(null)} />
 }
 
-/** A dialog of the console: it closes the one that is open. */
+/** A modal that clears the screen's open dialog when it closes. */
 export function Modal(props: { label: string; class: string; children: ComponentChildren }) {
   const screen = useScreen()
   return <PlainModal {...props} onClose={() => screen.open(null)} />

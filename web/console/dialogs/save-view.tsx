@@ -10,7 +10,7 @@ import { Modal } from './picker.tsx'
 
 const NAME_CHARS_MAX = 60
 
-/** Keeps what narrows the list under a name, for oneself or for everybody. */
+/** Saves the current filters as a personal or shared view. */
 export function SaveView() {
   const say = useWords()
   const screen = useScreen()
@@ -18,7 +18,7 @@ export function SaveView() {
   const { people, site, me } = useDesk()
   const [isRefused, setRefused] = useState(false)
   const filters = filtersOf(view, saved) ?? {}
-  const words = chipsOf(filters, { people, teams: site?.teams ?? [], say }).map(({ text }) => text)
+  const chipTexts = chipsOf(filters, { people, teams: site?.teams ?? [], say }).map(({ text }) => text)
   const save = async (form: HTMLFormElement) => {
     const data = new FormData(form)
     const isDone = await screen.saveView(String(data.get('name')), filters, data.get('whose') !== 'all')
@@ -41,7 +41,7 @@ export function SaveView() {
         }}
       >
         <p class="quiet" dir="auto">
-          {words.join(' · ')}
+          {chipTexts.join(' · ')}
         </p>
         <label class="field">
           <span>{say('view.name')}</span>
@@ -54,7 +54,7 @@ export function SaveView() {
             pattern=".*[\p{L}\p{N}].*"
             autocomplete="off"
             dir="auto"
-            defaultValue={words.length === 1 ? words[0]?.replace(/[“”]/g, '') : ''}
+            defaultValue={chipTexts.length === 1 ? chipTexts[0]?.replace(/[“”]/g, '') : ''}
           />
         </label>
         {me.role !== 'agent' && (

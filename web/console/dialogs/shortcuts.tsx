@@ -20,7 +20,7 @@ const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
   ['keys.leave', ['Esc']],
 ]
 
-/** Every key, and whether single letters are keys at all. */
+/** Lists the keyboard shortcuts, and lets the agent turn off those with a single key. */
 export function ShortcutsDialog() {
   const say = useWords()
   const screen = useScreen()
@@ -36,7 +36,7 @@ export function ShortcutsDialog() {
           <Icon path={close} />
         </button>
       </header>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard */}
       <div class="sheet-groups" tabIndex={0}>
         <ShortcutGroup
           title={say('keys.list')}

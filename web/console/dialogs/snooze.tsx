@@ -10,7 +10,7 @@ import { Picker } from './picker.tsx'
 const HOUR_MS = 3_600_000
 const MORNING = 9
 
-/** Lays the conversation aside until a time, or until the visitor writes. */
+/** Snoozes the conversation until a chosen time, or until the visitor writes. */
 export function Snooze() {
   const screen = useScreen()
   return <SnoozePicker label={useWords()('later.title')} onPick={until => screen.snooze(until)} />
@@ -73,7 +73,7 @@ export function morningIn(days: number, now: number): number {
 
 export const daysToMonday = (now: number) => (8 - new Date(now).getDay()) % 7 || 7
 
-/** As a field for a time wants it: `2026-01-12T09:00`. */
+/** Formats a time for a `datetime-local` input: `2026-01-12T09:00`. */
 function localTime(at: number): string {
   const date = new Date(at)
   return new Date(at - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16)

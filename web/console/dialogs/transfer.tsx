@@ -27,13 +27,13 @@ export function Transfer() {
 function TransferPicker({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.conversation(session)
-  const { view, isEncrypted } = useStore(talk)
+  const conversation = screen.desk.conversation(session)
+  const { view, isEncrypted } = useStore(conversation)
   const [note, setNote] = useState('')
   return (
     <RecipientPicker
-      label={say(talk.isMine ? 'give.to' : 'give.assign')}
-      hasMe={!talk.isMine}
+      label={say(conversation.isMine ? 'give.to' : 'give.assign')}
+      hasMe={!conversation.isMine}
       hasTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
     >
@@ -45,7 +45,7 @@ function TransferPicker({ session }: { session: string }) {
 interface RecipientPickerProps {
   label: string
   hasMe: boolean
-  /** Also offers the teams and the queue. The server accepts them only for a conversation that somebody has. */
+  /** Also offers the teams and the queue. The server accepts them only for a conversation that an agent or bot has. */
   hasTeams: boolean
   onPick(to: Recipient): void
   children?: ComponentChildren
@@ -82,7 +82,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
     }))
   if (hasMe) colleagues.unshift(person(me.agent, say('do.take')))
   const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => onPick({}) }
-  const narrow = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
+  const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
     <Picker
       isNarrow
@@ -91,9 +91,9 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: say('give.teams'), options: hasTeams ? narrow(teams) : [] },
-        { title: say('give.people'), options: narrow(colleagues) },
-        { options: hasTeams ? narrow([queue]) : [] },
+        { title: say('give.teams'), options: hasTeams ? matching(teams) : [] },
+        { title: say('give.people'), options: matching(colleagues) },
+        { options: hasTeams ? matching([queue]) : [] },
       ]}
     >
       {children}

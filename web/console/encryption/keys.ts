@@ -10,7 +10,7 @@ export { ensureDevice } from '../../protocol/end-to-end/device.ts'
 export { decryptMessage, encryptMessage } from '../../protocol/end-to-end/messages.ts'
 export { messageKey }
 
-/** This browser's standing with the site, and the site keys that it can use. */
+/** Returns this browser's approval status, and the site keys that it can use. */
 export async function unlockDevice(store: Store, agent: string, site: EndToEndView): Promise<DeviceState> {
   const none: Keyring = new Map()
   if (!crypto.subtle || site.suite !== SUITE) return { status: 'unsupported', keyring: none }

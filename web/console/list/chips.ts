@@ -1,4 +1,4 @@
-// What narrows a list, in words: one chip each, which can be taken away.
+// Describes the filters of a list as chips, which the agent can remove one by one.
 
 import type { Person, TeamView } from '../../api/types.ts'
 import { isChannel } from '../../ui/channels.ts'
@@ -9,7 +9,7 @@ import { timeFormats } from '../../ui/times.ts'
 import type { Filters } from '../desk/views.ts'
 
 export interface Chip {
-  /** The filters that it stands for. */
+  /** The filters that the chip represents. */
   names: readonly (keyof Filters)[]
   text: string
 }
@@ -31,7 +31,7 @@ export const stateName = (state: string, say: ConsoleTranslator) => {
 export const channelName = (channel: string, say: ConsoleTranslator) =>
   isChannel(channel) ? say(`channel.${channel}`) : channel
 
-/** `1 or 2`, `3`, `4 or 5`. */
+/** Describes a range of ratings, such as `1 or 2`, `3` or `4 or 5`. */
 export function ratingRange(low: number, high: number, say: ConsoleTranslator): string {
   if (low === 1 && high === 5) return say('filter.rated')
   const list = new Intl.ListFormat(say.locale, { type: 'disjunction' })

@@ -5,7 +5,7 @@ import { desk } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
-/** An empty list says so in a sentence, with the next useful act. */
+/** Explains that the list is empty, and offers the next useful action. */
 export function EmptyState() {
   const say = useWords()
   const screen = useScreen()

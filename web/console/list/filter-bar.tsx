@@ -6,7 +6,7 @@ import { filtersOf } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { chipsOf, withoutFilters } from './chips.ts'
 
-/** What narrows the list that is shown, and whether that is kept as a view. */
+/** Shows the current filters, with a button that saves or deletes the view. */
 export function FilterBar() {
   const say = useWords()
   const screen = useScreen()

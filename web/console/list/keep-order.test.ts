@@ -5,13 +5,13 @@ const entries = (...sessions: string[]): DisplayedEntry[] => sessions.map(sessio
 const shown = (rows: readonly DisplayedEntry[]) =>
   rows.map(({ session, isGone }) => session + (isGone ? '!' : '')).join(' ')
 
-it('rows keep their places under the pointer: what is gone stays, and what is new comes last', () => {
+it('removed rows stay in place under the pointer, and new rows come last', () => {
   const first = keepOrder(entries('a', 'b', 'c'), entries('new', 'c', 'a'))
   expect(shown(first)).toBe('a b! c new')
   expect(shown(keepOrder(first, entries('a', 'b', 'new')))).toBe('a b c! new')
 })
 
-it('a list that only grew at its end is the same list', () => {
+it('a list that only grew at its end is returned unchanged', () => {
   const next = entries('a', 'b', 'c')
   expect(keepOrder(entries('a', 'b'), next)).toBe(next)
 })

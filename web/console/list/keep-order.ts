@@ -1,12 +1,12 @@
-// Lists never slide under the pointer: while it is over them every row keeps its place.
+// Keeps the rows in place while the pointer is over the list.
 import type { ListEntry } from '../desk/lists.ts'
 
 export interface DisplayedEntry extends ListEntry {
-  /** It is in this list no more. Its row stays until the pointer has left, so that nobody presses another one. */
+  /** The entry has left the list. Its row stays until the pointer leaves, so that a click cannot hit another row. */
   isGone?: boolean
 }
 
-/** `next` in the places that were there `before`; what is new comes last. */
+/** Returns the entries of `next` in the order of `before`, with new entries last. */
 export function keepOrder(before: readonly DisplayedEntry[], next: readonly ListEntry[]): readonly DisplayedEntry[] {
   if (before.length <= next.length && before.every(({ session }, at) => next[at]?.session === session)) return next
   const left = new Map(next.map(entry => [keyOf(entry), entry]))
@@ -18,5 +18,5 @@ export function keepOrder(before: readonly DisplayedEntry[], next: readonly List
   return [...kept, ...left.values()]
 }
 
-/** A conversation stands in a list of mentions as often as somebody was mentioned in it. */
+/** The list of mentions has one row for each mention, so a conversation can appear more than once. */
 const keyOf = ({ session, mention }: ListEntry) => `${session} ${mention?.seq ?? ''}`

@@ -23,7 +23,7 @@ const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkP
 
 const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.last_first' }
 
-/** The conversations of a view: what to do next stands on top. */
+/** The list column: its header, notices, the current offer and the conversations of the view. */
 export function ConversationList() {
   const say = useWords()
   const screen = useScreen()
@@ -94,7 +94,7 @@ export function ConversationList() {
           </button>
         </p>
       )}
-      {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} behind={offers.length - 1} />}
+      {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} moreCount={offers.length - 1} />}
       <Rows key={view} title={title} />
       {/* Below the rows, so that they do not move under the pointer. */}
       {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{say('seat.full')}</p>}

@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks'
-import type { Offer as Offered } from '../../protocol/agent-frames.ts'
+import type { Offer as OfferData } from '../../protocol/agent-frames.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
@@ -8,20 +8,20 @@ import { KeyHint } from '../key-hint.tsx'
 import { useNow, useScreen } from '../use-screen.ts'
 
 const LAST_SECONDS = 10
-const WORDS_CHARS_MAX = 300
+const PREVIEW_CHARS_MAX = 300
 
-/** A conversation that is offered, with the time that is left. It never takes the focus. */
-export function Offer({ offer, behind }: { offer: Offered; behind: number }) {
+/** Shows an offered conversation with a countdown. It never takes the focus. */
+export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: number }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.conversation(offer.session)
-  // Drawn when more is known of it.
-  useStore(talk)
+  const conversation = screen.desk.conversation(offer.session)
+  // Subscribing renders the offer again when the conversation has loaded.
+  useStore(conversation)
   const now = useNow(1000)
   const left_ms = Math.max(0, offer.until - screen.desk.api.skewMs - now)
-  const whole_ms = useRef(Math.max(left_ms, 1))
+  const total_ms = useRef(Math.max(left_ms, 1))
   const left = Math.ceil(left_ms / 1000)
-  const { row: line } = talk
+  const { row: line } = conversation
   const name = visitorName(line, offer.session, say)
   return (
     <section class="offer" aria-label={say('offer.for', { name })}>
@@ -40,7 +40,7 @@ export function Offer({ offer, behind }: { offer: Offered; behind: number }) {
               cy="16"
               r="14"
               pathLength={100}
-              stroke-dasharray={`${Math.min(100, (100 * left_ms) / whole_ms.current)} 100`}
+              stroke-dasharray={`${Math.min(100, (100 * left_ms) / total_ms.current)} 100`}
             />
           </svg>
           {left}
@@ -53,16 +53,16 @@ export function Offer({ offer, behind }: { offer: Offered; behind: number }) {
             {[
               screen.lists.teamOf(offer.session),
               line?.waitsSince && say('con.waits', { time: formatWait(line.waitsSince, now, say) }),
-              behind > 0 && say('offer.more', { n: behind }),
+              moreCount > 0 && say('offer.more', { n: moreCount }),
             ]
               .filter(Boolean)
               .join(' · ')}
           </p>
         </div>
       </div>
-      {line?.asked && (
+      {line?.lastQuestion && (
         <p class="offer-words" dir="auto">
-          {line.asked.slice(0, WORDS_CHARS_MAX)}
+          {line.lastQuestion.slice(0, PREVIEW_CHARS_MAX)}
         </p>
       )}
       <div class="offer-do">

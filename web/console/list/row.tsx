@@ -19,7 +19,7 @@ import { useHasDraft } from './use-has-draft.ts'
 
 /** At a site without an SLA, a longer wait is highlighted. */
 const LATE_MS = 120_000
-const WORDS_CHARS_MAX = 160
+const PREVIEW_CHARS_MAX = 160
 /** A row is narrow, so a search hit starts shortly before its first match. */
 const HIT_LEAD_CHARS_MAX = 12
 
@@ -28,7 +28,7 @@ interface RowProps {
   isChosen: boolean
   isDone: boolean
   isOnline: boolean
-  /** What the visitor thought of it counts, not what was said last. */
+  /** Shows the rating's comment instead of the last message. */
   isRating: boolean
   hasDetails: boolean
   isCheckable: boolean
@@ -55,7 +55,7 @@ export const Row = memo((props: RowProps) => {
   const isLate = sla ? status !== 'on_track' : isWaiting && !hasSla && since !== null && now - since >= LATE_MS
   const isNew = Boolean(line?.unread) && !isDone && !isGone
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: the list hears the keys
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles the keys
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
       id={`row-${session}`}
@@ -144,11 +144,11 @@ function previewText(
   if (note?.from?.kind === 'agent') {
     return say('con.they_said', {
       name: personName(people, note.from.id),
-      text: toPlainText((note.text ?? '').slice(0, WORDS_CHARS_MAX), true),
+      text: toPlainText((note.text ?? '').slice(0, PREVIEW_CHARS_MAX), true),
     })
   }
   if (!line) return ''
-  const text = line.text.slice(0, WORDS_CHARS_MAX)
+  const text = line.text.slice(0, PREVIEW_CHARS_MAX)
   // Lists do not distinguish bots from other system authors.
   if (line.by === 'system') return toPlainText(closeOpenMarks(text))
   if (line.by !== 'agent') return text
@@ -157,18 +157,18 @@ function previewText(
   return say('con.they_said', { name: personName(people, line.author), text: plain })
 }
 
-/** Who was rated, and what the visitor said of it. */
+/** Returns the rated agent's name and the visitor's comment. */
 function commentOf({ line }: ListEntry, people: readonly Person[], say: ConsoleTranslator): string {
-  const comment = line?.comment ? `“${line.comment.slice(0, WORDS_CHARS_MAX)}”` : say('con.no_comment')
+  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : say('con.no_comment')
   return [personName(people, line?.agent ?? null), comment].filter(Boolean).join(' · ')
 }
 
 function pageOf({ online }: ListEntry): string {
   const page = online?.visit?.trail.at(-1)
-  return (page?.title || page?.url || '').slice(0, WORDS_CHARS_MAX)
+  return (page?.title || page?.url || '').slice(0, PREVIEW_CHARS_MAX)
 }
 
-/** Where the row was, for as long as it can be had back. */
+/** Replaces a resolved or snoozed row while the action can be undone. */
 export function UndoRow({ undo }: { undo: Undo }) {
   const say = useWords()
   const screen = useScreen()
@@ -187,7 +187,7 @@ export function UndoRow({ undo }: { undo: Undo }) {
   )
 }
 
-/** A row without anything in it. */
+/** A placeholder for a row that has not loaded. */
 export function RowSkeleton() {
   return (
     <div class="row shape">

@@ -11,20 +11,20 @@ import { useHover } from './use-hover.ts'
 import { useOnline } from './use-online.ts'
 import { useVirtualList } from './use-virtual-list.ts'
 
-const TIMES_EVERY_MS = 5000
+const TICK_MS = 5000
 
 type RowItem = { kind: 'entry'; entry: DisplayedEntry; isDone: boolean } | { kind: 'title' | 'undo' | 'shape' }
 
 interface RowSource {
   entries: readonly DisplayedEntry[]
-  /** With those that are not loaded yet. */
+  /** The number of entries, including those that are not loaded yet. */
   total: number
   done: readonly DisplayedEntry[]
-  /** Where something can be taken back; below 0: nowhere. */
+  /** The index of the undo row, or -1 if there is none. */
   undoAt: number
 }
 
-/** The rows of a list, worked out where they are looked at: there may be 10,000. */
+/** Computes rows on demand by index, because a list can have 10,000. */
 function rowsOf({ entries, total, done, undoAt }: RowSource) {
   const open = total + (undoAt >= 0 ? 1 : 0)
   const isAfter = (at: number) => undoAt >= 0 && at >= undoAt
@@ -47,7 +47,7 @@ function rowsOf({ entries, total, done, undoAt }: RowSource) {
   }
 }
 
-/** Only the rows in sight are drawn, however many there are. */
+/** A virtual list, which renders only the visible rows. */
 export function Rows({ title }: { title: string }) {
   const say = useWords()
   const screen = useScreen()
@@ -58,12 +58,12 @@ export function Rows({ title }: { title: string }) {
   const filters = filtersOf(lists.view, lists.saved)
   const isRating = filters?.rating_min !== undefined
   const hasDetails = filters !== null && !isRating && lists.view !== 'bot'
-  const now = useNow(TIMES_EVERY_MS) + screen.desk.api.skewMs
-  const { isPointed, ...pointer } = useHover()
+  const now = useNow(TICK_MS) + screen.desk.api.skewMs
+  const { isHovered, ...pointer } = useHover()
   const before = useRef<readonly DisplayedEntry[]>([])
   const entries = useMemo(
-    () => (isPointed ? keepOrder(before.current, lists.entries) : lists.entries),
-    [isPointed, lists.entries],
+    () => (isHovered ? keepOrder(before.current, lists.entries) : lists.entries),
+    [isHovered, lists.entries],
   )
   const undoAt = useRef(0)
   const left = undo ? before.current.findIndex(({ session }) => session === undo.session) : -1
@@ -85,7 +85,7 @@ export function Rows({ title }: { title: string }) {
     },
     [screen],
   )
-  // What was resolved leaves at once, not when the server says so.
+  // A resolved conversation leaves the list immediately, without waiting for the server.
   const open = undo ? entries.filter(({ session }) => session !== undo.session) : entries
   const done = lists.done.filter(
     ({ session }) => session !== undo?.session && !open.some(each => each.session === session),
@@ -95,16 +95,16 @@ export function Rows({ title }: { title: string }) {
 
   const shown = rows.find(chosen)
   const { list, probe, rowHeight, first, end, onScroll } = useVirtualList(rows.count, shown)
-  const drawn = Array.from({ length: Math.max(0, end - first) }, (_, at) => ({
+  const rendered = Array.from({ length: Math.max(0, end - first) }, (_, at) => ({
     row: rows.at(first + at),
     at: first + at,
   }))
   useEffect(() => screen.lists.setVisibleRange(first, end), [first, end, lists.entries])
-  // The one that is open is always there, so that screen readers find what is chosen.
-  if (shown >= 0 && shown < first) drawn.unshift({ row: rows.at(shown), at: shown })
-  if (shown >= end) drawn.push({ row: rows.at(shown), at: shown })
+  // The open conversation's row is always rendered, so that screen readers can find the selected option.
+  if (shown >= 0 && shown < first) rendered.unshift({ row: rows.at(shown), at: shown })
+  if (shown >= end) rendered.push({ row: rows.at(shown), at: shown })
   const online = useOnline(
-    drawn.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online ? [row.entry.session] : [])),
+    rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online ? [row.entry.session] : [])),
   )
 
   const hasNone = lists.entries.length === 0 && !undo
@@ -134,9 +134,10 @@ export function Rows({ title }: { title: string }) {
               aria-activedescendant={shown >= 0 ? `row-${chosen}` : undefined}
               tabIndex={0}
             >
-              {drawn.map(({ row, at }) => (
+              {rendered.map(({ row, at }) => (
                 <div
-                  // By their place, so that none is ever moved: Chromium forgets to draw a changed class anew then.
+                  // Keying by index means that no element moves. Chromium can fail to repaint a moved element's new
+                  // class.
                   key={at}
                   class="place"
                   role="presentation"
@@ -185,7 +186,7 @@ export function Rows({ title }: { title: string }) {
   )
 }
 
-/** Grey lines, but only when it takes longer than a moment. */
+/** Shows placeholder rows, but only if loading takes longer than a moment. */
 function Loading({ label }: { label: string }) {
   return (
     <div class="loading" role="status" aria-label={label}>

@@ -1,21 +1,21 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 
-/** A mouse that rests for so long points at nothing. */
-const RESTS_AFTER_MS = 10_000
+/** A mouse that has not moved for this long no longer counts as hovering. */
+const IDLE_MS = 10_000
 
-/** Whether somebody is about to press a row. */
+/** Whether the mouse is over the list, so that the agent may be about to click a row. */
 export function useHover() {
-  const [isPointed, setPointed] = useState(false)
+  const [isHovered, setHovered] = useState(false)
   const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
   useEffect(() => () => clearTimeout(timer.current), [])
   return {
-    isPointed,
+    isHovered,
     onPointerMove: (event: PointerEvent) => {
       if (event.pointerType !== 'mouse') return
       clearTimeout(timer.current)
-      timer.current = setTimeout(() => setPointed(false), RESTS_AFTER_MS)
-      setPointed(true)
+      timer.current = setTimeout(() => setHovered(false), IDLE_MS)
+      setHovered(true)
     },
-    onPointerLeave: () => setPointed(false),
+    onPointerLeave: () => setHovered(false),
   }
 }

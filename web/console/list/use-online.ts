@@ -8,7 +8,7 @@ const SETTLE_MS = 300
 /** The limit of the API. */
 const SESSIONS_MAX = 100
 
-/** Those of the sessions whose visitor has a page open. */
+/** Returns the sessions whose visitor has a page open. */
 export function useOnline(sessions: readonly string[]): ReadonlySet<string> {
   const { api } = useScreen().desk
   const [online, setOnline] = useState<ReadonlySet<string>>(new Set())

@@ -1,12 +1,12 @@
 import type { RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
-/** Rows drawn above and below those in sight. */
-const BESIDE = 6
+/** The number of extra rows that are rendered above and below the visible ones. */
+const OVERSCAN = 6
 
 export interface VirtualList {
   list: RefObject<HTMLDivElement | null>
-  /** As high as a row, to be measured: texts may be larger than ours. */
+  /** A hidden row whose height is measured, because it depends on the user's font size. */
   probe: RefObject<HTMLDivElement | null>
   rowHeight: number
   first: number
@@ -14,21 +14,21 @@ export interface VirtualList {
   onScroll(): void
 }
 
-/** Which of `count` rows are to be drawn, however many there are. `shown` is scrolled to when it changes. */
+/** Returns the range of the `count` rows to render. It scrolls to the row `shown` whenever that changes. */
 export function useVirtualList(count: number, shown: number): VirtualList {
   const list = useRef<HTMLDivElement>(null)
   const probe = useRef<HTMLDivElement>(null)
   const [rowHeight, setRowHeight] = useState(60)
   const [range, setRange] = useState({ first: 0, end: 20 })
 
-  const look = () => {
+  const updateRange = () => {
     const element = list.current
     if (!element) return
-    const first = Math.max(0, Math.floor(element.scrollTop / rowHeight) - BESIDE)
-    const end = Math.ceil((element.scrollTop + element.clientHeight) / rowHeight) + BESIDE
-    // Drawn again a few rows at a time, not at each pixel.
+    const first = Math.max(0, Math.floor(element.scrollTop / rowHeight) - OVERSCAN)
+    const end = Math.ceil((element.scrollTop + element.clientHeight) / rowHeight) + OVERSCAN
+    // The range changes in steps of a few rows, so that scrolling does not render for every pixel.
     setRange(was =>
-      Math.abs(was.first - first) < BESIDE / 2 && Math.abs(was.end - end) < BESIDE / 2 ? was : { first, end },
+      Math.abs(was.first - first) < OVERSCAN / 2 && Math.abs(was.end - end) < OVERSCAN / 2 ? was : { first, end },
     )
   }
   useLayoutEffect(() => {
@@ -41,7 +41,7 @@ export function useVirtualList(count: number, shown: number): VirtualList {
     const observer = new ResizeObserver(() => {
       const height = probe.current?.offsetHeight
       if (height) setRowHeight(height)
-      look()
+      updateRange()
     })
     observer.observe(element)
     return () => observer.disconnect()
@@ -54,5 +54,5 @@ export function useVirtualList(count: number, shown: number): VirtualList {
     else if (top + rowHeight > element.scrollTop + element.clientHeight)
       element.scrollTop = top + rowHeight - element.clientHeight
   }, [shown, rowHeight])
-  return { list, probe, rowHeight, first: range.first, end: Math.min(range.end, count), onScroll: look }
+  return { list, probe, rowHeight, first: range.first, end: Math.min(range.end, count), onScroll: updateRange }
 }

@@ -11,7 +11,7 @@ function track() {
     tracker.update({ ...empty, ...state }).map(({ kind, session }) => `${kind} ${session}`)
 }
 
-it('what was there before the page loaded is silent, except for offers', () => {
+it('the initial state causes no alerts, except for offers', () => {
   const update = track()
   const old = { mentions: [{ session: 'm', seq: 3 }], offers: [{ session: 'o', offer: 1, until: 0 }] }
   expect(update({ isSeated: false })).toEqual([])

@@ -1,20 +1,21 @@
-// Lets this browser get notices while no page of the console is open. The subscription belongs to the login.
+// Manages this browser's push subscription, which delivers notifications while the console is closed.
+// The subscription belongs to the login.
 import { loadAccount } from '../../api/account.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConsoleTranslator } from '../../ui/console-words.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 
-/** `none`: this browser cannot, or the page did not come by https. */
+/** `none`: the browser does not support push notifications, or the page was not loaded over HTTPS. */
 export type NotificationStatus = 'on' | 'off' | 'blocked' | 'none'
 
-/** What a browser offers for it. */
+/** The browser APIs that this module uses, so that tests can replace them. */
 export interface Browser {
-  /** Where the console's page is. */
+  /** The URL of the console's page. */
   address: string
   workers: Pick<ServiceWorkerContainer, 'register' | 'getRegistration' | 'ready'> | undefined
   permission(): NotificationPermission
-  ask(): Promise<NotificationPermission>
+  requestPermission(): Promise<NotificationPermission>
   /** Whether the signed-in agent turned notifications on here. This outlasts the subscription. */
   isEnabled(): boolean
   setEnabled(isOn: boolean): void
@@ -26,14 +27,14 @@ export const currentBrowser = (): Browser => ({
   address: location.href,
   workers: 'PushManager' in globalThis && 'Notification' in globalThis ? navigator.serviceWorker : undefined,
   permission: () => Notification.permission,
-  ask: () => Notification.requestPermission(),
+  requestPermission: () => Notification.requestPermission(),
   isEnabled: () => readPreference(enabledKey()) === 'on',
   setEnabled: isOn => writePreference(enabledKey(), isOn ? 'on' : 'off'),
 })
 
 type PushView = SiteResponse<'PushView'>
 
-/** The worker speaks the language of the page that registered it last. */
+/** The worker's URL carries its texts, so it uses the language of the page that registered it last. */
 function workerUrl(address: string, say: ConsoleTranslator): string {
   const url = new URL('notices.js', address)
   url.search = new URLSearchParams({
@@ -55,7 +56,7 @@ async function subscriptionOf({ address, workers }: Browser): Promise<PushSubscr
   return (await registration?.pushManager.getSubscription()) ?? null
 }
 
-/** Whether this browser gets notices of this login. Rejects with `ApiError`. */
+/** Returns whether this browser gets notifications for this login. Rejects with `ApiError`. */
 export async function notificationStatus(api: SiteApi, browser = currentBrowser()): Promise<NotificationStatus> {
   if (!browser.workers) return 'none'
   if (browser.permission() === 'denied') return 'blocked'
@@ -63,7 +64,7 @@ export async function notificationStatus(api: SiteApi, browser = currentBrowser(
   return (await api.get<PushView>('me/push')).on ? 'on' : 'off'
 }
 
-/** Asks the agent and subscribes. Rejects when the push service or the node refuses. */
+/** Requests the permission and subscribes. Rejects if the push service or the node refuses. */
 export async function enableNotifications(
   api: SiteApi,
   say: ConsoleTranslator,
@@ -71,14 +72,14 @@ export async function enableNotifications(
 ): Promise<NotificationStatus> {
   if (!browser.workers) return 'none'
   // Without a click, Safari answers "denied" even if the permission was granted before.
-  const permission = browser.permission() === 'default' ? await browser.ask() : browser.permission()
+  const permission = browser.permission() === 'default' ? await browser.requestPermission() : browser.permission()
   if (permission !== 'granted') return permission === 'denied' ? 'blocked' : 'off'
   await browser.workers.register(workerUrl(browser.address, say))
   const { pushManager } = await browser.workers.ready
   const { key } = await api.get<PushView>('me/push')
   let subscription = await pushManager.getSubscription()
   const known = subscription?.options.applicationServerKey
-  // A browser takes notices of one key only.
+  // A browser can be subscribed with only one key at a time.
   if (subscription && (!known || base64url(known) !== key)) {
     await subscription.unsubscribe()
     subscription = null
@@ -90,7 +91,10 @@ export async function enableNotifications(
   return 'on'
 }
 
-/** Subscribes again: the login, the site's key or the language may have changed, or the browser ended the subscription. */
+/**
+ * Subscribes again, because the login, the site's key or the language may have changed, or the browser may have ended
+ * the subscription.
+ */
 export async function renewSubscription(
   api: SiteApi,
   say: ConsoleTranslator,
@@ -100,7 +104,10 @@ export async function renewSubscription(
   if (browser.isEnabled() || (await subscriptionOf(browser))) await enableNotifications(api, say, browser)
 }
 
-/** Shows a notice in the worker's name, so that it and the one that a node sends of the same session are one. False: there is no worker. */
+/**
+ * Shows a notification through the service worker, so that it is merged with a push for the same session. Returns false
+ * if there is no worker.
+ */
 export async function showViaWorker(
   title: string,
   options: NotificationOptions,
@@ -111,7 +118,7 @@ export async function showViaWorker(
   return registration !== undefined
 }
 
-/** The browser forgets its subscription; the node forgets it with the login. */
+/** Unsubscribes the browser. The node deletes its copy of the subscription when the login ends. */
 export async function dropSubscription(browser = currentBrowser()): Promise<void> {
   await (await subscriptionOf(browser))?.unsubscribe()
 }

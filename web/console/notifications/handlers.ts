@@ -1,7 +1,7 @@
-// What the service worker does: it shows what a node has sent, and a click opens the conversation.
+// The service worker's handlers. They show a notification for each push, and open its conversation on a click.
 import { sanitizeName } from '../../ui/text.ts'
 
-/** What a node sends, see `Payload` in node/src/notices/delivery.rs. */
+/** The payload that a node sends. See `Payload` in node/src/notices/delivery.rs. */
 export interface PushPayload {
   kind: 'offer' | 'message' | 'mention'
   session: string
@@ -15,7 +15,7 @@ interface Page {
   postMessage(message: ClickMessage): void
 }
 
-/** What a page is told when somebody clicks a notice. */
+/** The message that a page receives when the agent clicks a notification. */
 export interface ClickMessage {
   open: string
 }
@@ -46,10 +46,10 @@ export interface WorkerScope {
 }
 
 export function registerHandlers(worker: WorkerScope): void {
-  // The page that registered the worker put its words there.
-  const words = new URL(worker.location.href).searchParams
+  // The page that registered the worker passed the translated texts in the query string.
+  const texts = new URL(worker.location.href).searchParams
   const say = (word: string, name: string, value: string) =>
-    (words.get(word) ?? `{${name}}`).replace(`{${name}}`, () => value)
+    (texts.get(word) ?? `{${name}}`).replace(`{${name}}`, () => value)
   const pages = async () => {
     const all = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
     return all.filter(({ url }) => url.startsWith(worker.registration.scope))

@@ -14,14 +14,14 @@ import { type ClickEvent, type PushEvent, type PushPayload, registerHandlers, ty
 const SESSION = '0a1b2c3d4e5f60718293a4b5c6d7e8f9'
 const say = await loadConsoleTranslator('en')
 
-/** A browser with one worker, and a node that keeps what it is sent. */
+/** A fake browser with one service worker, and a fake node that stores the subscription. */
 class FakeBrowser {
   answer: NotificationPermission = 'granted'
   permission: NotificationPermission = 'default'
   worker = ''
   /** The key of its subscription. */
   key: string | null = null
-  kept: unknown = null
+  stored: unknown = null
   siteKey = 'AQID'
   isEnabled = false
 
@@ -62,7 +62,7 @@ class FakeBrowser {
       ready: Promise.resolve(this.registration),
     },
     permission: () => this.permission,
-    ask: async () => {
+    requestPermission: async () => {
       this.permission = this.answer
       return this.answer
     },
@@ -73,12 +73,12 @@ class FakeBrowser {
   }
 
   readonly api = {
-    get: async () => ({ key: this.siteKey, on: this.kept !== null }),
+    get: async () => ({ key: this.siteKey, on: this.stored !== null }),
     write: async (_method: string, _path: string, body: unknown) => {
-      this.kept = body
+      this.stored = body
     },
     writeWithRetry: async () => {
-      this.kept = null
+      this.stored = null
     },
   } as unknown as SiteApi
 }
@@ -88,57 +88,57 @@ beforeEach(() => {
   fake = new FakeBrowser()
 })
 
-it('an agent who allows notices subscribes with the key of the site, until they turn them off', async () => {
+it('enabling subscribes with the site key, and disabling unsubscribes', async () => {
   const { api, browser } = fake
   expect(await notificationStatus(api, browser)).toBe('off')
   expect(await enableNotifications(api, say, browser)).toBe('on')
   expect(fake.worker).toMatch(/^https:\/\/chat\.example\/desk\/console\/notices\.js\?visitor=/)
-  expect(fake.kept).toEqual({ endpoint: 'https://push.example/AQID', keys: { p256dh: 'p', auth: 'a' } })
+  expect(fake.stored).toEqual({ endpoint: 'https://push.example/AQID', keys: { p256dh: 'p', auth: 'a' } })
   expect(await notificationStatus(api, browser)).toBe('on')
   expect(await disableNotifications(api, browser)).toBe('off')
-  expect([fake.kept, fake.key]).toEqual([null, null])
+  expect([fake.stored, fake.key]).toEqual([null, null])
 })
 
-it('who says no, or has a browser that cannot, gets nothing', async () => {
+it('a denied permission or an unsupported browser does not subscribe', async () => {
   fake.answer = 'denied'
   expect(await enableNotifications(fake.api, say, fake.browser)).toBe('blocked')
   expect(await notificationStatus(fake.api, fake.browser)).toBe('blocked')
   expect(await notificationStatus(fake.api, { ...fake.browser, workers: undefined })).toBe('none')
-  expect([fake.worker, fake.kept]).toEqual(['', null])
+  expect([fake.worker, fake.stored]).toEqual(['', null])
 })
 
-it('a new login goes on with the notices of the browser, also after the site got another key', async () => {
+it('a new login renews the subscription, even if the site key changed', async () => {
   await renewSubscription(fake.api, say, fake.browser)
-  expect(fake.kept).toBeNull()
+  expect(fake.stored).toBeNull()
   await enableNotifications(fake.api, say, fake.browser)
-  fake.kept = null
+  fake.stored = null
   fake.siteKey = 'BAUG'
   await renewSubscription(fake.api, say, fake.browser)
-  expect(fake.kept).toMatchObject({ endpoint: 'https://push.example/BAUG' })
+  expect(fake.stored).toMatchObject({ endpoint: 'https://push.example/BAUG' })
   await disableNotifications(fake.api, fake.browser)
   await renewSubscription(fake.api, say, fake.browser)
-  expect(fake.kept).toBeNull()
+  expect(fake.stored).toBeNull()
 })
 
 it('a subscription that the browser ended is renewed without a prompt', async () => {
   await enableNotifications(fake.api, say, fake.browser)
   await dropSubscription(fake.browser)
-  fake.kept = null
+  fake.stored = null
   // Safari's answer to a prompt without a click.
   fake.answer = 'denied'
   await renewSubscription(fake.api, say, fake.browser)
-  expect(fake.kept).toMatchObject({ endpoint: 'https://push.example/AQID' })
+  expect(fake.stored).toMatchObject({ endpoint: 'https://push.example/AQID' })
 })
 
-/** The worker of a console at `/console/`, and the pages that are open. */
+/** Creates the service worker of a console at `/console/`, with these pages open. */
 function worker(...pages: { url: string; focused: boolean }[]) {
   const listeners: Record<string, (event: never) => void> = {}
   const open = pages.map(page => ({ ...page, focus: vi.fn(async () => {}), postMessage: vi.fn() }))
   const shown = vi.fn(async () => {})
   const openWindow = vi.fn(async () => {})
-  const words = new URLSearchParams({ visitor: 'Visitor {id}', offer: 'For you: {name}', mention: 'Mentioned: {name}' })
+  const texts = new URLSearchParams({ visitor: 'Visitor {id}', offer: 'For you: {name}', mention: 'Mentioned: {name}' })
   registerHandlers({
-    location: { href: `https://chat.example/console/notices.js?${words}` },
+    location: { href: `https://chat.example/console/notices.js?${texts}` },
     registration: { scope: 'https://chat.example/console/', showNotification: shown },
     clients: { matchAll: async () => open, openWindow },
     addEventListener: (type: string, listener: (event: never) => void) => {
@@ -162,7 +162,7 @@ function worker(...pages: { url: string; focused: boolean }[]) {
   }
 }
 
-it('a notice says who writes, and what', async () => {
+it('a notification shows the visitor and the text', async () => {
   const { push, shown } = worker({ url: 'https://chat.example/console/', focused: false })
   await push({})
   await push({ kind: 'offer', name: 'Mei $& \u202eLin' })
@@ -181,7 +181,7 @@ it('every push is shown, even while the console has the focus', async () => {
   expect(shown).toHaveBeenCalledOnce()
 })
 
-it('a click opens the conversation in the page that is there, or in a new one', async () => {
+it('a click opens the conversation in an existing page or a new one', async () => {
   const { open, click, openWindow } = worker({ url: 'https://chat.example/console/', focused: false })
   await click()
   expect(open[0]?.postMessage).toHaveBeenCalledWith({ open: SESSION })

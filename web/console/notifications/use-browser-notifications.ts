@@ -4,11 +4,11 @@ import type { Screen } from '../screen.ts'
 import { renewSubscription } from './browser.ts'
 import type { ClickMessage } from './handlers.ts'
 
-/** Keeps the notices of this browser going, and opens the conversation whose notice was clicked. */
+/** Renews this browser's push subscription, and opens the conversation whose notification was clicked. */
 export function useBrowserNotifications(screen: Screen): void {
   const say = useWords()
   useEffect(() => {
-    // Viewers have no conversations. Without an answer the next page tries again.
+    // Viewers have no conversations. If the renewal fails, the next page load retries it.
     const stop = screen.desk.subscribe(({ isSeated, me }) => {
       if (!isSeated) return
       stop()

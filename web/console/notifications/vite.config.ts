@@ -1,4 +1,4 @@
-// notices.js has a name that never changes, and stands beside the console's page: a worker serves what lies below its address.
+// Builds notices.js under a fixed name next to the console's page, because a service worker's scope is its own folder.
 import { resolve } from 'node:path'
 import { defineConfig } from 'vite'
 

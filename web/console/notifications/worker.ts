@@ -1,4 +1,4 @@
-// `console/notices.js`: the service worker that shows notices while no page of the console is open.
+// The entry point of `console/notices.js`, the service worker that shows notifications while the console is closed.
 import { registerHandlers, type WorkerScope } from './handlers.ts'
 
 registerHandlers(globalThis as unknown as WorkerScope)

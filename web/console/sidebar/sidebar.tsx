@@ -15,16 +15,16 @@ import { useDesk, useScreen } from '../use-screen.ts'
 import { StatusMenu } from './status-menu.tsx'
 import './sidebar.css'
 
-/** Where one can look, and how full one's own seat is. */
+/** Lists the views and pages with their counts, and shows how much of the agent's capacity is in use. */
 export function Sidebar() {
   const say = useWords()
   const screen = useScreen()
   const { site, mine, mentions, me, isSeated, hasSla } = useDesk()
-  const { saved, figures } = useStore(screen.lists)
+  const { saved, viewCounts } = useStore(screen.lists)
   const isViewer = me.role === 'viewer' && isSeated
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const countOf = (team: string) =>
-    siteCount(figures, ({ teams }) => {
+    siteCount(viewCounts, ({ teams }) => {
       const found = teams.find(each => each.team === team)
       return found && found.open + found.waiting
     })
@@ -41,15 +41,15 @@ export function Sidebar() {
           {say('con.mine')}
         </NavItem>
       )}
-      <NavItem view="waiting" icon={clock} count={siteCount(figures, ({ waiting }) => waiting, site?.queued)} isHot>
+      <NavItem view="waiting" icon={clock} count={siteCount(viewCounts, ({ waiting }) => waiting, site?.queued)} isHot>
         {say('con.waiting')}
       </NavItem>
       {hasSla && (
-        <NavItem view="risk" icon={warn} count={siteCount(figures, ({ sla }) => sla?.at_risk)} isHot>
+        <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isHot>
           {say('con.risk')}
         </NavItem>
       )}
-      <NavItem view="bot" icon={robot} count={siteCount(figures, ({ bot }) => bot)}>
+      <NavItem view="bot" icon={robot} count={siteCount(viewCounts, ({ bot }) => bot)}>
         {say('con.bot')}
       </NavItem>
       {!isViewer && (
@@ -57,10 +57,10 @@ export function Sidebar() {
           {say('con.mentions')}
         </NavItem>
       )}
-      <NavItem view="snoozed" icon={moon} count={siteCount(figures, ({ snoozed }) => snoozed, site?.aside)}>
+      <NavItem view="snoozed" icon={moon} count={siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)}>
         {say('con.snoozed')}
       </NavItem>
-      <NavItem view="all" icon={layers} count={siteCount(figures, ({ open, waiting }) => open + waiting)}>
+      <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
         {say('con.all')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
@@ -74,7 +74,7 @@ export function Sidebar() {
       ))}
       {saved.length > 0 && <h3>{say('con.saved')}</h3>}
       {saved.map(({ name }) => (
-        <NavItem key={name} view={`saved:${name}`} icon={search} count={figures.saved[name] ?? null}>
+        <NavItem key={name} view={`saved:${name}`} icon={search} count={viewCounts.saved[name] ?? null}>
           {name}
         </NavItem>
       ))}
@@ -87,7 +87,7 @@ export function Sidebar() {
       <NavItem view="customers" icon={person} count={null}>
         {say('con.customers')}
       </NavItem>
-      <NavItem view="visitors" icon={globe} count={figures.onSite}>
+      <NavItem view="visitors" icon={globe} count={viewCounts.onSite}>
         {say('con.visitors')}
       </NavItem>
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
@@ -98,9 +98,9 @@ export function Sidebar() {
 interface NavItemProps {
   view: ViewId | Page
   icon: string
-  /** Null: not known. */
+  /** Null if the count is unknown or the item has none. */
   count: Count | null
-  /** Somebody waits. */
+  /** Highlights the count, because visitors are waiting. */
   isHot?: boolean
   isNew?: boolean
   children: ComponentChildren
@@ -123,7 +123,7 @@ function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
   )
 }
 
-/** Up to here each conversation has a mark of its own. */
+/** Up to this capacity, the meter has one segment for each conversation. */
 const MARKS_MAX = 12
 
 function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {

@@ -14,7 +14,7 @@ const STATES = ['online', 'busy', 'away'] as const
 /** Each name is in its own language, so that an agent can find it in a console that they cannot read. */
 const LANGUAGES = Object.entries({ en: 'English', 'zh-CN': '简体中文' })
 
-/** Who is logged in, and whether they take conversations. */
+/** Shows the signed-in agent and their status, and opens their menu. */
 export function StatusMenu() {
   const say = useWords()
   const screen = useScreen()

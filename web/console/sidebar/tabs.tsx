@@ -8,27 +8,27 @@ import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 
-const PLACES = [
+const TABS = [
   ['mine', 'con.mine', inbox],
   ['waiting', 'con.waiting', clock],
   ['visitors', 'con.visitors', globe],
 ] as const satisfies readonly (readonly [ViewId, string, string])[]
 
-/** On phones the views are at the thumb. */
+/** The tab bar at the bottom of a phone's screen. */
 export function Tabs() {
   const say = useWords()
   const screen = useScreen()
-  const { view: listView, figures } = useStore(screen.lists)
+  const { view: listView, viewCounts } = useStore(screen.lists)
   const view = useStore(screen).page ? null : listView
   const { mine, site } = useDesk()
-  const news = mine.filter(({ line }) => line && line.unread > 0).length
+  const unread = mine.filter(({ line }) => line && line.unread > 0).length
   const counts: Partial<Record<ViewId, Count | null>> = {
-    mine: { value: news, accuracy: 'exact' },
-    waiting: siteCount(figures, ({ waiting }) => waiting, site?.queued),
+    mine: { value: unread, accuracy: 'exact' },
+    waiting: siteCount(viewCounts, ({ waiting }) => waiting, site?.queued),
   }
   return (
     <nav class="tabs" aria-label={say('con.list')}>
-      {PLACES.map(([place, name, icon]) => (
+      {TABS.map(([place, name, icon]) => (
         <button
           type="button"
           key={place}

@@ -14,11 +14,11 @@ async function show(state: string): Promise<Page> {
   return page
 }
 const heading = (page: Page) => page.locator('main h2').first()
-const said = (page: Page) => page.locator('.said .m .text').allTextContents()
+const messageTexts = (page: Page) => page.locator('.said .m .text').allTextContents()
 const field = (page: Page) => page.locator('.compose textarea')
 const focusedField = (page: Page) => page.locator('.compose textarea:focus')
 
-it('an agent takes, answers, notes and resolves by keyboard alone, and takes it back', async () => {
+it('an agent accepts, replies, adds a note, resolves and undoes by keyboard', async () => {
   const page = await show('mine')
   const press = (keys: string) => page.keyboard.press(keys)
   await press('a')
@@ -49,10 +49,10 @@ it.each([
   await focusedField(page).waitFor()
   await page.keyboard.type('thanks for waiting')
   await page.keyboard.press('Enter')
-  await expect.poll(() => said(page)).toContain('thanks for waiting')
+  await expect.poll(() => messageTexts(page)).toContain('thanks for waiting')
 })
 
-it('J and K go through the list, whatever else has the focus', async () => {
+it('J and K move through the list, except in a text field', async () => {
   const page = await show('mine')
   await page.keyboard.press('j')
   await expect.poll(() => heading(page).textContent()).toBe('Visitor 4F1C')
@@ -66,7 +66,7 @@ it('J and K go through the list, whatever else has the focus', async () => {
   expect(await heading(page).textContent()).toBe('Visitor 4F1C')
 })
 
-it('Escape leaves the composer, also beside an empty list', async () => {
+it('Escape leaves the composer, even if the list is empty', async () => {
   const page = await show('queued')
   await page.keyboard.press('g')
   await page.keyboard.press('s')
@@ -79,7 +79,7 @@ it('Escape leaves the composer, also beside an empty list', async () => {
   await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
-it('what is begun stays with its conversation', async () => {
+it('reply and note drafts stay with their conversation', async () => {
   const page = await show('note')
   await field(page).fill('for the team')
   await page.getByRole('button', { name: 'Reply' }).click()
@@ -93,7 +93,7 @@ it('what is begun stays with its conversation', async () => {
   await expect.poll(() => field(page).inputValue()).toBe('for the team')
 })
 
-it('a note that is being written stays one when the conversation is given to its author', async () => {
+it('a draft note stays a note when its author is assigned', async () => {
   const page = await show('queued')
   await field(page).fill('angry, be car')
   await page.evaluate(() => {
@@ -104,24 +104,24 @@ it('a note that is being written stays one when the conversation is given to its
   await page.keyboard.type('eful')
   await page.keyboard.press('Enter')
   await page.locator('.note').getByText('angry, be careful').waitFor()
-  expect(await said(page)).toEqual(['Is anybody there?'])
+  expect(await messageTexts(page)).toEqual(['Is anybody there?'])
 })
 
-it('Enter picks a word while an input method composes', async () => {
+it('Enter does not send while an input method is composing', async () => {
   const page = await show('attributes')
   const keys = await page.context().newCDPSession(page)
   await field(page).focus()
   await keys.send('Input.imeSetComposition', { text: 'nihao', selectionStart: 5, selectionEnd: 5 })
-  const before = (await said(page)).length
+  const before = (await messageTexts(page)).length
   const enter = { key: 'Enter', code: 'Enter', windowsVirtualKeyCode: 229 }
   await keys.send('Input.dispatchKeyEvent', { type: 'rawKeyDown', ...enter })
-  expect((await said(page)).length).toBe(before)
+  expect((await messageTexts(page)).length).toBe(before)
   await keys.send('Input.insertText', { text: '你好' })
   await page.keyboard.press('Enter')
-  await expect.poll(async () => (await said(page)).at(-1)).toBe('你好')
+  await expect.poll(async () => (await messageTexts(page)).at(-1)).toBe('你好')
 })
 
-it('a canned reply is found by its beginning and put where the caret is', async () => {
+it('a canned reply is found by prefix and inserted at the caret', async () => {
   const page = await show('talk')
   await page.locator('#suggestion-2').waitFor()
   await page.keyboard.press('ArrowDown')
@@ -142,7 +142,7 @@ it('the last message is edited from an empty reply', async () => {
   await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
-it('dialogs close by Escape and give the focus back', async () => {
+it('Escape closes a dialog that the palette opened', async () => {
   const page = await show('attributes')
   await field(page).focus()
   await page.keyboard.press('Control+k')
@@ -154,7 +154,7 @@ it('dialogs close by Escape and give the focus back', async () => {
   await expect.poll(() => page.getByRole('dialog').count()).toBe(0)
 })
 
-it('a list is narrowed, kept as a view and let go by keyboard', async () => {
+it('a filter is applied, saved as a view and deleted by keyboard', async () => {
   const page = await show('filter')
   const rows = page.locator('.options .row b')
   await page.keyboard.press('f')
@@ -185,7 +185,7 @@ it('a row that leaves the list keeps its place while the mouse is over it', asyn
   await expect.poll(() => rows.nth(3).getAttribute('id')).toBe('row-wait4')
 })
 
-it('files are chosen, dropped and pasted, and go with the reply', async () => {
+it('chosen, dropped and pasted files are sent with the reply', async () => {
   const page = await show('attributes')
   await page.route('**/attachments?name=*', route => {
     const name = new URL(route.request().url()).searchParams.get('name') ?? ''
@@ -198,16 +198,16 @@ it('files are chosen, dropped and pasted, and go with the reply', async () => {
   await chooser.setFiles({ name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') })
   await focusedField(page).waitFor()
   await page.evaluate(() => {
-    const bring = (name: string) => {
+    const transferOf = (name: string) => {
       const data = new DataTransfer()
       data.items.add(new File(['1'], name))
       return data
     }
-    const [talk, text] = [document.querySelector('main'), document.querySelector('textarea')]
+    const [conversation, text] = [document.querySelector('main'), document.querySelector('textarea')]
     const options = { bubbles: true, cancelable: true }
     for (const kind of ['dragenter', 'dragover', 'drop'])
-      talk?.dispatchEvent(new DragEvent(kind, { dataTransfer: bring('two.txt'), ...options }))
-    text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: bring('three.txt'), ...options }))
+      conversation?.dispatchEvent(new DragEvent(kind, { dataTransfer: transferOf('two.txt'), ...options }))
+    text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: transferOf('three.txt'), ...options }))
   })
   await expect
     .poll(() => page.locator('.uploads li .cut').allTextContents())
@@ -217,7 +217,7 @@ it('files are chosen, dropped and pasted, and go with the reply', async () => {
   await expect.poll(() => page.locator('.said .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
 })
 
-/** Long tasks while the list is scrolled, and the usual time from a click to the open conversation. */
+/** Measures the long tasks during scrolling, and the median time from a click to the open conversation. */
 const measure = (page: Page) =>
   page.evaluate(async () => {
     const frame = () => new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)))
@@ -233,16 +233,16 @@ const measure = (page: Page) =>
     const opened: number[] = []
     for (let turn = 0; turn < 9; turn++) {
       const row = document.querySelectorAll<HTMLElement>('.options .row')[8 + (turn % 3)]
-      const begun = performance.now()
+      const startedAt = performance.now()
       row?.click()
       await frame()
-      opened.push(performance.now() - begun)
+      opened.push(performance.now() - startedAt)
       await new Promise(resolve => setTimeout(resolve, 100))
     }
     return { long, opened: opened.sort((a, b) => a - b)[4] ?? 0 }
   })
 
-it('of 10,000 conversations only those in sight are drawn', async () => {
+it('a list of 10,000 conversations renders only the visible rows', async () => {
   const page = await show('many')
   const rows = page.locator('.options .row')
   await page.locator('.rows').evaluate(list => list.scrollBy(0, 40_000))
@@ -251,7 +251,7 @@ it('of 10,000 conversations only those in sight are drawn', async () => {
   await expect.poll(() => rows.and(page.locator('[aria-selected=true]')).count()).toBe(1)
 })
 
-// Times say nothing on a busy machine: MEASURE=1 prints them.
+// Timings are unreliable under load, so this runs only with MEASURE=1.
 it.runIf(process.env.MEASURE)('measures a list of 10,000 conversations', async () => {
   const page = await show('many')
   for (let turn = 0; turn < 4; turn++) {
@@ -268,6 +268,6 @@ it('an agent takes over from a bot and replies at once', async () => {
   await page.getByRole('textbox', { name: 'Reply to Ivy Larch…' }).and(focusedField(page)).waitFor()
   await page.keyboard.type('Fern here')
   await page.keyboard.press('Enter')
-  await expect.poll(() => said(page)).toContain('Fern here')
+  await expect.poll(() => messageTexts(page)).toContain('Fern here')
   await page.getByText('No conversations are with a bot').waitFor()
 })

@@ -1,4 +1,4 @@
-// Texts that mean harm, in every place where people's words are shown: `harmful 0`, `harmful 1`, ...
+// States with malicious text in every place that shows user content: `harmful 0`, `harmful 1` and so on.
 import { TEXTS } from '../../ui/testing/harmful-texts.ts'
 import type { FakeSite } from '../testing/fake-site.ts'
 import { online, type State } from './states.ts'

@@ -1,5 +1,5 @@
-// The whole console on a site in memory: `states.html?state=talk&theme=dark&locale=zh-CN`; without a state, links to all. Tests
-// take their pictures and look for barriers here. Not shipped.
+// A preview of the console on an in-memory site: `states.html?state=talk&theme=dark&locale=zh-CN`. Without a state, it
+// links to all of them. Tests use it for screenshots and accessibility checks. It is not shipped.
 import { render } from 'preact'
 import { memoryStore } from '../../protocol/store.ts'
 import '../../ui/console.css'
@@ -42,7 +42,7 @@ async function show(state: State) {
   setTranslator(say)
   root.lang = say.language
   root.dir = say.direction
-  // For tests that do what a visitor or the network does.
+  // Tests use these to simulate visitors and network faults.
   Object.assign(window, { site, screen })
   void desk.start()
   render(<Workspace screen={screen} />, document.body)
@@ -50,7 +50,7 @@ async function show(state: State) {
   while (!desk.state.isSeated || desk.state.mine.some(({ line }) => !line)) await pause(20)
   await state.act?.(screen, site)
   await pause(150)
-  // Dialogs come with code of their own.
+  // Dialogs are loaded on demand.
   while (screen.state.dialog && !document.querySelector('dialog')) await pause(20)
   document.body.dataset.ready = ''
 }

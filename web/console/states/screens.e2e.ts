@@ -12,19 +12,19 @@ afterAll(() => screens?.stop())
 
 const WIDE = { viewport: { width: 1440, height: 900 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
-/** Those that wait for seconds, or differ only in what is in them. */
+/** `many` is skipped, because it is slow and differs only in its content. */
 const names = ['login', ...Object.keys(states).filter(name => name !== 'many')]
 
-it.each(WIDE_VARIANTS)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
+it.each(WIDE_VARIANTS)('no screen has an axe violation (%s, %s)', async (theme, locale) => {
   expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
 })
 
-it('screens fit the narrowest phone, without barriers', async () => {
-  const look = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
-  expect(await screens.onEach(names, NARROW, look)).toEqual({})
+it('screens fit the narrowest phone, without axe violations', async () => {
+  const check = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
+  expect(await screens.onEach(names, NARROW, check)).toEqual({})
 })
 
-it.each([WIDE, NARROW])('texts that mean harm stay texts, and break no screen (%o)', async size => {
-  const look = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
-  expect(await screens.onEach(Object.keys(harmful), size, look)).toEqual({})
+it.each([WIDE, NARROW])('malicious text is escaped and breaks no layout (%o)', async size => {
+  const check = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
+  expect(await screens.onEach(Object.keys(harmful), size, check)).toEqual({})
 })

@@ -1,4 +1,4 @@
-// Every screen of the console, as a site and what an agent did there.
+// Defines each preview state of the console as a site's data and the agent's actions.
 import type { OnlineView, Role } from '../../api/types.ts'
 import type { Screen } from '../screen.ts'
 import { BOT, type FakeSite, minutes } from '../testing/fake-site.ts'
@@ -83,7 +83,7 @@ export const online = (session: string, more: Partial<OnlineView> = {}): OnlineV
   ...more,
 })
 
-/** As much as a morning brings. */
+/** Fills the site with the conversations of a typical morning. */
 function morning(site: FakeSite) {
   people(site)
   const wren = site.add(
@@ -172,9 +172,9 @@ function offered(site: FakeSite) {
 
 const supervised =
   (site: State['site'], role: Role = 'supervisor') =>
-  (held: FakeSite) => {
-    site(held)
-    held.people = held.people.map(each => ({ ...each, role }))
+  (fake: FakeSite) => {
+    site(fake)
+    fake.people = fake.people.map(each => ({ ...each, role }))
   }
 
 /** One conversation that a bot has, and one that it has handed off. */
@@ -227,7 +227,7 @@ function withEntries(site: FakeSite) {
   ]
 }
 
-/** As if somebody typed it. */
+/** Simulates typing into a field. */
 async function type(text: string, into = '.compose textarea') {
   const element = document.querySelector<HTMLTextAreaElement>(into)
   if (!element) return
@@ -268,7 +268,7 @@ const assisted = (start: (screen: Screen) => unknown, ...events: object[]): Stat
     site.assist.isOn = true
   },
 })
-const draftReply = (screen: Screen) => screen.writing?.assist('draft')
+const draftReply = (screen: Screen) => screen.composer?.assist('draft')
 const DRAFT = { text: 'Thanks for the photo! We will send you a new pole today, free of charge.' }
 const SUMMARY = { text: 'A tent pole from order 10-2418 arrived cracked. Wren has sent a photo and wants a new pole.' }
 
@@ -277,7 +277,7 @@ async function translateMessage() {
   ;(await until('.menu [role=menuitem]:last-child')).click()
 }
 
-const asks = (dialog: Parameters<Screen['open']>[0]) => onWren(screen => screen.open(dialog))
+const withDialog = (dialog: Parameters<Screen['open']>[0]) => onWren(screen => screen.open(dialog))
 const list = (view: Parameters<Screen['openView']>[0]): State => ({
   site: morning,
   act: screen => screen.openView(view),
@@ -315,24 +315,24 @@ export const states: Record<string, State> = {
   }),
   macro: onWren(() => type('\\')),
   failed: onWren(async (screen, site) => {
-    const held = site.sessions.get('wren')
+    const stored = site.sessions.get('wren')
     screen.desk.conversation('wren').sendNote('On its way')
     await pause(50)
-    site.isAway = true
+    site.isDown = true
     screen.desk.conversation('wren').sendMessage('This one waits for the network')
-    if (held) held.view = { ...held.view }
+    if (stored) stored.view = { ...stored.view }
   }),
-  palette: asks('palette'),
+  palette: withDialog('palette'),
   'palette-found': onWren(async screen => {
     screen.open('palette')
     await pause(100)
     await type('wren', '.asked input')
     await pause(400)
   }),
-  transfer: asks('transfer'),
-  snooze: asks('snooze'),
-  labels: asks('labels'),
-  keys: asks('keys'),
+  transfer: withDialog('transfer'),
+  snooze: withDialog('snooze'),
+  labels: withDialog('labels'),
+  keys: withDialog('keys'),
   attributes: onWren(async () => {
     await pause(100)
     document.querySelector<HTMLElement>('.who h3 button')?.click()
@@ -476,7 +476,7 @@ export const states: Record<string, State> = {
     },
     act: async (_, site) => {
       await pause(100)
-      site.sit({ state: 'away', offers: [] })
+      site.updateSeat({ state: 'away', offers: [] })
     },
   },
   gone: { site: morning, act: screen => screen.select('nobody') },
@@ -488,9 +488,16 @@ export const states: Record<string, State> = {
       for (let at = 0; at < 10_000; at++) {
         const session = `m${at}`
         const view = { state: 'open', agent: 'a2', conversation: 1, head: 1 } as const
-        const held = site.add(session, { name: `Visitor number ${at}` }, view)
+        const stored = site.add(session, { name: `Visitor number ${at}` }, view)
         const from = { kind: 'visitor', id: session } as const
-        held.events.push({ session, seq: 1, ts: Date.now() - at * 1000, kind: 'message', from, text: `Message ${at}` })
+        stored.events.push({
+          session,
+          seq: 1,
+          ts: Date.now() - at * 1000,
+          kind: 'message',
+          from,
+          text: `Message ${at}`,
+        })
       }
     },
     act: async screen => {

@@ -9,7 +9,7 @@ import './team.css'
 import { type LiveList, useLiveList } from './use-live-list.ts'
 import { useTeamWords } from './words.ts'
 
-/** Kept while the console is open, so that it survives a look at a conversation. */
+/** Kept while the console is open, so that the choice survives opening a conversation. */
 let lastTeam = ''
 
 interface Props {
@@ -109,7 +109,7 @@ function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: Liv
   const { open, capacity } = totalLoad(agents)
   const since = queue.lines?.[0]?.waits_since_ms
   const count = ({ lines, total }: LiveList) => (lines ? total.toLocaleString(say.locale) : '–')
-  const figures = [
+  const metrics = [
     [say('live.online'), agents.filter(({ status }) => status === 'online').length],
     [say('live.load'), say('give.room', { n: open, all: capacity })],
     [say('state.waiting'), count(queue)],
@@ -118,7 +118,7 @@ function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: Liv
   ] as const
   return (
     <dl class="live-figures">
-      {figures.map(([title, value]) => (
+      {metrics.map(([title, value]) => (
         <div key={title} class="live-card">
           <dt class="hint">{title}</dt>
           <dd class="num">{value}</dd>

@@ -1,4 +1,4 @@
-// The inbox of the site in memory: `GET /v1/inbox`, its counts, and what is told of changes.
+// The inbox API of the in-memory site: `GET /v1/inbox`, its counts and its rows.
 
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
@@ -8,7 +8,7 @@ import type { FakeSession } from './fake-site.ts'
 
 type StoredRow = { line: InboxRow; view: LineView }
 
-/** Worked out once for each state of a session: there may be 10,000. */
+/** Rows are cached for each state of a session, because there may be 10,000. */
 const lines = new WeakMap<object, StoredRow>()
 
 function toStoredRow({ view, events, team: ofTeam }: FakeSession): StoredRow {
@@ -38,25 +38,25 @@ function toStoredRow({ view, events, team: ofTeam }: FakeSession): StoredRow {
     comment: line.comment,
     snoozed_until_ms: line.snoozedUntil,
   }
-  const held = { line, view: wire }
-  lines.set(view, held)
-  return held
+  const stored = { line, view: wire }
+  lines.set(view, stored)
+  return stored
 }
 
 export const lineView = (session: FakeSession): LineView => toStoredRow(session).view
 
-/** The last list that was asked for: its next page need not be put in order again. */
+/** The last requested list is cached, so that it is not sorted again for its next page. */
 let last: { key: string; views: readonly object[]; found: StoredRow[] } | undefined
 
 function listOf(sessions: readonly FakeSession[], query: URLSearchParams): StoredRow[] {
-  const narrowed = new URLSearchParams(query)
-  for (const name of ['after', 'limit']) narrowed.delete(name)
-  const key = narrowed.toString()
+  const params = new URLSearchParams(query)
+  for (const name of ['after', 'limit']) params.delete(name)
+  const key = params.toString()
   const isSame = last?.key === key && sessions.length === last.views.length
   if (last && isSame && sessions.every(({ view }, at) => view === last?.views[at])) return last.found
   const who = query.get('who')?.toLowerCase() ?? ''
-  for (const name of ['sort', 'who']) narrowed.delete(name)
-  const filters = filtersOf(`filter:${narrowed}`, []) ?? {}
+  for (const name of ['sort', 'who']) params.delete(name)
+  const filters = filtersOf(`filter:${params}`, []) ?? {}
   const compare = compareBy((query.get('sort') ?? 'last') as Order)
   const found = sessions
     .filter(({ events }) => events.length > 0)
@@ -70,7 +70,7 @@ function listOf(sessions: readonly FakeSession[], query: URLSearchParams): Store
 export function inboxPage(sessions: Iterable<FakeSession>, query: URLSearchParams): InboxPage {
   const compare = compareBy((query.get('sort') ?? 'last') as Order)
   const found = listOf([...sessions], query)
-  // A cursor is a place in the order, not a number of lines: those before it may change.
+  // A cursor is a position in the sort order and not an offset, because the rows before it may change.
   const after = JSON.parse(query.get('after') ?? 'null')
   const from = after ? found.findIndex(({ line }) => compare(line, after) > 0) : 0
   const rest = from < 0 ? [] : found.slice(from)
@@ -85,7 +85,7 @@ export function inboxPage(sessions: Iterable<FakeSession>, query: URLSearchParam
 }
 
 export function inboxCounts(sessions: Iterable<FakeSession>): CountsView {
-  const all = [...sessions].map(held => ({ team: held.team ?? null, ...held.view }))
+  const all = [...sessions].map(stored => ({ team: stored.team ?? null, ...stored.view }))
   const count = (state: string, more: (each: (typeof all)[number]) => boolean = () => true) =>
     all.filter(each => each.state === state && more(each)).length
   const distinct = (found: (string | null)[]) => [...new Set(found)].filter(each => each !== null)

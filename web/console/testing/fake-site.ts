@@ -1,4 +1,4 @@
-// A site with its API and sockets in memory, as far as the console uses them: for tests, and for the page of states.
+// An in-memory site for tests and previews, with the parts of the API and the socket protocol that the console uses.
 
 import type {
   AgentView,
@@ -58,29 +58,30 @@ export class FakeSite {
   views: SavedView[] = []
   attributes: AttributeView[] = []
   online: OnlineView[] = []
-  /** Shares of requests whose answer, or which themselves, are lost; and whether anything gets through at all. */
-  faults = { lostRequests: 0, lostAnswers: 0 }
-  isAway = false
-  /** Nodes of before the inbox have neither its routes nor its frames. */
+  /** The probabilities that a request or a response is lost. */
+  faults = { lostRequests: 0, lostResponses: 0 }
+  /** Every request and connection attempt fails. */
+  isDown = false
+  /** False simulates an older node, which has neither the inbox routes nor the inbox frames. */
   hasInbox = true
-  /** Sessions of a shard that has no leader just now. */
+  /** The sessions of a shard that has no leader. */
   missing: readonly string[] = []
-  /** The clock of the server, beside this one. */
+  /** The server's clock. */
   now = () => Date.now()
   #random: () => number
   #sockets = new Set<TransportEvents>()
-  /** Sockets that are told of the inbox, and what they will be told next. */
-  #followers = new Set<TransportEvents>()
+  /** The sockets that subscribe to inbox changes. */
+  #inboxSubscribers = new Set<TransportEvents>()
   #changed = new Set<string>()
-  #answers = new Map<string, FakeResponse>()
+  #responses = new Map<string, FakeResponse>()
 
   constructor(random: () => number = Math.random) {
     this.#random = random
   }
 
-  // --- what happens at the site
+  // --- Events at the site
 
-  /** A visitor who has written nothing yet. */
+  /** Adds a visitor who has not written yet. */
   add(session: string, facts: Record<string, string> = {}, more: Partial<ConversationView> = {}): FakeSession {
     const view: ConversationView = {
       session,
@@ -101,24 +102,24 @@ export class FakeSite {
       agent_cursor: { received: 0, read: 0 },
       ...more,
     }
-    const made = { view, events: [] }
-    this.sessions.set(session, made)
-    return made
+    const created = { view, events: [] }
+    this.sessions.set(session, created)
+    return created
   }
 
   append(session: string, event: Event, ago_ms = 0): SessionEvent {
-    const held = this.sessions.get(session) ?? this.add(session)
-    const seq = held.events.length + 1
-    const whole = { session, seq, ts: this.now() - ago_ms, ...event }
-    held.events.push(whole)
-    held.view = next(held.view, whole)
+    const stored = this.sessions.get(session) ?? this.add(session)
+    const seq = stored.events.length + 1
+    const fullEvent = { session, seq, ts: this.now() - ago_ms, ...event }
+    stored.events.push(fullEvent)
+    stored.view = next(stored.view, fullEvent)
     this.#count()
     this.changed(session)
-    // An agent is told of what is theirs, and of how it ended.
-    const isTold =
-      held.view.agent === 'a1' || ['closed', 'snoozed', 'queued', 'reopened', 'assigned'].includes(event.kind)
-    if (isTold) this.push({ event: whole })
-    return whole
+    // The agent receives the events of their own conversations, and changes of state.
+    const isPushed =
+      stored.view.agent === 'a1' || ['closed', 'snoozed', 'queued', 'reopened', 'assigned'].includes(event.kind)
+    if (isPushed) this.push({ event: fullEvent })
+    return fullEvent
   }
 
   visitor(session: string, text: string, ago_ms = 0): SessionEvent {
@@ -156,11 +157,11 @@ export class FakeSite {
 
   offer(session: string, left_ms = 30_000): Offer {
     const offer = { session, offer: this.seat.offers.length + 1, until: this.now() + left_ms }
-    this.sit({ offers: [...this.seat.offers, offer] })
+    this.updateSeat({ offers: [...this.seat.offers, offer] })
     return offer
   }
 
-  sit(seat: Partial<Seat>): void {
+  updateSeat(seat: Partial<Seat>): void {
     this.seat = { ...this.seat, ...seat }
     this.push({ seat: this.seat })
   }
@@ -169,20 +170,20 @@ export class FakeSite {
     for (const socket of this.#sockets) socket.onFrame(JSON.stringify(frame))
   }
 
-  /** Its line in the inbox is another one now. */
+  /** Schedules a push of the session's inbox row. */
   changed(session: string): void {
-    if (this.#followers.size === 0) return
+    if (this.#inboxSubscribers.size === 0) return
     if (this.#changed.size === 0) setTimeout(() => this.#pushInbox(), INBOX_EVERY_MS)
     this.#changed.add(session)
   }
 
   #pushInbox() {
     const lines = [...this.#changed].flatMap(session => {
-      const held = this.sessions.get(session)
-      return held ? [lineView(held)] : []
+      const stored = this.sessions.get(session)
+      return stored ? [lineView(stored)] : []
     })
     this.#changed.clear()
-    for (const socket of this.#followers) socket.onFrame(JSON.stringify({ inbox: { lines } }))
+    for (const socket of this.#inboxSubscribers) socket.onFrame(JSON.stringify({ inbox: { lines } }))
   }
 
   #count() {
@@ -196,94 +197,94 @@ export class FakeSite {
     }
   }
 
-  // --- the socket
+  // --- The socket
 
   connect: Connect = (_, events) => {
     let isOpen = true
     const close = () => {
       isOpen = false
       this.#sockets.delete(events)
-      this.#followers.delete(events)
+      this.#inboxSubscribers.delete(events)
     }
-    const tell = (frame: ServerFrame) => setTimeout(() => isOpen && events.onFrame(JSON.stringify(frame)), 1)
+    const sendFrame = (frame: ServerFrame) => setTimeout(() => isOpen && events.onFrame(JSON.stringify(frame)), 1)
     setTimeout(() => {
       if (!isOpen) return
-      if (!this.isAway) return events.onOpen()
+      if (!this.isDown) return events.onOpen()
       close()
       events.onClose()
     }, 1)
     return {
       close,
       send: text => {
-        if (this.isAway) return
+        if (this.isDown) return
         const { id, hello, ping, inbox } = JSON.parse(text)
         if (hello) {
           this.#sockets.add(events)
-          this.#welcome(id, hello.resume ?? [], tell)
-        } else if (ping) tell({ id, pong: { heads: [] } })
-        else if (inbox && !this.hasInbox) tell({ id, error: { code: 'unknown_verb', message: '' } })
+          this.#welcome(id, hello.resume ?? [], sendFrame)
+        } else if (ping) sendFrame({ id, pong: { heads: [] } })
+        else if (inbox && !this.hasInbox) sendFrame({ id, error: { code: 'unknown_verb', message: '' } })
         else if (inbox) {
-          this.#followers[inbox.on ? 'add' : 'delete'](events)
-          tell({ id, ok: {} })
-        } else tell({ id, ok: {} })
+          this.#inboxSubscribers[inbox.on ? 'add' : 'delete'](events)
+          sendFrame({ id, ok: {} })
+        } else sendFrame({ id, ok: {} })
       },
     }
   }
 
-  #welcome(id: number, resume: { session: string; seq: number }[], tell: (frame: ServerFrame) => void) {
+  #welcome(id: number, resume: { session: string; seq: number }[], sendFrame: (frame: ServerFrame) => void) {
     const mine = [...this.sessions.values()].filter(({ view }) => view.state === 'open' && view.agent === 'a1')
     const sessions = mine.map(({ view }) => ({ session: view.session, head: view.head }))
-    tell({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
+    sendFrame({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
     for (const { view, events } of mine) {
       const from = resume.find(({ session }) => session === view.session)?.seq ?? 0
-      for (const event of events.slice(from)) tell({ event })
+      for (const event of events.slice(from)) sendFrame({ event })
     }
-    tell({ seat: this.seat })
+    sendFrame({ seat: this.seat })
   }
 
-  /** Ends every connection; with `isAway` none comes back. */
-  cut(isAway = false): void {
-    this.isAway = isAway
+  /** Closes every connection. With `isDown`, reconnecting fails too. */
+  cut(isDown = false): void {
+    this.isDown = isDown
     for (const socket of [...this.#sockets]) {
       this.#sockets.delete(socket)
-      this.#followers.delete(socket)
+      this.#inboxSubscribers.delete(socket)
       socket.onClose()
     }
   }
 
-  // --- the API
+  // --- The API
 
   fetch = async (address: string | URL | Request, init: RequestInit = {}): Promise<Response> => {
     const url = new URL(String(address), 'http://node/')
     const path = url.pathname.replace(/^.*\/v1\//, '')
     await new Promise(resolve => setTimeout(resolve, 1))
-    if (this.isAway || this.#random() < this.faults.lostRequests) throw new TypeError('no network')
+    if (this.isDown || this.#random() < this.faults.lostRequests) throw new TypeError('no network')
     const key = new Headers(init.headers).get('Idempotency-Key')
     const body = typeof init.body === 'string' ? JSON.parse(init.body) : {}
     this.requests.push({ path, body })
     if (path.endsWith('/assist')) return this.assist.respond()
-    const known = key ? this.#answers.get(key) : undefined
-    const answer = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
-    if (key) this.#answers.set(key, answer)
-    if (this.#random() < this.faults.lostAnswers) throw new TypeError('the answer was lost')
-    const text = answer.body === undefined ? null : JSON.stringify(answer.body)
-    return new Response(text, { status: answer.status, headers: { 'Content-Type': 'application/json' } })
+    const known = key ? this.#responses.get(key) : undefined
+    const response = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
+    if (key) this.#responses.set(key, response)
+    if (this.#random() < this.faults.lostResponses) throw new TypeError('the answer was lost')
+    const text = response.body === undefined ? null : JSON.stringify(response.body)
+    return new Response(text, { status: response.status, headers: { 'Content-Type': 'application/json' } })
   }
 
   #respond(method: string, path: string, query: URLSearchParams, body: Record<string, unknown>): FakeResponse {
-    const ok = (told: unknown): FakeResponse => ({ status: 200, body: told })
+    const ok = (json: unknown): FakeResponse => ({ status: 200, body: json })
     const [first = '', session = '', what = ''] = path.split('/')
     if (first === 'conversations' && session)
       return this.#respondForSession(method, session, what, query, body as unknown as SendBody & Offer)
-    if (path === 'me/seat' && method === 'PUT') this.sit({ state: body.state as Seat['state'] })
-    if (first === 'me' && session === 'mentions') this.sit({ mentions: [] })
+    if (path === 'me/seat' && method === 'PUT') this.updateSeat({ state: body.state as Seat['state'] })
+    if (first === 'me' && session === 'mentions') this.updateSeat({ mentions: [] })
     if (first === 'views' && session) return this.#changeView(method, decodeURIComponent(session), body)
     const partial = this.missing.length > 0
     if (path === 'search' && partial) return { status: 503 }
     const available = [...this.sessions.values()].filter(({ view }) => !this.missing.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
-    const answers: Record<string, () => unknown> = {
+    const routes: Record<string, () => unknown> = {
       'agents/login': () => ({ agent: 'a1', token: 'at_1' }),
       me: () => ({ agent: this.people[0] }),
       'me/seat': () => this.seat,
@@ -321,15 +322,15 @@ export class FakeSite {
         inbox: () => ({ ...inboxPage(available, query), partial }),
         'inbox/counts': () => ({ ...inboxCounts(available), partial }),
         'inbox/lines': () => {
-          const asked = query.get('sessions')?.split(',') ?? []
-          const held = asked.filter(id => !this.missing.includes(id)).flatMap(id => this.sessions.get(id) ?? [])
-          return { lines: held.map(lineView), partial }
+          const requested = query.get('sessions')?.split(',') ?? []
+          const stored = requested.filter(id => !this.missing.includes(id)).flatMap(id => this.sessions.get(id) ?? [])
+          return { lines: stored.map(lineView), partial }
         },
       }),
       search: () => ({ hits: this.#search(query), next: null }),
     }
-    const answer = answers[path]
-    return answer ? ok(answer()) : { status: method === 'GET' ? 404 : 204 }
+    const response = routes[path]
+    return response ? ok(response()) : { status: method === 'GET' ? 404 : 204 }
   }
 
   #agentView(person: Person): AgentView {
@@ -381,43 +382,43 @@ export class FakeSite {
     query: URLSearchParams,
     body: SendBody & Offer,
   ): FakeResponse {
-    const held = this.sessions.get(session)
-    if (!held) return { status: 404 }
+    const stored = this.sessions.get(session)
+    if (!stored) return { status: 404 }
     const from = { kind: 'agent', id: 'a1' } as const
     if (what === 'events' && method === 'GET') {
       const [after, before, limit] = ['after', 'before', 'limit'].map(name => Number(query.get(name) ?? 0))
-      const events = held.events.filter(({ seq }) => seq > (after ?? 0) && (!before || seq < before))
+      const events = stored.events.filter(({ seq }) => seq > (after ?? 0) && (!before || seq < before))
       const page = after ? events.slice(0, limit || 50) : events.slice(-(limit || 50))
-      return { status: 200, body: { events: page, head: held.events.length } }
+      return { status: 200, body: { events: page, head: stored.events.length } }
     }
     if (what === 'events') {
-      if (body.text !== undefined && held.view.agent !== 'a1') return { status: 422 }
+      if (body.text !== undefined && stored.view.agent !== 'a1') return { status: 422 }
       const { seq, ts } = this.append(session, { from, ...eventOf(body) })
       return { status: 200, body: { seq, ts, dup: false } }
     }
     if (what === 'accept' || what === 'take') {
-      if (held.view.state !== 'waiting') return { status: 409 }
-      this.sit({ offers: this.seat.offers.filter(offer => offer.session !== session) })
+      if (stored.view.state !== 'waiting') return { status: 409 }
+      this.updateSeat({ offers: this.seat.offers.filter(offer => offer.session !== session) })
       this.assign(session)
     }
     if (what === 'suggestions') return { status: 200, body: { suggestions: this.entries } }
     if (what === 'takeover') {
-      if (held.view.state !== 'bot') return { status: 409 }
+      if (stored.view.state !== 'bot') return { status: 409 }
       this.handOff(session, { handoff: 'taken_over' })
       this.assign(session)
       return { status: 204 }
     }
-    if (what === 'decline') this.sit({ offers: this.seat.offers.filter(({ offer }) => offer !== body.offer) })
-    if (what === 'close' && held.view.state !== 'closed') this.append(session, { kind: 'closed', by: from })
+    if (what === 'decline') this.updateSeat({ offers: this.seat.offers.filter(({ offer }) => offer !== body.offer) })
+    if (what === 'close' && stored.view.state !== 'closed') this.append(session, { kind: 'closed', by: from })
     if (what === 'transfer') {
       const { agent } = body as { agent?: string }
       this.append(session, agent ? { kind: 'assigned', agent } : { kind: 'queued', by: from })
     }
-    return { status: 200, body: held.view }
+    return { status: 200, body: stored.view }
   }
 }
 
-/** The event that comes of a send. */
+/** Builds the event that the server creates for a send request. */
 function eventOf({
   text,
   reply_to,
@@ -441,7 +442,7 @@ function eventOf({
   return { kind: 'message', text: text ?? '', attachments: files, ...(reply_to && { reply_to }) }
 }
 
-/** The session as the server has it after an event. */
+/** Returns the session's state after an event. */
 function next(view: ConversationView, event: SessionEvent): ConversationView {
   const { kind, seq: head, label = '', agent = null, until = null } = event
   const conversation = view.conversation ?? (event.conversation || Math.ceil(head / 2))

@@ -16,9 +16,9 @@ const FACT_TITLES = new Map<string, VisitorKey>([
   ['timezone', 'contact.zone'],
 ])
 
-/** What is known of the visitor and the conversation. Attributes can be changed in place. */
-export function Details(props: { view: ConversationView; online: OnlineView | null; talk: Conversation }) {
-  const { view, online, talk } = props
+/** Shows the details of the visitor and the conversation. Attributes can be edited in place. */
+export function Details(props: { view: ConversationView; online: OnlineView | null; conversation: Conversation }) {
+  const { view, online, conversation } = props
   const say = useVisitorWords()
   const { attributes: defined, me } = useDesk()
   const attributes = defined.filter(({ whose, name }) => whose !== 'visitor' || name !== 'phone')
@@ -37,7 +37,12 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
         )}
       </h3>
       {isEditing ? (
-        <AttributeForm view={view} attributes={attributes} talk={talk} onClose={() => setEditing(false)} />
+        <AttributeForm
+          view={view}
+          attributes={attributes}
+          conversation={conversation}
+          onClose={() => setEditing(false)}
+        />
       ) : rows.length > 0 ? (
         <dl class="kv">
           {rows.map(([name, value]) => (
@@ -79,7 +84,7 @@ function rowsOf(
         return [known ? titleOf(known) : attributeTitle(name, [], say), shown] as const
       }),
   )
-  const told = view.facts
+  const reported = view.facts
     .filter(({ name }) => !KNOWN.has(name))
     .map(({ name, value }) => {
       const field = fields.find(each => each.name === name)
@@ -96,12 +101,12 @@ function rowsOf(
     [say('who.language'), language ? languageName('language', language, say) : ''],
     [say('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, say)],
     ...own,
-    ...told,
+    ...reported,
   ] as const
   return rows.filter(([, value]) => value)
 }
 
-/** `en` is English: in the reader's words. */
+/** Returns the name of a language or region in the agent's language, such as "English" for `en`. */
 function languageName(type: 'region' | 'language', code: string, say: ConsoleTranslator): string {
   try {
     return new Intl.DisplayNames(say.locale, { type }).of(code) ?? code
@@ -113,11 +118,11 @@ function languageName(type: 'region' | 'language', code: string, say: ConsoleTra
 interface FormProps {
   view: ConversationView
   attributes: readonly AttributeView[]
-  talk: Conversation
+  conversation: Conversation
   onClose: () => void
 }
 
-function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
+function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
   const say = useVisitorWords()
   const { api } = useScreen().desk
   const [isRefused, setRefused] = useState(false)
@@ -130,8 +135,8 @@ function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
       ;(body[attribute.whose] as Record<string, unknown>)[attribute.name] = parseValue(attribute, text)
     }
     try {
-      await api.writeWithRetry('PUT', `conversations/${talk.session}/attributes`, body)
-      await talk.refresh()
+      await api.writeWithRetry('PUT', `conversations/${conversation.session}/attributes`, body)
+      await conversation.refresh()
       onClose()
     } catch {
       setRefused(true)
@@ -153,7 +158,7 @@ function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
       {attributes
         .filter(({ whose }) => whose === 'visitor' || view.conversation !== null)
         .map(attribute => (
-          // biome-ignore lint/a11y/noLabelWithoutControl: the field is in Value
+          // biome-ignore lint/a11y/noLabelWithoutControl: `Value` renders the control
           <label key={`${attribute.whose} ${attribute.name}`}>
             <span class="cut" dir="auto">
               {titleOf(attribute)}

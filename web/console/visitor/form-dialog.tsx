@@ -31,7 +31,7 @@ export function Dialog({ title, isWide, onClose, children }: DialogProps) {
 }
 
 interface FormDialogProps extends DialogProps {
-  /** The text of the submit button. Null: there is none. */
+  /** The text of the submit button, or null for no button. */
   action: string | null
   isDanger?: boolean
   /** The dialog closes when this succeeds, and shows the reason when it fails. */

@@ -2,38 +2,38 @@ import { useEffect, useState } from 'preact/hooks'
 import type { OnlineView } from '../../api/types.ts'
 import { useScreen } from '../use-screen.ts'
 
-const LOOK_EVERY_MS = 10_000
-/** There is no request for one visitor: so many are looked through. */
+const POLL_MS = 10_000
+/** How many pages of online visitors are searched for the session. */
 const PAGES_MAX = 5
 
-/** The visitor's visit, if they have a page open; null if not, undefined while that is not known. */
+/** Returns the visitor's current visit, null if they are offline, or undefined while that is unknown. */
 export function usePresence(session: string): OnlineView | null | undefined {
   const { api } = useScreen().desk
   const [online, setOnline] = useState<OnlineView | null | undefined>(undefined)
   useEffect(() => {
-    let isHere = true
-    const look = async () => {
+    let isCurrent = true
+    const poll = async () => {
       let next: string | null = ''
       let isPartial = false
-      for (let page = 0; next !== null && page < PAGES_MAX && isHere; page++) {
-        const told: { visitors: OnlineView[]; next: string | null; partial: boolean } = await api.get(
+      for (let page = 0; next !== null && page < PAGES_MAX && isCurrent; page++) {
+        const response: { visitors: OnlineView[]; next: string | null; partial: boolean } = await api.get(
           `visitors/online?limit=200${next && `&after=${next}`}`,
         )
-        const found = told.visitors.find(each => each.session === session)
-        if (found && isHere) return setOnline(found)
-        isPartial ||= told.partial
-        next = told.next
+        const found = response.visitors.find(each => each.session === session)
+        if (found && isCurrent) return setOnline(found)
+        isPartial ||= response.partial
+        next = response.next
       }
       // The visitor may be connected to a node that did not respond.
-      if (isHere) setOnline(isPartial ? undefined : null)
+      if (isCurrent) setOnline(isPartial ? undefined : null)
     }
-    const lookIfSeen = () => {
-      if (!document.hidden) look().catch(() => {})
+    const pollIfVisible = () => {
+      if (!document.hidden) poll().catch(() => {})
     }
-    lookIfSeen()
-    const timer = setInterval(lookIfSeen, LOOK_EVERY_MS)
+    pollIfVisible()
+    const timer = setInterval(pollIfVisible, POLL_MS)
     return () => {
-      isHere = false
+      isCurrent = false
       clearInterval(timer)
     }
   }, [session])

@@ -20,8 +20,8 @@ export function VisitorPane({ session }: { session: string }) {
   const say = useVisitorWords()
   const screen = useScreen()
   const { hasVisitor } = useStore(screen)
-  const talk = screen.desk.conversation(session)
-  const state = useStore(talk)
+  const conversation = screen.desk.conversation(session)
+  const state = useStore(conversation)
   const { view } = state
   const online = usePresence(session)
   if (!view || !hasVisitor) return null
@@ -64,7 +64,7 @@ export function VisitorPane({ session }: { session: string }) {
         }
       />
       {online !== undefined && !view.link && <Pages online={online} />}
-      <Details view={view} online={online ?? null} talk={talk} />
+      <Details view={view} online={online ?? null} conversation={conversation} />
       {(past.length > 0 || state.hasEarlier) && (
         <section>
           <h3>{say('who.before')}</h3>
@@ -84,7 +84,7 @@ export function VisitorPane({ session }: { session: string }) {
             ))}
           </ul>
           {state.hasEarlier && (
-            <button type="button" class="btn bare small" onClick={() => void talk.loadEarlier()}>
+            <button type="button" class="btn bare small" onClick={() => void conversation.loadEarlier()}>
               {say('who.earlier')}
             </button>
           )}
@@ -98,7 +98,7 @@ const showMessage = (seq: number) => document.getElementById(`said-${seq}`)?.scr
 
 const PAGES_MAX = 6
 
-/** The pages of this visit, the newest first. */
+/** Lists the pages of this visit, newest first. */
 function Pages({ online }: { online: OnlineView | null }) {
   const say = useVisitorWords()
   const now = useNow(30_000)
