@@ -19,17 +19,17 @@ import './widget.css'
 const Alerts = lazy(() => import('./alerts.tsx').then(file => file.Alerts))
 
 /** If the site's settings take longer than this, the bubble appears in the default color. */
-const LOOK_WITHIN_MS = 3000
+const SETTINGS_TIMEOUT_MS = 3000
 
 interface AppOptions {
   chat: ChatActions
   host: HostActions
   first?: Screen | undefined
-  /** Those of the host's language; without them nothing is shown until they are loaded. */
+  /** The translator for the host page's language. Without it, nothing renders until one has loaded. */
   words?: Translator
 }
 
-/** Everything of the widget that is not the bubble: the panel, or a card above the bubble. */
+/** Renders the widget's iframe: the panel, or a card above the bubble. */
 export function App({ chat, host, first, words }: AppOptions) {
   const state = useStore(chat)
   const page = useStore(host)
@@ -57,24 +57,24 @@ function useLook(host: HostActions, { site, refused, unread }: ChatState, page: 
     document.title = count ? `(${count}) ${title}` : title
     const send = () =>
       host.setLook({ color, corner, offsetX, offsetY, label: localized(label, page.locale), labels, title })
-    const timer = setTimeout(send, site.isLoaded || refused ? 0 : LOOK_WITHIN_MS)
+    const timer = setTimeout(send, site.isLoaded || refused ? 0 : SETTINGS_TIMEOUT_MS)
     return () => clearTimeout(timer)
   }, [say, site, refused, count])
 }
 
 function useLoadedTranslator(locale: string, first: Translator | undefined): Translator | null {
-  const [say, setSpoken] = useState<Translator | null>(() => first ?? null)
+  const [say, setLoadedTranslator] = useState<Translator | null>(() => first ?? null)
   const [loaded, setLoaded] = useState(first ? locale : null)
   useEffect(() => {
     if (loaded === locale) return
-    let isWanted = true
+    let isCurrent = true
     loadTranslator(locale).then(next => {
-      if (!isWanted) return
-      setSpoken(() => next)
+      if (!isCurrent) return
+      setLoadedTranslator(() => next)
       setLoaded(locale)
     })
     return () => {
-      isWanted = false
+      isCurrent = false
     }
   }, [locale, loaded])
   useEffect(() => {

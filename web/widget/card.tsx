@@ -9,7 +9,7 @@ import { useTranslator } from '../ui/translator.ts'
 import './card.css'
 import { agentName } from './agent-name.ts'
 
-const FIRST_GUESS = 92
+const ESTIMATED_HEIGHT_PX = 92
 
 export type CardContent = Pick<Card, 'text' | 'name' | 'agent'>
 
@@ -27,11 +27,12 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
   const root = useRef<HTMLDivElement>(null)
   const name = card.name ?? card.agent?.name ?? site.appearance.name ?? null
 
-  // It can only be measured once the page shows it.
+  // The card can be measured only once the host page shows it, so its height starts as an estimate.
   useEffect(() => {
-    if (!isSeen) host.showCard(FIRST_GUESS)
+    if (!isSeen) host.showCard(ESTIMATED_HEIGHT_PX)
     else if (root.current) {
-      const measure = () => host.showCard(Math.ceil(root.current?.getBoundingClientRect().height ?? FIRST_GUESS))
+      const measure = () =>
+        host.showCard(Math.ceil(root.current?.getBoundingClientRect().height ?? ESTIMATED_HEIGHT_PX))
       const observer = new ResizeObserver(measure)
       observer.observe(root.current)
       return () => observer.disconnect()

@@ -16,7 +16,7 @@ interface EarlierProps {
   onPick: (key: string) => void
 }
 
-/** All conversations, the newest first. */
+/** Lists all conversations, newest first. */
 export function EarlierConversations({ state, chat, onBack, onClose, onPick }: EarlierProps) {
   const say = useTranslator()
   const { ago } = timeFormats(say.locale)

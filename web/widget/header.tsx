@@ -8,11 +8,14 @@ export interface HeaderProps {
   title: string
   below?: ComponentChildren
   faces?: ComponentChildren
-  /** Stands before the close button. */
+  /** Rendered before the close button. */
   menu?: ComponentChildren
   onBack: () => void
   onClose: () => void
-  /** Takes the focus when the screen appears, so that it is read out. Screens with a composer give it that on large screens. */
+  /**
+   * Focuses the title when the screen appears, so that screen readers announce it. On large screens, a screen with a
+   * composer focuses that instead.
+   */
   takesFocus?: boolean
 }
 

@@ -19,10 +19,10 @@ const REFUSALS = { no_site: 'net.no_site', identity_required: 'net.identity', en
 interface HomeProps {
   state: ChatState
   locale: string
-  /** The greeting takes the focus, so that it is read out. */
+  /** The greeting takes the focus, so that screen readers announce it. */
   takesFocus: boolean
   onClose: () => void
-  /** Begins a conversation, perhaps with one of the site's topics. */
+  /** Starts a conversation, optionally with one of the site's topics. */
   onStart: (topic?: string) => void
   onContinue: () => void
   onEarlier: () => void

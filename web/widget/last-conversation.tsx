@@ -4,7 +4,7 @@ import { timeFormats } from '../ui/times.ts'
 import { useTranslator } from '../ui/translator.ts'
 import { agentName } from './agent-name.ts'
 
-/** The newest conversation, on the first screen. */
+/** Shows the newest conversation on the home screen. */
 export function LastConversation({ state, onContinue }: { state: ChatState; onContinue: () => void }) {
   const say = useTranslator()
   const { conversation, unread, site, isAgentOnline } = state

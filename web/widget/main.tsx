@@ -1,10 +1,10 @@
-// The visitor's panel: what the iframe beside the bubble shows.
+// The entry point of the widget's iframe.
 import { render } from 'preact'
 import { connectHost } from '../protocol/host.ts'
 import { loadTranslator } from '../ui/languages.ts'
 import { App } from './app.tsx'
 
-// Most pages speak the visitor's own language, so its words come while the page around says what it wants.
+// Most host pages use the browser's language, so its texts are preloaded while the host page connects.
 void loadTranslator(navigator.language).catch(() => {})
 connectHost().then(async ({ chat, host }) => {
   const words = await loadTranslator(host.state.locale)

@@ -3,12 +3,12 @@ import { timeFormats } from '../ui/times.ts'
 import { useTranslator } from '../ui/translator.ts'
 import type { Translator } from '../ui/words.ts'
 
-/** When a closed site is back, or that it is closed. `opens` is null or 0 when nobody knows. */
+/** Describes when a closed site opens again. If `opens` is null or 0, it only says that the site is closed. */
 export function describeOpening(opens: SiteInfo['opens'], say: Translator): string {
   if (!opens) return say('shut.now')
   const { day, clock } = timeFormats(say.locale)
   return say('shut.until', { day: day(opens), time: clock(opens) })
 }
 
-/** The same as a component, so that the first screen can load the date formats on demand. */
+/** `describeOpening` as a component, so that the home screen can load the date formats on demand. */
 export const Opening = ({ opens }: Pick<SiteInfo, 'opens'>) => describeOpening(opens, useTranslator())

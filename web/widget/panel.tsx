@@ -18,7 +18,7 @@ const EarlierConversations = lazy(() => import('./earlier.tsx').then(file => fil
 export type Screen =
   | { name: 'home' }
   | { name: 'talk'; shown: ConversationSelection }
-  /** Fields before the first message, or the form while the site is closed. */
+  /** The pre-chat form, which is also used to leave a message while the site is closed. */
   | { name: 'write' }
   | { name: 'earlier' }
 
@@ -27,30 +27,30 @@ export interface PanelProps {
   chat: ChatActions
   host: HostActions
   page: HostState
-  /** A card stands in its place. */
+  /** The panel is hidden while a card is shown instead. */
   isHidden: boolean
-  /** Where previews begin. */
+  /** The initial screen, for previews. */
   first?: Screen | undefined
 }
 
 export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) {
   const say = useTranslator()
   const [screen, setScreen] = useState<Screen>(first ?? { name: 'home' })
-  // Once the visitor has gone somewhere, nothing takes them elsewhere.
-  const hasChosen = useRef(Boolean(first))
-  const go = (next: Screen) => {
-    hasChosen.current = true
+  // Once the visitor has navigated, the panel no longer changes screens automatically.
+  const hasNavigated = useRef(Boolean(first))
+  const navigate = (next: Screen) => {
+    hasNavigated.current = true
     setScreen(next)
   }
 
-  const isTalking = state.conversation !== null && state.conversation.state !== 'ended'
+  const hasOpenConversation = state.conversation !== null && state.conversation.state !== 'ended'
   const start = (topic = '') => {
-    if (isTalking) go({ name: 'talk', shown: 'newest' })
+    if (hasOpenConversation) navigate({ name: 'talk', shown: 'newest' })
     else if (needsForm(state)) {
       if (topic && !state.draft) chat.typing(topic)
-      go({ name: 'write' })
+      navigate({ name: 'write' })
     } else {
-      go({ name: 'talk', shown: { next: true } })
+      navigate({ name: 'talk', shown: { next: true } })
       if (topic) chat.send(topic)
     }
   }
@@ -58,10 +58,11 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
   const hasUnreadAnswer = state.unread > 0 && !state.card
   const isOpen = page.view === 'open'
   useEffect(() => {
-    if (!isOpen) hasChosen.current = Boolean(first)
-    else if (!hasChosen.current && (isTalking || hasUnreadAnswer)) go({ name: 'talk', shown: 'unread' })
-    else if (!hasChosen.current && state.card) go({ name: 'talk', shown: { next: true } })
-  }, [isOpen, isTalking, hasUnreadAnswer])
+    if (!isOpen) hasNavigated.current = Boolean(first)
+    else if (!hasNavigated.current && (hasOpenConversation || hasUnreadAnswer))
+      navigate({ name: 'talk', shown: 'unread' })
+    else if (!hasNavigated.current && state.card) navigate({ name: 'talk', shown: { next: true } })
+  }, [isOpen, hasOpenConversation, hasUnreadAnswer])
   // The site's settings decide whether a form comes first.
   const prefill = state.site.isLoaded ? page.prefill : null
   useEffect(() => {
@@ -76,9 +77,13 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
   }, [])
 
   const onClose = () => host.close()
-  const onBack = () => go({ name: 'home' })
-  const waiting = (
-    <Waiting title={agentName(state.conversation?.agent ?? null, state.site, say)} onBack={onBack} onClose={onClose} />
+  const onBack = () => navigate({ name: 'home' })
+  const loading = (
+    <LoadingScreen
+      title={agentName(state.conversation?.agent ?? null, state.site, say)}
+      onBack={onBack}
+      onClose={onClose}
+    />
   )
 
   return (
@@ -101,13 +106,13 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           takesFocus={takesFocus(page)}
           onClose={onClose}
           onStart={start}
-          onContinue={() => go({ name: 'talk', shown: 'unread' })}
-          onEarlier={() => go({ name: 'earlier' })}
+          onContinue={() => navigate({ name: 'talk', shown: 'unread' })}
+          onEarlier={() => navigate({ name: 'earlier' })}
         />
       )}
       {screen.name === 'talk' && (
         <ConversationScreen
-          until={waiting}
+          until={loading}
           state={state}
           chat={chat}
           page={page}
@@ -115,42 +120,42 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           onBack={onBack}
           onClose={onClose}
           onNew={() => start()}
-          onEarlier={() => go({ name: 'earlier' })}
+          onEarlier={() => navigate({ name: 'earlier' })}
         />
       )}
       {screen.name === 'write' && (
         <PreChatForm
-          until={waiting}
+          until={loading}
           state={state}
           chat={chat}
           onBack={onBack}
           onClose={onClose}
           locale={page.locale}
-          onSent={() => go({ name: 'talk', shown: { next: true } })}
+          onSent={() => navigate({ name: 'talk', shown: { next: true } })}
         />
       )}
       {screen.name === 'earlier' && (
         <EarlierConversations
-          until={waiting}
+          until={loading}
           state={state}
           chat={chat}
           onBack={onBack}
           onClose={onClose}
-          onPick={key => go({ name: 'talk', shown: { with: key } })}
+          onPick={key => navigate({ name: 'talk', shown: { with: key } })}
         />
       )}
     </div>
   )
 }
 
-/** A closed site asks where to answer; an open one asks for its fields once, before a visitor's first message. */
+/** A closed site always asks for contact details. An open one shows its form only before a visitor's first message. */
 export function needsForm({ site, conversation, hasEarlier }: ChatState): boolean {
   if (!site.isOpen && !site.hasBot) return true
   const isFirst = conversation === null && !hasEarlier
   return isFirst && (site.appearance.fields?.length ?? 0) > 0
 }
 
-function Waiting(props: { title: string; onBack: () => void; onClose: () => void }) {
+function LoadingScreen(props: { title: string; onBack: () => void; onClose: () => void }) {
   return (
     <>
       <Header {...props} />

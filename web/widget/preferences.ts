@@ -1,7 +1,7 @@
-// Small choices of the visitor. They are stored only once made, and never if the page has asked for `storage: 'memory'`.
+// The visitor's preferences. They are stored only once set, and never if the page has asked for `storage: 'memory'`.
 import type { HostState } from '../protocol/host.ts'
 
-/** `muted` lasts on the device, and `dismissed`, the last closed card, in this tab. */
+/** `muted` is stored on the device. `dismissed`, the last closed card, is stored only for this tab. */
 type Name = 'muted' | 'dismissed'
 
 const memory = new Map<Name, string>()

@@ -1,34 +1,34 @@
-// A session is one timeline for ever; people think in conversations. This cuts the timeline into them.
+// Splits a session's single timeline into the separate conversations that the visitor sees.
 import type { ChatState, TimelineItem } from '../../protocol/state.ts'
 import { last } from '../../ui/list.ts'
 
-/** Which conversation is looked at: the newest; the one that has this item; or what is said after this end. */
+/** Identifies a conversation: the newest one, the one that contains an item, or the one after an `ended` item. */
 export type ThreadAnchor = 'newest' | { with: string } | { after: string | null }
 
-/** A conversation that was opened again after its end goes on: that end is no boundary. */
-const ends = (items: readonly TimelineItem[], at: number) =>
+/** Whether the item ends a conversation. It does not if the conversation was reopened right after it. */
+const endsConversation = (items: readonly TimelineItem[], at: number) =>
   items[at]?.kind === 'ended' && items[at + 1]?.kind !== 'waiting'
 
-export function threadAt(items: readonly TimelineItem[], place: ThreadAnchor): readonly TimelineItem[] {
+export function threadAt(items: readonly TimelineItem[], anchor: ThreadAnchor): readonly TimelineItem[] {
   let at = items.length - 1
-  if (place !== 'newest') {
-    const key = 'with' in place ? place.with : place.after
+  if (anchor !== 'newest') {
+    const key = 'with' in anchor ? anchor.with : anchor.after
     at = items.findIndex(item => item.key === key)
-    if ('after' in place) at++
+    if ('after' in anchor) at++
   }
   let start = Math.max(at, 0)
-  while (start > 0 && !ends(items, start - 1)) start--
+  while (start > 0 && !endsConversation(items, start - 1)) start--
   let end = Math.max(at, 0)
-  while (end < items.length && !ends(items, end)) end++
+  while (end < items.length && !endsConversation(items, end)) end++
   return items.slice(start, end + 1)
 }
 
-/** Behind it stands what is said next. */
+/** Returns the anchor of the conversation that follows the last ended one. */
 export const lastEnd = (items: readonly TimelineItem[]): ThreadAnchor => ({
-  after: last(items.filter((_, at) => ends(items, at)))?.key ?? null,
+  after: last(items.filter((_, at) => endsConversation(items, at)))?.key ?? null,
 })
 
-/** The conversation with the first unread item, or else the last one. A trigger's text after its end does not replace it. */
+/** The conversation with the first unread item, or else the last one, even if a trigger's text follows its end. */
 export function unreadAnchor({ items, firstUnread, conversation }: ChatState): ThreadAnchor {
   const unread = firstUnread === null ? undefined : items.find(({ seq }) => seq === firstUnread)
   const key = unread?.key ?? (conversation?.state === 'ended' ? conversation.key : undefined)

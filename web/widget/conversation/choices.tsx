@@ -5,14 +5,17 @@ import { useTranslator } from '../../ui/translator.ts'
 interface ChoicesProps {
   choices: readonly string[]
   picked?: string | null
-  /** Missing: it is too late to choose. */
+  /** Omitted if the choices can no longer be picked. */
   onPick?: (choice: string) => void
 }
 
-/** Answers to a question: buttons above the composer, and later below the question, where the chosen one is marked. */
+/**
+ * Shows the choices of a question: first as buttons above the composer, and later below the question, with the chosen
+ * one marked.
+ */
 export function Choices({ choices, picked, onPick }: ChoicesProps) {
   const say = useTranslator()
-  // They were read out when they could be chosen.
+  // Screen readers have already announced the choices while they were active.
   const quiet = onPick ? {} : ({ 'aria-live': 'off' } as const)
   return (
     <ul class={`choices ${onPick ? '' : 'are-over'}`} aria-label={say('talk.choices')} {...quiet}>

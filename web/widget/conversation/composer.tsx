@@ -23,7 +23,7 @@ import { Uploads } from './uploads.tsx'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(module => module.EmojiPicker))
 
-/** A message that is answered or edited. */
+/** The message that is being replied to or edited. */
 export type Target = { kind: 'reply' | 'edit'; item: MessageItem }
 
 interface ComposerProps {
@@ -46,9 +46,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
 
   const uploads = edited ? [] : state.uploads.filter(upload => upload.state !== 'failed')
   const isUploading = uploads.some(upload => upload.state !== 'done')
-  const room = remainingChars(text)
-  const canSend = (text.trim() !== '' || uploads.length > 0) && (room === null || room >= 0)
-  // Sent while a file is still on its way: the text stays in sight and goes with it.
+  const remaining = remainingChars(text)
+  const canSend = (text.trim() !== '' || uploads.length > 0) && (remaining === null || remaining >= 0)
+  // If the visitor sends during an upload, the text stays in the field and is sent when the upload finishes.
   const [isHeld, setHeld] = useState(false)
   const isWithAgents = state.conversation?.state === 'open' || state.conversation?.state === 'waiting'
   const maySuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
@@ -80,7 +80,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   }
   useEffect(() => {
     if (!isHeld || isUploading) return
-    // Without the file that failed it may not be what the visitor wants to say.
+    // If an upload failed, the text may not make sense without the file.
     if (state.uploads.some(upload => upload.state === 'failed')) setHeld(false)
     else send()
   }, [isHeld, isUploading])
@@ -165,9 +165,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
           <VoiceRecorder onRecorded={file => chat.upload(file)} isHidden={page.view !== 'open'} />
         )}
         <span class="gap" role="status">
-          {room !== null && (
-            <span class={`hint ${room < 0 ? 'bad' : ''}`}>
-              {say(room < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(room) })}
+          {remaining !== null && (
+            <span class={`hint ${remaining < 0 ? 'bad' : ''}`}>
+              {say(remaining < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(remaining) })}
             </span>
           )}
           {isHeld && <span class="hint">{say('talk.sending')}</span>}
@@ -180,7 +180,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   )
 }
 
-/** With a mouse the dialog for files; with a finger a choice, because phones have a camera. */
+/** Opens the file dialog. On a touch screen it opens a menu instead, which also offers the camera. */
 function Attach({ files }: { files: Files }) {
   const say = useTranslator()
   if (!matchMedia('(pointer: coarse)').matches) {
@@ -209,7 +209,7 @@ function Attach({ files }: { files: Files }) {
   )
 }
 
-/** As high as its text; the style says up to how many lines. */
+/** Makes the field as high as its text. The style sheet limits the height. */
 function autosize(field: HTMLTextAreaElement | null) {
   if (!field) return
   field.style.height = 'auto'

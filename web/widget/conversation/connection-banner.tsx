@@ -6,7 +6,7 @@ import { useTranslator } from '../../ui/translator.ts'
 
 const BACK_MS = 2500
 
-/** One calm line while there is no network, and for a moment after it is back. */
+/** Shows a one-line banner while the chat is disconnected, and briefly after it reconnects. */
 export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 'connection' | 'isUnavailable'>) {
   const say = useTranslator()
   const [shown, setShown] = useState<'away' | 'back' | null>(connection === 'offline' ? 'away' : null)

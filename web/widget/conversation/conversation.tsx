@@ -22,7 +22,7 @@ import './conversation.css'
 import { useFiles } from '../../ui/use-files.ts'
 import { useTranscript } from './use-transcript.ts'
 
-/** Which conversation is on the screen. Each new `next` is one that the visitor is about to begin. For `unread`, see `unreadAnchor`. */
+/** Selects the conversation to show. Each new `next` object starts an empty one. For `unread`, see `unreadAnchor`. */
 export type ConversationSelection = { next: true } | 'unread' | Exclude<ThreadAnchor, { after: string | null }>
 
 interface ConversationScreenProps {
@@ -36,7 +36,7 @@ interface ConversationScreenProps {
   onEarlier: () => void
 }
 
-/** One conversation: who answers, what was said, and what to say next. */
+/** Shows one conversation: its header, its log and the composer. */
 export function ConversationScreen({
   state,
   chat,
@@ -48,12 +48,12 @@ export function ConversationScreen({
   onEarlier,
 }: ConversationScreenProps) {
   const say = useTranslator()
-  // "The next one" begins behind what was there when it was asked for.
-  const place = useMemo(() => {
+  // The anchor is fixed when the selection is made, so that later items do not change which conversation is shown.
+  const anchor = useMemo(() => {
     if (shown === 'unread') return unreadAnchor(chat.state)
     return typeof shown === 'object' && 'next' in shown ? lastEnd(chat.state.items) : shown
   }, [shown])
-  const thread = threadAt(state.items, place)
+  const thread = threadAt(state.items, anchor)
   const conversation = conversationOf(state, thread)
   const isOver = last(thread)?.kind === 'ended'
   const isNewest = last(thread) === last(state.items)
@@ -71,7 +71,7 @@ export function ConversationScreen({
     ;(page.isFullScreen ? document.querySelector<HTMLElement>('.log') : field.current)?.focus()
   }
   const team = state.site.teams.find(each => each.team === conversation?.team)
-  // Where nodes tell no names, the site's would stand there twice.
+  // If the agent has no name, the title is already the site's name, so the subtitle does not repeat it.
   const below = isOver
     ? say('end.state')
     : team
@@ -118,7 +118,7 @@ export function ConversationScreen({
         </p>
       )}
       <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
-      <div role="status">{transcript.told && <p class="told">{say(transcript.told)}</p>}</div>
+      <div role="status">{transcript.notice && <p class="told">{say(transcript.notice)}</p>}</div>
       <Log
         state={state}
         chat={chat}
@@ -158,11 +158,11 @@ export function ConversationScreen({
   )
 }
 
-/** The newest may have begun before the first item that is loaded. */
+/** Finds the thread's conversation. The newest one may have started before the first loaded item. */
 function conversationOf(state: ChatState, thread: readonly TimelineItem[]): Conversation | null {
   const keys = new Set(thread.map(item => item.key))
-  const begun = state.conversations.find(each => keys.has(each.key))
-  if (begun) return begun
+  const found = state.conversations.find(each => keys.has(each.key))
+  if (found) return found
   const isNewest = thread.some(item => item.kind !== 'prompt') && last(thread) === last(state.items)
   return isNewest ? state.conversation : null
 }

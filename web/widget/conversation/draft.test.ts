@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { isSendKey } from '../../ui/keys.ts'
 import { remainingChars } from './draft.ts'
 
-describe('roomLeft', () => {
-  it('says nothing of texts of common length', () => {
+describe('remainingChars', () => {
+  it('returns null for texts of ordinary length', () => {
     expect([remainingChars(''), remainingChars('a'.repeat(14_999)), remainingChars('鞋'.repeat(4_999))]).toEqual([
       null,
       null,

@@ -1,12 +1,12 @@
-// What can be said of a text before it is sent.
+// Measures a draft against the size limit of a message.
 import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { byteLength } from '../../ui/sizes.ts'
 
 const COUNT_FROM = 15_000
 
 /**
- * How many characters there is room for, below 0 how many are too many; null while it is not worth a word. People count
- * characters, nodes count bytes: it goes by how many bytes a character of this text has.
+ * Returns how many characters are left, which is negative above the limit, or null far below it. The limit is in bytes,
+ * so the result is an estimate from the text's average bytes per character.
  */
 export function remainingChars(text: string): number | null {
   if (text.length * 3 < COUNT_FROM) return null

@@ -9,26 +9,26 @@ interface EmailRequestProps {
   onSave: (email: string) => void
 }
 
-/** Asks a visitor who waits while nobody is online for their address. */
+/** Asks for the email address of a visitor who is waiting while no agent is online. */
 export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
   const say = useTranslator()
   const [email, setEmail] = useState('')
-  const [isTried, setTried] = useState(false)
-  const fault = validateField({ name: 'email', required: true }, email)
+  const [isSubmitted, setSubmitted] = useState(false)
+  const error = validateField({ name: 'email', required: true }, email)
   return (
     <form
       class="email-request"
       noValidate
       onSubmit={event => {
         event.preventDefault()
-        setTried(true)
-        if (!fault) onSave(email.trim())
+        setSubmitted(true)
+        if (!error) onSave(email.trim())
       }}
     >
       <FormField
         id="away-email"
         label={say(isAutomatic ? 'shut.ask' : 'shut.ask_contact')}
-        fault={isTried ? fault : null}
+        error={isSubmitted ? error : null}
       >
         {common => (
           <div class="email-row">

@@ -10,7 +10,7 @@ import type { Transcript } from './use-transcript.ts'
 
 const BELL = 'M5 13.6V9a5 5 0 0 1 10 0v4.6l1.2 1.4H3.8ZM8.4 17.4h3.2'
 
-/** What a conversation's header has behind "More". */
+/** The "More" menu in a conversation's header. */
 export function ConversationMenu(props: {
   chat: ChatActions
   page: HostState
@@ -49,7 +49,7 @@ export function ConversationMenu(props: {
   )
 }
 
-/** Below a conversation that is over. */
+/** The buttons below a conversation that has ended. */
 export function EndedActions({ transcript, onNew }: { transcript: Transcript; onNew: () => void }) {
   const say = useTranslator()
   return (

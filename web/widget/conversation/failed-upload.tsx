@@ -7,7 +7,7 @@ import { sanitizeName } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
 
-const WHY: Record<NonNullable<Upload['failure']>, Key> = {
+const FAILURE_TEXTS: Record<NonNullable<Upload['failure']>, Key> = {
   too_large: 'file.big',
   quota: 'file.quota',
   storage_full: 'file.storage_full',
@@ -15,10 +15,10 @@ const WHY: Record<NonNullable<Upload['failure']>, Key> = {
   refused: 'file.refused',
 }
 
-/** A file that was not taken stands where it would have been, with what to do. */
+/** Shows a rejected file in the log, with the reason and the visitor's options. */
 export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: ChatActions; onPick: () => void }) {
   const say = useTranslator()
-  const forget = () => chat.cancelUpload(upload.key)
+  const discard = () => chat.cancelUpload(upload.key)
   const name = sanitizeName(upload.name)
   const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
   return (
@@ -31,17 +31,17 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
         </div>
       </div>
       <p class="below is-bad" role="alert">
-        {say(isProxyLimit ? 'file.big_proxy' : WHY[upload.failure ?? 'refused'])}
+        {say(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure ?? 'refused'])}
         <button
           type="button"
           onClick={() => {
-            forget()
+            discard()
             onPick()
           }}
         >
           {say('file.other')}
         </button>
-        <button type="button" aria-label={say('file.remove', { name })} onClick={forget}>
+        <button type="button" aria-label={say('file.remove', { name })} onClick={discard}>
           {say('discard')}
         </button>
       </p>

@@ -6,7 +6,7 @@ import { describeOpening } from '../opening.ts'
 
 const FACES_MAX = 3
 
-/** Who will answer, and how soon, before anything was said. */
+/** Shows who will answer and how soon, before the first message. */
 export function Greeting({ site }: { site: SiteInfo }) {
   const say = useTranslator()
   const minutes = replyMinutes(site)

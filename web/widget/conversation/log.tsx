@@ -34,7 +34,7 @@ interface LogProps {
   isNewest: boolean
   isOpen: boolean
   onTarget: (kind: Target['kind'], item: MessageItem) => void
-  /** Takes the focus when a choice was made and its button is gone. Not on phones: their keyboard would come up. */
+  /** Gets the focus when a choice's button disappears. It is null on phones, where focusing would open the keyboard. */
   field: RefObject<HTMLTextAreaElement | null> | null
   onPickFile: () => void
 }
@@ -47,14 +47,14 @@ export function Log(props: LogProps) {
   const firstUnread = useMarkRead(state, chat, thread, props.isOpen)
   const rows = useMemo(() => rowsOf(thread, firstUnread), [thread[0], last(thread), state.items, firstUnread])
   const bySeq = useMemo(() => new Map(state.items.map(item => [item.seq, item])), [state.items])
-  const isWhole = thread[0] !== state.items[0] || !state.hasEarlier
-  const loadEarlier = useEarlier(chat, !isWhole && state.connection === 'online')
+  const isComplete = thread[0] !== state.items[0] || !state.hasEarlier
+  const loadEarlier = useEarlier(chat, !isComplete && state.connection === 'online')
   const scroll = useScroll(rows[0]?.key, last(rows)?.key, isJustSent(last(thread)), loadEarlier)
   const choices = isNewest ? openChoices(thread) : null
   const choose = (choice: string, replyTo: number) => {
     const { draft } = state
     if (!chat.send(choice, { replyTo })) return
-    // Whatever was being written is another matter.
+    // Sending clears the draft, which has nothing to do with the choice, so it is restored.
     if (draft) chat.typing(draft)
     ;(props.field ?? scroll.log).current?.focus()
   }
@@ -77,7 +77,7 @@ export function Log(props: LogProps) {
       status={typist && say('talk.typing', { name: typist })}
       jumpLabel={say('talk.new')}
     >
-      {!isWhole && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
+      {!isComplete && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
       {rows.length === 0 && <Greeting site={state.site} />}
       {rows.map(row => {
         if (row.kind === 'day') {
@@ -140,13 +140,13 @@ export function Log(props: LogProps) {
   )
 }
 
-/** The text that it answers. A chosen answer is marked there, and needs no quote. */
+/** Returns the text that a message replies to. A picked choice needs no quote, because it is marked at its question. */
 function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): string | undefined {
   const quoted = item.kind === 'message' && item.replyTo ? bySeq.get(item.replyTo) : undefined
   return quoted?.kind === 'message' && !quoted.choices.includes(item.text) ? plainTextOf(quoted) : undefined
 }
 
-/** The visitor has just sent it: then they want to see it. */
+/** The log scrolls to a message that the visitor has just sent. */
 const isJustSent = (item: TimelineItem | undefined) => item?.kind === 'message' && item.delivery === 'sending'
 
 function nameFor(item: TimelineItem, state: ChatState, say: ReturnType<typeof useTranslator>): string {
@@ -158,7 +158,7 @@ function nameFor(item: TimelineItem, state: ChatState, say: ReturnType<typeof us
 
 const RETRY_MS = 3000
 
-/** Loads what was said before, one page at a time. */
+/** Loads earlier messages, one page at a time. */
 function useEarlier(chat: ChatActions, isWanted: boolean) {
   const isLoading = useRef(false)
   const [, tryAgain] = useState(0)

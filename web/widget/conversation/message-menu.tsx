@@ -14,7 +14,7 @@ interface MessageMenuProps {
   onTarget: (kind: Target['kind'], item: MessageItem) => void
 }
 
-/** What can be done with a message. It shows on hover, with the focus, and after a tap on the message. */
+/** The actions for a message. The button appears on hover, on focus, and after a tap on the message. */
 export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
   const say = useTranslator()
   const { seq } = item

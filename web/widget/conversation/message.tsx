@@ -27,13 +27,13 @@ interface MessageProps {
   isLast: boolean
   hasTime: boolean
   hasState: boolean
-  /** Who said it. */
+  /** The author's name. */
   name: string
-  /** The text that it answers. */
+  /** The text that the message replies to. */
   quoted: string | undefined
-  /** What was chosen of its choices. */
+  /** The choice that the visitor picked. */
   picked: string | null
-  /** Its choices stand above the composer. */
+  /** The message's choices are still active, so they are shown above the composer. */
   isAsking: boolean
   /** It is plain text in an encrypted chat. */
   isPlain: boolean
@@ -60,7 +60,7 @@ export const Message = memo((props: MessageProps) => {
         {!isMine && !bot && isLast && (
           <Avatar size={28} id={item.agent?.agent} name={avatarName(item, name)} picture={item.agent?.picture} />
         )}
-        {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
+        {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
         <div class="parts" title={at} onClick={openMenuByTap}>
           {item.kind === 'message' && <MessageBody item={item} quoted={props.quoted} />}
           {item.kind === 'prompt' && (
@@ -90,7 +90,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
   const say = useTranslator()
   if (item.isRecalled) return <p class="bubble is-recalled">{say('talk.recalled')}</p>
   if (item.encryption === 'unreadable') return <p class="bubble is-recalled">{say('e2e.unreadable')}</p>
-  // A picture with words is one thing: a product, say.
+  // One image with a text, such as a product, is shown as a single card.
   const isCard = item.files.length === 1 && Boolean(item.files[0]?.image && item.text)
   const files = item.files.map(file => <FileView key={file.id} file={file} isCard={isCard} />)
   const text = item.text && (
@@ -142,7 +142,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
   )
 }
 
-/** Below a message stands its time, and for the visitor's newest one what has become of it. */
+/** Shows a message's time, and the delivery state of the visitor's newest message. */
 function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, isUnavailable, chat }: MessageProps) {
   const say = useTranslator()
   const at = timeFormats(say.locale).clock(item.at)

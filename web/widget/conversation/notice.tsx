@@ -1,10 +1,10 @@
 import type { EndedItem, JoinedItem, WaitingItem } from '../../protocol/state.ts'
 import { useTranslator } from '../../ui/translator.ts'
 
-/** What happened between the messages. */
+/** Shows an event between messages, such as an agent joining. */
 export function Notice({ item, name }: { item: JoinedItem | WaitingItem | EndedItem; name: string }) {
   const say = useTranslator()
-  // Waiting again is told by the place in the queue.
+  // `QueuePosition` already shows that the visitor is waiting again.
   if (item.kind === 'waiting') return null
   const text =
     item.kind === 'joined'

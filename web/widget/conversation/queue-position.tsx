@@ -19,11 +19,14 @@ interface QueuePositionProps {
   hasDelivered: boolean
 }
 
-/** The place in the line as dots and words, and that one may leave. While nobody is online, it asks for an address. */
+/**
+ * Shows the visitor's position in the queue, and that they can leave the page. While no agent is online, it asks for
+ * their email address.
+ */
 export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionProps) {
   const say = useTranslator()
   const { queue, site, email } = state
-  // At position 0 an agent is being asked, whatever the site's last status was.
+  // At position 0 the conversation is being offered to an agent, whatever the site's last status was.
   const isClosed = queue
     ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
     : isUnstaffed(site)

@@ -22,7 +22,7 @@ interface RatingProps {
   canComment: boolean
 }
 
-/** How good the conversation was: five faces and a comment. A face counts when it is pressed, and the last rating wins. */
+/** Asks for a rating, with five faces and a comment. A face is submitted when it is pressed, and the last one wins. */
 export function Rating({ chat, given, canComment }: RatingProps) {
   const say = useTranslator()
   const [score, setScore] = useState(given?.score ?? 0)

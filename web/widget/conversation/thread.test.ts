@@ -22,21 +22,21 @@ describe('threadAt', () => {
     expect(threadAt(items, 'newest')).toEqual(second)
   })
 
-  it('is empty after the last end, until something is said', () => {
-    const place = lastEnd(items)
-    expect(threadAt(items, place)).toEqual([])
+  it('is empty after the last conversation, until the next message', () => {
+    const anchor = lastEnd(items)
+    expect(threadAt(items, anchor)).toEqual([])
     const next = message('visitor', 'c', at(90))
-    expect(threadAt([...items, next], place)).toEqual([next])
+    expect(threadAt([...items, next], anchor)).toEqual([next])
   })
 
-  it('begins with nothing', () => {
+  it('handles an empty timeline', () => {
     expect(threadAt([], 'newest')).toEqual([])
     expect(threadAt([], lastEnd([]))).toEqual([])
     const only = message('visitor', 'c', at(0))
     expect(threadAt([only], { after: null })).toEqual([only])
   })
 
-  it('goes on over an end after which the conversation was opened again', () => {
+  it('treats a reopened conversation as one', () => {
     const again = [...first, waiting(at(3)), message('agent', 'one more thing', at(4))]
     expect(threadAt(again, 'newest')).toEqual(again)
     expect(threadAt(again, { with: first[0]?.key ?? '' })).toEqual(again)
@@ -47,9 +47,9 @@ describe('threadAt', () => {
 describe('rowsOf', () => {
   const kinds = (rows: ReturnType<typeof rowsOf>) => rows.map(row => row.kind)
 
-  it('keeps together what one person says within five minutes', () => {
-    const said = [0, 1, 9].map(minute => message('visitor', 'x', at(minute)))
-    const rows = rowsOf(said, null).filter(row => row.kind === 'said')
+  it('groups the messages of one author within five minutes', () => {
+    const messages = [0, 1, 9].map(minute => message('visitor', 'x', at(minute)))
+    const rows = rowsOf(messages, null).filter(row => row.kind === 'message')
     expect(rows.map(row => [row.isFirst, row.isLast, row.hasTime, row.hasState])).toEqual([
       [true, false, false, false],
       [false, true, true, false],
@@ -57,38 +57,45 @@ describe('rowsOf', () => {
     ])
   })
 
-  it('says the day before its first item, and where the new messages begin', () => {
-    const said = [
+  it('inserts date separators and the unread marker', () => {
+    const messages = [
       message('visitor', 'x', at(0)),
       message('agent', 'y', at(24 * 60)),
       message('agent', 'z', at(24 * 60 + 1)),
     ]
-    expect(kinds(rowsOf(said, said[2]?.seq ?? null))).toEqual(['day', 'said', 'day', 'said', 'new', 'said'])
+    expect(kinds(rowsOf(messages, messages[2]?.seq ?? null))).toEqual([
+      'day',
+      'message',
+      'day',
+      'message',
+      'new',
+      'message',
+    ])
   })
 
-  it('shows no state of a message that failed', () => {
-    const said = [
+  it('shows no delivery state for a failed message', () => {
+    const messages = [
       message('visitor', 'x', at(0)),
       message('visitor', 'y', at(1), { delivery: 'failed', failure: 'refused' }),
     ]
-    expect(rowsOf(said, null).map(row => row.kind === 'said' && row.hasState)).toEqual([false, true, false])
+    expect(rowsOf(messages, null).map(row => row.kind === 'message' && row.hasState)).toEqual([false, true, false])
   })
 })
 
-it('marks what was chosen at its question', () => {
-  const asked = message('system', 'Which?', at(0), { choices: ['Red', 'Blue'] })
-  const said = [asked, message('visitor', 'Blue', at(1), { replyTo: asked.seq })]
-  expect(rowsOf(said, null).flatMap(row => (row.kind === 'said' ? [row.picked] : []))).toEqual(['Blue', null])
+it('marks the picked choice at its question', () => {
+  const question = message('system', 'Which?', at(0), { choices: ['Red', 'Blue'] })
+  const messages = [question, message('visitor', 'Blue', at(1), { replyTo: question.seq })]
+  expect(rowsOf(messages, null).flatMap(row => (row.kind === 'message' ? [row.picked] : []))).toEqual(['Blue', null])
 })
 
 describe('openChoices', () => {
-  const asked = message('agent', 'Which?', at(0), { choices: ['Red', 'Blue'] })
+  const question = message('agent', 'Which?', at(0), { choices: ['Red', 'Blue'] })
 
-  it('offers them until somebody says something or it is over', () => {
-    expect(openChoices([asked])).toEqual({ seq: asked.seq, choices: ['Red', 'Blue'] })
-    expect(openChoices([asked, joined(ann, at(1))])?.choices).toHaveLength(2)
-    expect(openChoices([asked, message('visitor', 'Red', at(1))])).toBeNull()
-    expect(openChoices([asked, ended('agent', at(1))])).toBeNull()
-    expect(openChoices([{ ...asked, isRecalled: true }])).toBeNull()
+  it('returns the choices until a reply, a recall or the end', () => {
+    expect(openChoices([question])).toEqual({ seq: question.seq, choices: ['Red', 'Blue'] })
+    expect(openChoices([question, joined(ann, at(1))])?.choices).toHaveLength(2)
+    expect(openChoices([question, message('visitor', 'Red', at(1))])).toBeNull()
+    expect(openChoices([question, ended('agent', at(1))])).toBeNull()
+    expect(openChoices([{ ...question, isRecalled: true }])).toBeNull()
   })
 })

@@ -1,4 +1,4 @@
-// What is drawn of a conversation: its messages, who belongs together, and which lines stand between them.
+// Arranges a conversation into the rows of the log: groups of messages, notices and separators.
 import type { MessageItem, PromptItem, TimelineItem } from '../../protocol/state.ts'
 import { findLast } from '../../ui/list.ts'
 import { dayNumber } from '../../ui/times.ts'
@@ -11,17 +11,17 @@ export type Row =
   | { kind: 'new'; key: string }
   | { kind: 'notice'; key: string; item: Exclude<TimelineItem, BubbleItem> }
   | {
-      kind: 'said'
+      kind: 'message'
       key: string
       item: BubbleItem
-      /** The first and the last of what one person said in a row: they have other corners, the last has the face. */
+      /** Whether it starts or ends a group of messages. This sets its corners, and the last one has the avatar. */
       isFirst: boolean
       isLast: boolean
-      /** Its time stands below it: a pause follows, or nothing. */
+      /** The time is shown if a pause follows, or if this is the last item. */
       hasTime: boolean
-      /** The visitor's newest: whether it was delivered or read stands below it. */
+      /** The delivery state is shown only for the visitor's newest message. */
       hasState: boolean
-      /** What the visitor chose of its `choices`. */
+      /** The one of its `choices` that the visitor picked. */
       picked: string | null
     }
 
@@ -61,7 +61,7 @@ export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | nu
     }
     const isLast = !isSameGroup(item, after) || (firstUnread !== null && after?.seq === firstUnread)
     rows.push({
-      kind: 'said',
+      kind: 'message',
       key: item.key,
       item,
       isFirst: !isSameGroup(before, item) || isNew,
@@ -74,10 +74,10 @@ export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | nu
   return rows
 }
 
-/** Answers to choose from, until the visitor says something. A bot's choices also end with its handoff. */
+/** Returns the choices that are active until the visitor writes. A bot's choices also end with its handoff. */
 export function openChoices(thread: readonly TimelineItem[]): { seq: number; choices: readonly string[] } | null {
-  const said = findLast(thread, item => item.kind === 'message' || item.kind === 'ended')
-  if (said?.kind !== 'message' || said.from === 'visitor' || said.isRecalled || said.seq === null) return null
-  if (said.bot && thread.at(-1) !== said) return null
-  return said.choices.length ? { seq: said.seq, choices: said.choices } : null
+  const latest = findLast(thread, item => item.kind === 'message' || item.kind === 'ended')
+  if (latest?.kind !== 'message' || latest.from === 'visitor' || latest.isRecalled || latest.seq === null) return null
+  if (latest.bot && thread.at(-1) !== latest) return null
+  return latest.choices.length ? { seq: latest.seq, choices: latest.choices } : null
 }

@@ -5,7 +5,7 @@ import { Markdown } from '../../ui/markdown.tsx'
 import { closeOpenMarks } from '../../ui/markdown-parser.ts'
 import { BotLabel } from './bot-label.tsx'
 
-/** Three dots where the answer will be. It is told in words once, beside the log. */
+/** The typing indicator. Screen readers get a separate status text, next to the log. */
 export function Typing({ agent }: { agent: Agent }) {
   return (
     <li class="said they is-last is-typing" aria-hidden="true">

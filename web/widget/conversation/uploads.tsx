@@ -14,11 +14,11 @@ const IMAGE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
 interface UploadsProps {
   uploads: readonly Upload[]
   chat: ChatActions
-  /** Addresses of pictures, by key. */
+  /** The URLs of image previews, by upload key. */
   previews: ReadonlyMap<string, string>
 }
 
-/** The files that go with the next message. */
+/** Lists the files that are attached to the next message. */
 export function Uploads({ uploads, chat, previews }: UploadsProps) {
   const say = useTranslator()
   const isDeviceOffline = useDeviceOffline()

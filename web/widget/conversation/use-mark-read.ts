@@ -4,8 +4,8 @@ import type { ChatState, TimelineItem } from '../../protocol/state.ts'
 import { last } from '../../ui/list.ts'
 
 /**
- * Tells that the messages were read while they are on the screen. Returns the first that came while the visitor was
- * away, for the line "New messages"; what comes while they look on needs none.
+ * Marks messages as read while they are visible. Returns the seq of the first one that arrived while the visitor was
+ * away, for the "New messages" separator.
  */
 export function useMarkRead(
   state: ChatState,
@@ -27,7 +27,7 @@ export function useMarkRead(
       if (wasAway.current) setFirstUnread(state.firstUnread)
       chat.read(last(thread) === last(state.items) ? undefined : (last(thread)?.seq ?? 0))
     }
-    // Messages that were missed may come a moment after the page is looked at again.
+    // Missed messages can arrive a moment after the page becomes visible, once the chat has reconnected.
     if (state.connection === 'online' || state.connection === 'idle') wasAway.current = false
   }, [isSeen, state.unread, state.connection, thread[0]?.key, chat])
   return firstUnread
@@ -36,9 +36,9 @@ export function useMarkRead(
 function useVisible(): boolean {
   const [isVisible, setVisible] = useState(!document.hidden)
   useEffect(() => {
-    const look = () => setVisible(!document.hidden)
-    document.addEventListener('visibilitychange', look)
-    return () => document.removeEventListener('visibilitychange', look)
+    const update = () => setVisible(!document.hidden)
+    document.addEventListener('visibilitychange', update)
+    return () => document.removeEventListener('visibilitychange', update)
   }, [])
   return isVisible
 }

@@ -6,41 +6,41 @@ import { useTranslator } from '../../ui/translator.ts'
 import type { Key, Translator } from '../../ui/words.ts'
 import { agentName } from '../agent-name.ts'
 
-const TOLD_MS = 6000
+const NOTICE_MS = 6000
 
 export interface Transcript {
-  /** What came of it, for a few seconds. */
-  told: Key | null
+  /** The result of the last action, which is shown for a few seconds. */
+  notice: Key | null
   save: (name: string) => void
   /** Null unless the site sends email and the visitor has a verified address. */
   mail: (() => void) | null
 }
 
-/** Gives the visitor what was said: as a page to keep, or by email. */
+/** Lets the visitor download the transcript or have it emailed. */
 export function useTranscript(chat: ChatActions, { site, visitor, conversation, items }: ChatState): Transcript {
   const say = useTranslator()
   const isEncrypted = items.some(item => 'encryption' in item)
   const [canMail, setCanMail] = useState(false)
-  const [told, setTold] = useState<Key | null>(null)
+  const [notice, setNotice] = useState<Key | null>(null)
   useEffect(() => {
-    const timer = setTimeout(() => setTold(null), TOLD_MS)
+    const timer = setTimeout(() => setNotice(null), NOTICE_MS)
     return () => clearTimeout(timer)
-  }, [told])
-  // An agent may add the address during the conversation, so the end of one asks again.
+  }, [notice])
+  // An agent may add the address during the conversation, so this is checked again when the conversation ends.
   useEffect(() => {
     if (site.emailsTranscripts && visitor) chat.canMailTranscript().then(setCanMail, () => {})
   }, [site.emailsTranscripts, visitor?.session, conversation?.state])
-  const later = () => setTold('end.later')
+  const reportFailure = () => setNotice('end.later')
   const mail = () =>
     void chat.mailTranscript().then(result => {
-      setTold(result === 'sent' ? 'end.mailed' : result === 'no_address' ? 'end.no_address' : 'end.later')
-    }, later)
+      setNotice(result === 'sent' ? 'end.mailed' : result === 'no_address' ? 'end.no_address' : 'end.later')
+    }, reportFailure)
   return {
-    told,
+    notice,
     save: name =>
       void (isEncrypted ? localTranscript(chat, say) : chat.transcript('html')).then(
         page => saveFile(name, page),
-        later,
+        reportFailure,
       ),
     mail: canMail && !isEncrypted ? mail : null,
   }

@@ -2,25 +2,25 @@ import type { FormField as Field } from '../../protocol/state.ts'
 import { localized } from '../../ui/locale.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
-import { describe, VALUE_MAX } from './fields.ts'
+import { describeField, VALUE_MAX } from './fields.ts'
 import { FormField } from './form-field.tsx'
 
 interface CustomFieldProps {
   field: Field
-  /** The visitor's language, which the site may have labels for even if the widget does not speak it. */
+  /** The visitor's language, which the site may have labels for even if the widget is not translated into it. */
   locale: string
   value: string
-  fault: Key | null
+  error: Key | null
   onChange: (value: string) => void
 }
 
 /** One of the fields that the site has configured. */
-export function CustomField({ field, locale, value, fault, onChange }: CustomFieldProps) {
+export function CustomField({ field, locale, value, error, onChange }: CustomFieldProps) {
   const say = useTranslator()
-  const { label, type, autocomplete } = describe(field, say, locale)
+  const { label, type, autocomplete } = describeField(field, say, locale)
   const input = { value, onInput: (event: Event) => onChange((event.currentTarget as HTMLInputElement).value) }
   return (
-    <FormField id={`field-${encodeURIComponent(field.name)}`} label={label} isOptional={!field.required} fault={fault}>
+    <FormField id={`field-${encodeURIComponent(field.name)}`} label={label} isOptional={!field.required} error={error}>
       {common =>
         type === 'select' ? (
           <select {...common} {...input} dir={undefined}>
@@ -34,7 +34,7 @@ export function CustomField({ field, locale, value, fault, onChange }: CustomFie
         ) : type === 'textarea' ? (
           <textarea {...common} {...input} rows={3} maxLength={VALUE_MAX} />
         ) : (
-          // Preact's types tell inputs apart by one literal, not by three.
+          // Preact's input types need a single literal for `type`, not a union.
           <input
             {...common}
             {...input}

@@ -1,20 +1,20 @@
-import { describe as about, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { en } from '../../ui/words/en.ts'
 import { createTranslator } from '../../ui/words.ts'
-import { describe, factsOf, fieldsOf, validateField } from './fields.ts'
+import { describeField, factsOf, fieldsOf, validateField } from './fields.ts'
 
 const say = createTranslator(en, 'en')
 
-about('faultOf', () => {
-  it('says what is missing in an address', () => {
-    const fault = (value: string) => validateField({ name: 'email' }, value)
-    expect(['wren@mail.example', ' wren@mail.example ', '鞋@例子.中国', ''].map(fault)).toEqual([
+describe('validateField', () => {
+  it('rejects malformed email addresses', () => {
+    const error = (value: string) => validateField({ name: 'email' }, value)
+    expect(['wren@mail.example', ' wren@mail.example ', '鞋@例子.中国', ''].map(error)).toEqual([
       null,
       null,
       null,
       null,
     ])
-    expect(['wren', 'wren@mail', 'wren@mail.', '@mail.example', 'a@b@c.example'].map(fault)).toEqual([
+    expect(['wren', 'wren@mail', 'wren@mail.', '@mail.example', 'a@b@c.example'].map(error)).toEqual([
       'pre.bad_email',
       'pre.bad_email',
       'pre.bad_email',
@@ -23,30 +23,30 @@ about('faultOf', () => {
     ])
   })
 
-  it('wants what the site needs, and nothing else', () => {
+  it('rejects an empty value only if the field is required', () => {
     expect(validateField({ name: 'order', required: true }, '  ')).toBe('pre.needed')
     expect(validateField({ name: 'order' }, '')).toBeNull()
   })
 })
 
-about('fieldsOf', () => {
+describe('fieldsOf', () => {
   const names = (...args: Parameters<typeof fieldsOf>) => fieldsOf(...args).map(field => field.name)
 
-  it('asks only for what the site wants', () => {
+  it('returns only the configured fields while the site is open', () => {
     expect(names(undefined, true)).toEqual([])
     expect(names([{ name: 'order' }, { name: 'message' }], true)).toEqual(['order'])
   })
 
-  it('asks where to answer while the site is closed', () => {
+  it('adds name and email while the site is closed', () => {
     expect(names(undefined, false)).toEqual(['name', 'email'])
     expect(names([{ name: 'email', required: true }, { name: 'order' }], false)).toEqual(['name', 'email', 'order'])
   })
 })
 
-it('calls a field by our word or by the site’s own', () => {
-  expect(describe({ name: 'email' }, say).label).toBe('Email')
-  expect(describe({ name: 'order_number' }, say).label).toBe('Order number')
-  expect(describe({ name: 'constructor' }, say).label).toBe('Constructor')
+it('labels a field with a built-in text or with its name', () => {
+  expect(describeField({ name: 'email' }, say).label).toBe('Email')
+  expect(describeField({ name: 'order_number' }, say).label).toBe('Order number')
+  expect(describeField({ name: 'constructor' }, say).label).toBe('Constructor')
 })
 
 it('validates a custom field by its type, and labels it by language', () => {
@@ -57,7 +57,7 @@ it('validates a custom field by its type, and labels it by language', () => {
     'pre.bad_phone',
   ])
   expect(validateField({ name: 'billing', type: 'email' }, 'wren')).toBe('pre.bad_email')
-  expect(['it-CH', 'fr'].map(locale => describe(mobile, say, locale).label)).toEqual(['Cellulare', 'Mobile'])
+  expect(['it-CH', 'fr'].map(locale => describeField(mobile, say, locale).label)).toEqual(['Cellulare', 'Mobile'])
 })
 
 it('turns answers into single-line facts, and omits empty ones', () => {

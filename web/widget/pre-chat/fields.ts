@@ -3,28 +3,29 @@ import type { Facts, FormField as Field } from '../../protocol/state.ts'
 import { localized } from '../../ui/locale.ts'
 import type { Key, Translator } from '../../ui/words.ts'
 
-/** By the field's name. */
+/** The form's values, by field name. */
 export type Values = ReadonlyMap<string, string>
 
-const KNOWN = new Map<string, { word: Key; type?: Field['type']; autocomplete: string }>([
-  ['name', { word: 'pre.name', autocomplete: 'name' }],
-  ['email', { word: 'pre.email', type: 'email', autocomplete: 'email' }],
-  ['phone', { word: 'pre.phone', type: 'phone', autocomplete: 'tel' }],
-  ['company', { word: 'pre.company', autocomplete: 'organization' }],
+const KNOWN = new Map<string, { textKey: Key; type?: Field['type']; autocomplete: string }>([
+  ['name', { textKey: 'pre.name', autocomplete: 'name' }],
+  ['email', { textKey: 'pre.email', type: 'email', autocomplete: 'email' }],
+  ['phone', { textKey: 'pre.phone', type: 'phone', autocomplete: 'tel' }],
+  ['company', { textKey: 'pre.company', autocomplete: 'organization' }],
 ])
 const PHONE_DIGITS_MIN = 5
 const BYTES_MAX = 1024
-/** Characters that fit whatever they are. */
+/** This many characters always fit the byte limit, because a character has at most four bytes. */
 export const VALUE_MAX = Math.floor(BYTES_MAX / 4)
 
 const typeOf = ({ name, type }: Field) => type ?? KNOWN.get(name)?.type ?? 'text'
 
-/** The label is the site's own, or else the widget's word for a known name, or else the name. */
-export function describe(field: Field, say: Translator, locale = say.locale) {
+/** The label is the site's own, or else the widget's text for a known name, or else the name. */
+export function describeField(field: Field, say: Translator, locale = say.locale) {
   const known = KNOWN.get(field.name)
   const name = field.name.replace(/[_-]+/g, ' ').trim()
   return {
-    label: localized(field.label, locale) ?? (known ? say(known.word) : name.charAt(0).toUpperCase() + name.slice(1)),
+    label:
+      localized(field.label, locale) ?? (known ? say(known.textKey) : name.charAt(0).toUpperCase() + name.slice(1)),
     type: typeOf(field),
     autocomplete: known?.autocomplete ?? 'off',
   }
@@ -36,7 +37,7 @@ export const factsOf = (values: Values): Facts =>
     Array.from(values, ([name, value]) => [name, value.replace(/\s+/g, ' ').trim()]).filter(([, value]) => value),
   )
 
-/** Asked while the site is closed, whatever else it asks for: the answer needs somewhere to go. */
+/** Returns the form's fields. A closed site always includes name and email, so that the reply can reach the visitor. */
 export const fieldsOf = (fields: readonly Field[] = [], isOpen: boolean): readonly Field[] => {
   const own = fields.filter(field => field.name !== 'message' && field.name !== 'team')
   if (isOpen) return own

@@ -6,8 +6,8 @@ interface FormFieldProps {
   id: string
   label: string
   isOptional?: boolean
-  fault: Key | null
-  /** Draws the control, given what ties it to its label and fault. */
+  error: Key | null
+  /** Renders the control, given the attributes that link it to its label and error. */
   children: (common: {
     id: string
     class: string
@@ -17,10 +17,10 @@ interface FormFieldProps {
   }) => ComponentChildren
 }
 
-/** A field with its name above and what is wrong with it below. */
-export function FormField({ id, label, isOptional, fault, children }: FormFieldProps) {
+/** A form control with its label above and its validation error below. */
+export function FormField({ id, label, isOptional, error, children }: FormFieldProps) {
   const say = useTranslator()
-  const faultId = `${id}-fault`
+  const errorId = `${id}-fault`
   return (
     <div class="field">
       <label for={id}>
@@ -31,12 +31,12 @@ export function FormField({ id, label, isOptional, fault, children }: FormFieldP
         id,
         class: 'in',
         dir: 'auto',
-        'aria-invalid': fault !== null,
-        'aria-describedby': fault ? faultId : undefined,
+        'aria-invalid': error !== null,
+        'aria-describedby': error ? errorId : undefined,
       })}
-      {fault && (
-        <p id={faultId} class="hint bad">
-          {say(fault)}
+      {error && (
+        <p id={errorId} class="hint bad">
+          {say(error)}
         </p>
       )}
     </div>

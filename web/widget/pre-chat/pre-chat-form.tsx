@@ -25,19 +25,21 @@ interface PreChatFormProps {
   onSent: () => void
 }
 
-/** What the site asks for before the first message, which is one of the fields; and the form while the site is closed. */
+/**
+ * The form for the first message and the site's fields. It is also used to leave a message while the site is closed.
+ */
 export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: PreChatFormProps) {
   const say = useTranslator()
   const { site } = state
   const form = useRef<HTMLFormElement>(null)
   const [values, setValues] = useState<Values>(new Map(state.email ? [['email', state.email]] : []))
   const [team, setTeam] = useState(state.team)
-  // Faults are told after the first try, then while they are mended.
-  const [isTried, setTried] = useState(false)
+  // Validation errors appear after the first attempt to submit, and then update as the visitor types.
+  const [isSubmitted, setSubmitted] = useState(false)
   const message = state.draft
   const isOpen = !isAway(site)
   const fields = fieldsOf(site.appearance.fields, isOpen)
-  const messageFault: Key | null = !message.trim()
+  const messageError: Key | null = !message.trim()
     ? 'pre.needed'
     : byteLength(message.trim()) > TEXT_BYTES_MAX
       ? 'talk.too_long'
@@ -46,8 +48,8 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   const minutes = replyMinutes(site)
 
   const submit = () => {
-    setTried(true)
-    if (messageFault || fields.some(field => validateField(field, values.get(field.name)))) {
+    setSubmitted(true)
+    if (messageError || fields.some(field => validateField(field, values.get(field.name)))) {
       requestAnimationFrame(() => form.current?.querySelector<HTMLElement>('[aria-invalid=true]')?.focus())
       return
     }
@@ -100,11 +102,11 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             field={field}
             locale={locale}
             value={values.get(field.name) ?? ''}
-            fault={isTried ? validateField(field, values.get(field.name)) : null}
+            error={isSubmitted ? validateField(field, values.get(field.name)) : null}
             onChange={value => setValues(before => new Map(before).set(field.name, value))}
           />
         ))}
-        <FormField id="message" label={say('pre.message')} fault={isTried ? messageFault : null}>
+        <FormField id="message" label={say('pre.message')} error={isSubmitted ? messageError : null}>
           {common => (
             <textarea
               {...common}

@@ -15,40 +15,40 @@ async function show(state: string, options = {}): Promise<Page> {
   return page
 }
 const field = (page: Page) => page.getByRole('textbox', { name: 'Write a message…' })
-const said = (page: Page) => page.locator('.said .text').allTextContents()
+const messageTexts = (page: Page) => page.locator('.said .text').allTextContents()
 
-it('Enter picks a word while an input method composes, and sends afterwards', async () => {
+it('Enter sends only after an input method has finished composing', async () => {
   const page = await show('new')
   const keys = await page.context().newCDPSession(page)
   await field(page).focus()
   await keys.send('Input.imeSetComposition', { text: 'nihao', selectionStart: 5, selectionEnd: 5 })
-  // What browsers tell of an Enter that is the input method's.
+  // Browsers report key code 229 for an Enter that the input method handles.
   await keys.send('Input.dispatchKeyEvent', {
     type: 'rawKeyDown',
     key: 'Enter',
     code: 'Enter',
     windowsVirtualKeyCode: 229,
   })
-  expect(await said(page)).toEqual([])
+  expect(await messageTexts(page)).toEqual([])
   await keys.send('Input.insertText', { text: '你好' })
   await expect.poll(() => field(page).inputValue()).toBe('你好')
   await page.keyboard.press('Shift+Enter')
   await page.keyboard.type('a')
   await page.keyboard.press('Enter')
-  await expect.poll(() => said(page)).toEqual(['你好\na'])
+  await expect.poll(() => messageTexts(page)).toEqual(['你好\na'])
   await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
-it('a visitor gets from the first screen to a sent message by keyboard alone', async () => {
+it('a visitor sends a message from the home screen by keyboard', async () => {
   const page = await show('home-bare')
-  // A screen takes the focus only after it was drawn, and keys before that go elsewhere.
+  // A screen takes the focus only after it has rendered, and earlier keys would go elsewhere.
   await page.getByRole('heading').and(page.locator(':focus')).waitFor()
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')
   await field(page).and(page.locator(':focus')).waitFor()
   await page.keyboard.type('Hello')
   await page.keyboard.press('Enter')
-  await expect.poll(() => said(page)).toEqual(['Hello'])
+  await expect.poll(() => messageTexts(page)).toEqual(['Hello'])
 })
 
 it('says that the page can be closed only after a message is delivered', async () => {
@@ -75,35 +75,35 @@ it('Escape closes the menu first, and then the panel', async () => {
   await expect.poll(() => page.locator('.panel').getAttribute('data-view')).toBe('closed')
 })
 
-it('a message is edited in place, and the draft is there again afterwards', async () => {
+it('editing a message restores the draft afterward', async () => {
   const page = await show('marks')
   await page.locator('.me .message-menu button').first().press('Enter')
   await page.getByRole('menuitem', { name: 'Edit' }).press('Enter')
   await field(page).fill('The red one')
   await page.keyboard.press('Enter')
-  await expect.poll(() => said(page)).toContain('The red one')
+  await expect.poll(() => messageTexts(page)).toContain('The red one')
   await expect.poll(() => field(page).inputValue()).toBe('One more thing')
 })
 
-it('a choice answers the question by keyboard, and what is being written stays', async () => {
+it('picking a choice by keyboard keeps the draft', async () => {
   const page = await show('choices')
   await field(page).fill('By the way')
-  // The last thing before the composer.
+  // The choices come just before the composer in the tab order.
   await page.keyboard.press('Shift+Tab')
   await page.keyboard.press('Shift+Tab')
   await page.keyboard.press('Enter')
-  await expect.poll(async () => (await said(page)).at(-1)).toBe('Sand')
+  await expect.poll(async () => (await messageTexts(page)).at(-1)).toBe('Sand')
   await expect.poll(() => field(page).inputValue()).toBe('By the way')
   await expect.poll(() => field(page).evaluate(element => element === document.activeElement)).toBe(true)
 })
 
-it('choices can be taken once, and only those of the newest question', async () => {
+it('only the newest choices can be picked, and only once', async () => {
   const page = await show('choices')
   const choices = page.getByRole('list', { name: 'Suggested replies' }).getByRole('button')
   const open = () => choices.and(page.locator(':enabled')).allTextContents()
   await expect.poll(() => open()).toEqual(['Moss', 'Sand', 'I would like to see all colours first'])
   await page.getByRole('button', { name: 'Moss' }).dblclick({ noWaitAfter: true })
-  await expect.poll(async () => (await said(page)).filter(text => text === 'Moss')).toHaveLength(1)
+  await expect.poll(async () => (await messageTexts(page)).filter(text => text === 'Moss')).toHaveLength(1)
   await expect.poll(() => open()).toEqual([])
   await expect
     .poll(() => choices.and(page.locator('[aria-pressed=true]')).allTextContents())
@@ -121,7 +121,7 @@ it('a conversation is rated by keyboard', async () => {
   await page.getByText('Thanks for your feedback').waitFor()
 })
 
-it('the form says what is missing, and goes there', async () => {
+it('the form shows a validation error and focuses its field', async () => {
   const page = await show('first')
   await page.getByLabel('Name').fill('Wren')
   await page.getByLabel('Email').fill('wren@mail')
@@ -131,10 +131,10 @@ it('the form says what is missing, and goes there', async () => {
   await page.getByLabel('Email').fill('wren@mail.example')
   await page.keyboard.press('Enter')
   await page.waitForSelector('.said')
-  await expect.poll(() => said(page)).toEqual(['One pole of my tent arrived cracked. Can I get just the pole?'])
+  await expect.poll(() => messageTexts(page)).toEqual(['One pole of my tent arrived cracked. Can I get just the pole?'])
 })
 
-it('files are chosen, dropped and pasted, and go with the text', async () => {
+it('chosen, dropped and pasted files are sent with the text', async () => {
   const page = await show('new')
   const [chooser] = await Promise.all([
     page.waitForEvent('filechooser'),
@@ -142,17 +142,17 @@ it('files are chosen, dropped and pasted, and go with the text', async () => {
   ])
   await chooser.setFiles({ name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') })
   await page.evaluate(() => {
-    const bring = (name: string) => {
+    const transferOf = (name: string) => {
       const data = new DataTransfer()
       data.items.add(new File(['1'], name))
       return data
     }
     const [talk, text] = [document.querySelector('.talk'), document.querySelector('textarea')]
     for (const kind of ['dragenter', 'dragover', 'drop']) {
-      talk?.dispatchEvent(new DragEvent(kind, { dataTransfer: bring('two.txt'), bubbles: true, cancelable: true }))
+      talk?.dispatchEvent(new DragEvent(kind, { dataTransfer: transferOf('two.txt'), bubbles: true, cancelable: true }))
     }
     text?.dispatchEvent(
-      new ClipboardEvent('paste', { clipboardData: bring('three.txt'), bubbles: true, cancelable: true }),
+      new ClipboardEvent('paste', { clipboardData: transferOf('three.txt'), bubbles: true, cancelable: true }),
     )
   })
   await page.waitForFunction(() => document.querySelectorAll('.uploads li').length === 3)
@@ -162,10 +162,12 @@ it('files are chosen, dropped and pasted, and go with the text', async () => {
   await expect.poll(() => page.locator('.uploads').count()).toBe(0)
 })
 
-/** What a window keeps for the test of large photos. */
+/** The globals that the test of large photos stores on the window. */
 type PhotoWindow = Window & { photo: Blob; sent: File[] }
 
-/** Puts a JPEG of noise into the window, which nothing packs well. It is as phones held upright take it: on its side. */
+/**
+ * Stores a JPEG of incompressible noise on the window. It is rotated, like a photo from a phone that is held upright.
+ */
 const takePhoto = (page: Page) =>
   page.evaluate(async () => {
     const canvas = Object.assign(document.createElement('canvas'), { width: 5000, height: 3000 })
@@ -178,7 +180,7 @@ const takePhoto = (page: Page) =>
     }
     context.putImageData(pixels, 0, 0)
     const jpeg = (await new Promise<Blob | null>(done => canvas.toBlob(done, 'image/jpeg', 0.9))) as Blob
-    // EXIF with one entry: orientation 6, to be turned a quarter to the right.
+    // The EXIF data has one entry: orientation 6, which means 90 degrees clockwise.
     const exif = 'ffe10022 457869660000 4d4d002a00000008 0001 0112000300000001 00060000 00000000'.replaceAll(' ', '')
     const bytes = Uint8Array.from(exif.match(/../g) ?? [], pair => Number.parseInt(pair, 16))
     const photo = new Blob([jpeg.slice(0, 2), bytes, jpeg.slice(2)])
@@ -190,7 +192,7 @@ const takePhoto = (page: Page) =>
     })
   })
 
-it('a large photo is made smaller before it is sent, whether chosen, dropped or pasted', async () => {
+it('a large photo is shrunk, whether chosen, dropped or pasted', async () => {
   const { page, faults } = await screens.window()
   await page.addInitScript(() => {
     const { send } = XMLHttpRequest.prototype
@@ -216,15 +218,15 @@ it('a large photo is made smaller before it is sent, whether chosen, dropped or 
   ])
   await chooser.setFiles({ name: 'chosen.jpeg', mimeType: 'image/jpeg', buffer })
   await page.evaluate(() => {
-    const bring = (name: string) => {
+    const transferOf = (name: string) => {
       const data = new DataTransfer()
       data.items.add(new File([(window as unknown as PhotoWindow).photo], name, { type: 'image/jpeg' }))
       return data
     }
     const options = { bubbles: true, cancelable: true }
     const [talk, text] = [document.querySelector('.talk'), document.querySelector('textarea')]
-    talk?.dispatchEvent(new DragEvent('drop', { dataTransfer: bring('dropped.jpeg'), ...options }))
-    text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: bring('pasted.jpeg'), ...options }))
+    talk?.dispatchEvent(new DragEvent('drop', { dataTransfer: transferOf('dropped.jpeg'), ...options }))
+    text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: transferOf('pasted.jpeg'), ...options }))
   })
   for (const name of ['chosen', 'dropped', 'pasted']) {
     await page.getByRole('button', { name: `Remove ${name}.jpg` }).waitFor()
@@ -246,7 +248,7 @@ it('a large photo is made smaller before it is sent, whether chosen, dropped or 
   expect(faults).toEqual([])
 })
 
-it('nothing moves for those who want no motion', async () => {
+it('no animation runs if the user prefers reduced motion', async () => {
   const page = await show('talk')
   const moving = await page.evaluate(
     () =>

@@ -1,4 +1,4 @@
-// Makes states by hand, for tests and for the page of states. Not shipped.
+// Builds chat states for tests and previews.
 import type {
   Agent,
   ChatState,
@@ -83,13 +83,13 @@ export const site = (more: Partial<SiteInfo> = {}): SiteInfo => ({
 })
 
 export function conversation(items: readonly TimelineItem[], more: Partial<Conversation> = {}): Conversation {
-  const said = items.filter(item => item.kind === 'message')
+  const messages = items.filter(item => item.kind === 'message')
   return {
     key: items[0]?.key ?? '',
     state: 'open',
     startedAt: items[0]?.at ?? 0,
-    lastAt: said.at(-1)?.at ?? 0,
-    lastText: said.at(-1)?.text ?? '',
+    lastAt: messages.at(-1)?.at ?? 0,
+    lastText: messages.at(-1)?.text ?? '',
     agent: null,
     team: null,
     rating: null,

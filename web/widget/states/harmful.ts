@@ -1,11 +1,11 @@
-// Texts that mean harm, in every place where people's words are shown: `harmful talk 0`, `harmful home 3`, ...
+// States with malicious text in every place that shows user content: `harmful talk 0`, `harmful home 3` and so on.
 import { TEXTS } from '../../ui/testing/harmful-texts.ts'
 import { agent, conversation, ended, file, joined, message, prompt, site, state } from './fixtures.ts'
 import type { Shown } from './states.ts'
 
 function statesOf(text: string): Record<string, Shown> {
   const now = Date.now()
-  const who = { agent: text, name: text, picture: 'javascript:window.harmed=1' }
+  const author = { agent: text, name: text, picture: 'javascript:window.harmed=1' }
   const shop = site({
     appearance: {
       name: text,
@@ -16,25 +16,25 @@ function statesOf(text: string): Record<string, Shown> {
       privacy_url: 'javascript:window.harmed=1',
     },
     teams: [text, 'short'].map(name => ({ team: name, name })),
-    agents: [who, agent('', 'a2')],
+    agents: [author, agent('', 'a2')],
   })
   const files = [
     { ...file(text, text, 1), url: 'javascript:window.harmed=1' },
     { ...file(text, 'image/png', 1, { width: 1, height: 30_000, thumbnail: 'javascript:window.harmed=1' }), id: 'f2' },
   ]
-  const asked = message('agent', text, now, { agent: who, files })
+  const question = message('agent', text, now, { agent: author, files })
   const items = [
     prompt(text, now, { name: text }),
-    asked,
+    question,
     message('visitor', text, now, {
-      replyTo: asked.seq,
+      replyTo: question.seq,
       reactions: [{ emoji: text.slice(0, 16), isMine: true, isTheirs: true }],
     }),
-    joined(who, now),
-    message('agent', text, now, { agent: who, choices: [text, 'short'] }),
+    joined(author, now),
+    message('agent', text, now, { agent: author, choices: [text, 'short'] }),
   ]
-  const open = conversation(items, { agent: who })
-  const over = [...items, ended('agent', now, who)]
+  const open = conversation(items, { agent: author })
+  const over = [...items, ended('agent', now, author)]
   const upload = {
     key: 'u',
     name: text,
@@ -49,7 +49,7 @@ function statesOf(text: string): Record<string, Shown> {
     items,
     conversation: open,
     conversations: [open],
-    typing: who,
+    typing: author,
     draft: text,
     uploads: [upload, { ...upload, key: 'f', state: 'failed', failure: 'refused' }],
   })
@@ -81,7 +81,7 @@ function statesOf(text: string): Record<string, Shown> {
     },
     earlier: { chat: talk, first: { name: 'earlier' } },
     card: {
-      chat: state({ site: shop, card: { key: 'c', kind: 'invitation', text, name: text, agent: who } }),
+      chat: state({ site: shop, card: { key: 'c', kind: 'invitation', text, name: text, agent: author } }),
       view: 'card',
     },
   }

@@ -1,4 +1,5 @@
-// The real chat client with a cluster in memory: `states.html?live`. Tests play the agent through `window.cluster`.
+// Runs the real chat client on an in-memory cluster, at `states.html?live`. Tests act as the agent through
+// `window.cluster`.
 import { Chat } from '../../protocol/chat.ts'
 import { FakeCluster } from '../../protocol/testing/fake-cluster.ts'
 

@@ -1,5 +1,5 @@
-// Every screen from a state made by hand: `states.html` shows all, `?state=home&theme=dark&locale=zh-CN` one, and `?live`
-// the real chat client with a cluster in memory. Tests take their pictures and look for barriers here. Not shipped.
+// A preview of the widget. `states.html` shows all states, `?state=home&theme=dark&locale=zh-CN` shows one, and `?live`
+// runs the real chat client. Tests use it for screenshots and accessibility checks. It is not shipped.
 import { render } from 'preact'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'

@@ -1,4 +1,4 @@
-// A chat and a page without a node: what is done changes the state here. For the page of states and its tests.
+// A fake chat and host page for previews and their tests. Actions change only the local state.
 
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostActions, HostState } from '../../protocol/host.ts'

@@ -10,7 +10,7 @@ beforeAll(async () => {
 })
 afterAll(() => screens?.stop())
 
-/** Our letters with twice their size and line height. */
+/** The font tokens at twice their size and line height. */
 const doubled = Object.entries({ 11: 16, 12: 18, 13: 20, 14: 21, 15: 22, 17: 24, 22: 30, 28: 36 })
   .map(([size, line]) => `--t-${size}: 500 ${Number(size) * 2}px/${line * 2}px var(--font) !important;`)
   .join(' ')
@@ -21,24 +21,21 @@ const NARROW = { viewport: { width: 320, height: 568 } }
 it.each([
   ['light', 'en-GB'],
   ['dark', 'zh-CN'],
-] as const)(
-  'no screen has a barrier that axe knows, nor is too narrow for text twice as large (%s, %s)',
-  async (theme, locale) => {
-    const look = async (page: Page) => {
-      const found = await barriers(page)
-      await page.addStyleTag({ content: `:root { ${doubled} }` })
-      return [...found, ...(await tooWide(page))]
-    }
-    expect(await screens.onEach(names, { shown: { theme, locale } }, look)).toEqual({})
-  },
-)
+] as const)('no screen has an axe violation or overflows at 200% text size (%s, %s)', async (theme, locale) => {
+  const check = async (page: Page) => {
+    const found = await barriers(page)
+    await page.addStyleTag({ content: `:root { ${doubled} }` })
+    return [...found, ...(await tooWide(page))]
+  }
+  expect(await screens.onEach(names, { shown: { theme, locale } }, check)).toEqual({})
+})
 
 it('no screen is wider than the narrowest phone', async () => {
   const options = { ...NARROW, hasTouch: true, isMobile: true, shown: { phone: '1' } } as const
   expect(await screens.onEach(names, options, tooWideEitherWay)).toEqual({})
 })
 
-it('texts that mean harm stay texts, and break no screen', async () => {
-  const look = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
-  expect(await screens.onEach(Object.keys(harmful), NARROW, look)).toEqual({})
+it('malicious text is escaped and breaks no layout', async () => {
+  const check = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
+  expect(await screens.onEach(Object.keys(harmful), NARROW, check)).toEqual({})
 })

@@ -1,4 +1,4 @@
-// The states of the page of states. The shop and what is said there are made up.
+// The widget's preview states. The shop and its conversations are fictional.
 import type { ChatState, MessageItem, TimelineItem, Upload } from '../../protocol/state.ts'
 import type { Screen } from '../panel.tsx'
 import { agent, conversation, ended, file, joined, message, prompt, site, state, waiting } from './fixtures.ts'
@@ -11,7 +11,7 @@ export interface Shown {
 
 const MINUTE = 60_000
 const DAY = 24 * 60 * MINUTE
-// Today at 14:00, so that pictures look the same at any hour.
+// Today at 14:00, so that screenshots look the same at any hour.
 const noon = () => new Date().setHours(14, 0, 0, 0)
 const alder = agent('Alder', 'a1')
 const fern = agent('Fern', 'a2')
@@ -34,14 +34,14 @@ const shop = (locale: string, more = {}) =>
       },
       privacy_url: 'https://shop.example/privacy',
     },
-    teams: [{ team: 't1', name: says(locale, 'Returns and repairs', '退换与维修') }],
+    teams: [{ team: 't1', name: localize(locale, 'Returns and repairs', '退换与维修') }],
     agents: [alder, isChinese(locale) ? agent('小禾', 'a2') : fern, xiaoman],
     replyMinutes: 2,
     ...more,
   })
 
-/** A state in which this was said. */
-function talk(
+/** Builds the state of a conversation with these items. */
+function conversationState(
   locale: string,
   items: TimelineItem[],
   more: Partial<ChatState> = {},
@@ -61,7 +61,7 @@ function talk(
   }
 }
 
-const says = (locale: string, english: string, chinese: string) => (isChinese(locale) ? chinese : english)
+const localize = (locale: string, english: string, chinese: string) => (isChinese(locale) ? chinese : english)
 const upload = (name: string, more: Partial<Upload>): Upload => ({
   key: name,
   name,
@@ -73,9 +73,9 @@ const upload = (name: string, more: Partial<Upload>): Upload => ({
   ...more,
 })
 
-const shopBot = (locale: string) => ({ id: 'b1', name: says(locale, 'Pinemoss assistant', '松苔小助手') })
+const shopBot = (locale: string) => ({ id: 'b1', name: localize(locale, 'Pinemoss assistant', '松苔小助手') })
 const returnsAnswer = (locale: string) =>
-  says(
+  localize(
     locale,
     'You can return anything within **30 days**:\n\n1. Open [your orders](https://shop.example/orders).\n2. Print the label and add the code `RETURN30`.\n\nQuestions? [Email us](mailto:help@shop.example).',
     '签收后 **30 天**内可以退货：\n\n1. 打开[我的订单](https://shop.example/orders)。\n2. 打印面单，并填写代码 `RETURN30`。\n\n还有疑问？请[发邮件给我们](mailto:help@shop.example)。',
@@ -86,18 +86,24 @@ function withBot(
   locale: string,
   items: () => TimelineItem[],
   more: Partial<ChatState> = {},
-  about: Parameters<typeof talk>[3] = {},
+  about: Parameters<typeof conversationState>[3] = {},
 ): Shown {
   const bot = shopBot(locale)
   const first = [
-    message('visitor', says(locale, 'How do I return something?', '怎么退货？'), noon()),
+    message('visitor', localize(locale, 'How do I return something?', '怎么退货？'), noon()),
     message('system', returnsAnswer(locale), noon(), { bot }),
   ]
-  return talk(locale, [...first, ...items()], more, { state: 'bot', bot, agent: null, team: null, ...about })
+  return conversationState(locale, [...first, ...items()], more, {
+    state: 'bot',
+    bot,
+    agent: null,
+    team: null,
+    ...about,
+  })
 }
 
 const unknownQuestion = (locale: string) =>
-  message('visitor', says(locale, 'And a tent that I have used?', '用过的帐篷呢？'), noon() + MINUTE)
+  message('visitor', localize(locale, 'And a tent that I have used?', '用过的帐篷呢？'), noon() + MINUTE)
 
 export const states: Record<string, (locale: string) => Shown> = {
   loading: () => ({ chat: state({ site: site({ isLoaded: false }) }) }),
@@ -107,7 +113,7 @@ export const states: Record<string, (locale: string) => Shown> = {
       [
         message(
           'agent',
-          says(locale, 'The green one is back in stock from Monday on', '绿色款周一起恢复供货'),
+          localize(locale, 'The green one is back in stock from Monday on', '绿色款周一起恢复供货'),
           Date.now() - DAY,
         ),
       ],
@@ -137,14 +143,14 @@ export const states: Record<string, (locale: string) => Shown> = {
       ],
     }
     const teams = [
-      says(locale, 'Order', '订单'),
-      says(locale, 'Returns and repairs', '退换与维修'),
-      says(locale, 'Advice', '选购建议'),
+      localize(locale, 'Order', '订单'),
+      localize(locale, 'Returns and repairs', '退换与维修'),
+      localize(locale, 'Advice', '选购建议'),
     ]
     return {
       chat: state({
         site: shop(locale, { appearance, teams: teams.map(name => ({ team: name, name })) }),
-        draft: says(
+        draft: localize(
           locale,
           'One pole of my tent arrived cracked. Can I get just the pole?',
           '我的帐篷有一根杆子到货时就裂了，可以只换杆子吗？',
@@ -177,9 +183,9 @@ export const states: Record<string, (locale: string) => Shown> = {
   }),
 
   'waiting-away': locale =>
-    talk(
+    conversationState(
       locale,
-      [message('visitor', says(locale, 'Is anyone there?', '有人在吗？'), noon())],
+      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), noon())],
       {
         site: shop(locale, { isAvailable: false, emailsReplies: true }),
         queue: { position: 1, waitMs: null, opens: null },
@@ -188,7 +194,7 @@ export const states: Record<string, (locale: string) => Shown> = {
     ),
 
   'new-teams'(locale) {
-    const teams = [says(locale, 'Orders', '订单'), says(locale, 'Advice', '选购建议')].map(name => ({
+    const teams = [localize(locale, 'Orders', '订单'), localize(locale, 'Advice', '选购建议')].map(name => ({
       team: name,
       name,
     }))
@@ -199,9 +205,9 @@ export const states: Record<string, (locale: string) => Shown> = {
   },
 
   preview: locale => ({
-    ...talk(
+    ...conversationState(
       locale,
-      [message('agent', says(locale, 'It ships **today**.', '**今天**发货。'), noon(), { agent: fern })],
+      [message('agent', localize(locale, 'It ships **today**.', '**今天**发货。'), noon(), { agent: fern })],
       {
         unread: 1,
       },
@@ -220,17 +226,17 @@ export const states: Record<string, (locale: string) => Shown> = {
     const at = noon()
     const by: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
     const manual = file(
-      says(locale, 'Ridgeline 2 – poles and how to change them.pdf', 'Ridgeline 2 帐篷杆更换说明.pdf'),
+      localize(locale, 'Ridgeline 2 – poles and how to change them.pdf', 'Ridgeline 2 帐篷杆更换说明.pdf'),
       'application/pdf',
       1_234_567,
     )
-    return talk(
+    return conversationState(
       locale,
       [
         message('visitor', '', at, { files: [photo], delivery: 'read' }),
         message(
           'visitor',
-          says(
+          localize(
             locale,
             'One pole of my tent arrived cracked. Can I get just the pole?',
             '有一根杆子到货时就裂了，可以只换杆子吗？',
@@ -240,7 +246,7 @@ export const states: Record<string, (locale: string) => Shown> = {
         ),
         message(
           'agent',
-          says(
+          localize(
             locale,
             'Oh no, sorry about that! Yes, a single pole is no problem.',
             '非常抱歉！单独更换一根没有问题。',
@@ -251,7 +257,10 @@ export const states: Record<string, (locale: string) => Shown> = {
         message('agent', '', at + 3 * MINUTE, {
           ...by,
           files: [manual],
-          choices: [says(locale, 'Send a new pole', '寄一根新的'), says(locale, "I'd rather return it", '我想退货')],
+          choices: [
+            localize(locale, 'Send a new pole', '寄一根新的'),
+            localize(locale, "I'd rather return it", '我想退货'),
+          ],
         }),
       ],
       { typing: by.agent ?? null },
@@ -260,24 +269,26 @@ export const states: Record<string, (locale: string) => Shown> = {
 
   choices(locale) {
     const at = noon()
-    const sizes = [says(locale, 'For two', '双人'), says(locale, 'For three', '三人')]
-    const size = message('system', says(locale, 'Which size do you take?', '您要哪个尺寸？'), at, { choices: sizes })
-    return talk(
+    const sizes = [localize(locale, 'For two', '双人'), localize(locale, 'For three', '三人')]
+    const size = message('system', localize(locale, 'Which size do you take?', '您要哪个尺寸？'), at, {
+      choices: sizes,
+    })
+    return conversationState(
       locale,
       [
         size,
         message('visitor', sizes[0] ?? '', at + MINUTE, { replyTo: size.seq, delivery: 'read' }),
         message(
           'system',
-          says(locale, 'Ridgeline 2: 1.9 kg, two doors, in stock', 'Ridgeline 2：1.9 公斤，双门，有现货'),
+          localize(locale, 'Ridgeline 2: 1.9 kg, two doors, in stock', 'Ridgeline 2：1.9 公斤，双门，有现货'),
           at + 2 * MINUTE,
           { files: [photo] },
         ),
-        message('system', says(locale, 'Which colour?', '哪个颜色？'), at + 2 * MINUTE, {
+        message('system', localize(locale, 'Which colour?', '哪个颜色？'), at + 2 * MINUTE, {
           choices: [
-            says(locale, 'Moss', '苔绿'),
-            says(locale, 'Sand', '沙色'),
-            says(locale, 'I would like to see all colours first', '我想先看看所有颜色'),
+            localize(locale, 'Moss', '苔绿'),
+            localize(locale, 'Sand', '沙色'),
+            localize(locale, 'I would like to see all colours first', '我想先看看所有颜色'),
           ],
         }),
       ],
@@ -291,7 +302,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   'bot-choices': locale =>
     withBot(locale, () => [
       unknownQuestion(locale),
-      message('system', says(locale, 'Did you mean one of these?', '您想问的是这些吗？'), noon() + MINUTE, {
+      message('system', localize(locale, 'Did you mean one of these?', '您想问的是这些吗？'), noon() + MINUTE, {
         bot: shopBot(locale),
         choices: isChinese(locale)
           ? ['保修政策', '帐篷维修', '转人工']
@@ -303,7 +314,7 @@ export const states: Record<string, (locale: string) => Shown> = {
     withBot(locale, () => [unknownQuestion(locale)], { botDraft: { bot: shopBot(locale), text: '' } }),
 
   'bot-streaming'(locale) {
-    const text = says(
+    const text = localize(
       locale,
       'See [our policy](https://shop.example/returns): a used tent is **covered for two',
       '请看[退货政策](https://shop.example/returns)：用过的帐篷**享有两年',
@@ -324,18 +335,18 @@ export const states: Record<string, (locale: string) => Shown> = {
   marks(locale) {
     const at = Date.now() - 4 * MINUTE
     const by: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
-    const question = message('agent', says(locale, 'Which colour?', '哪个颜色？'), at - DAY, by)
+    const question = message('agent', localize(locale, 'Which colour?', '哪个颜色？'), at - DAY, by)
     const cheer = message('agent', '🎉', at + 2 * MINUTE, {
       ...by,
       reactions: [{ emoji: '❤️', isMine: true, isTheirs: false }],
     })
-    return talk(
+    return conversationState(
       locale,
       [
         question,
         message(
           'visitor',
-          says(
+          localize(
             locale,
             'The green one, as on https://shop.example/tents/ridgeline (the second picture).',
             '绿色的，见 https://shop.example/tents/ridgeline（第二张图）。',
@@ -350,48 +361,48 @@ export const states: Record<string, (locale: string) => Shown> = {
         message('visitor', '', at + MINUTE, { isRecalled: true }),
         joined(by.agent ?? fern, at + MINUTE),
         cheer,
-        message('visitor', says(locale, 'Thanks!', '谢谢！'), at + 3 * MINUTE, {
+        message('visitor', localize(locale, 'Thanks!', '谢谢！'), at + 3 * MINUTE, {
           delivery: 'failed',
           failure: 'refused',
         }),
       ],
-      { unread: 1, firstUnread: cheer.seq, draft: says(locale, 'One more thing', '还有一件事') },
+      { unread: 1, firstUnread: cheer.seq, draft: localize(locale, 'One more thing', '还有一件事') },
     )
   },
 
   waiting(locale) {
     const at = noon()
-    return talk(
+    return conversationState(
       locale,
       [
         message(
           'visitor',
-          says(locale, 'Hi! One pole of my tent arrived cracked.', '你好！我的帐篷有一根杆子裂了。'),
+          localize(locale, 'Hi! One pole of my tent arrived cracked.', '你好！我的帐篷有一根杆子裂了。'),
           at,
         ),
-        message('visitor', says(locale, 'Can I get just the pole?', '可以只换杆子吗？'), at + MINUTE),
+        message('visitor', localize(locale, 'Can I get just the pole?', '可以只换杆子吗？'), at + MINUTE),
       ],
       {
         queue: { position: 3, waitMs: 2 * MINUTE, opens: null },
         uploads: [upload('IMG_2041 pole from the side.jpg', {})],
-        draft: says(locale, 'Here it is from the side', '这是侧面的照片'),
+        draft: localize(locale, 'Here it is from the side', '这是侧面的照片'),
       },
       { state: 'waiting', agent: null },
     )
   },
 
   unavailable: locale =>
-    talk(
+    conversationState(
       locale,
-      [message('visitor', says(locale, 'Is anyone there?', '有人在吗？'), noon(), { delivery: 'sending' })],
+      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), noon(), { delivery: 'sending' })],
       { connection: 'offline', isUnavailable: true },
       { state: 'waiting', agent: null },
     ),
 
   'waiting-closed': locale =>
-    talk(
+    conversationState(
       locale,
-      [message('visitor', says(locale, 'Can I get just the pole?', '可以只换杆子吗？'), noon())],
+      [message('visitor', localize(locale, 'Can I get just the pole?', '可以只换杆子吗？'), noon())],
       { site: shop(locale, { isOpen: false }), queue: { position: 1, waitMs: null, opens: noon() + 19 * 60 * MINUTE } },
       { state: 'waiting', agent: null },
     ),
@@ -399,13 +410,13 @@ export const states: Record<string, (locale: string) => Shown> = {
   ended(locale) {
     const at = noon()
     const who = isChinese(locale) ? xiaoman : fern
-    return talk(
+    return conversationState(
       locale,
       [
-        message('visitor', says(locale, 'A new pole, please!', '换一根新的，谢谢！'), at, { delivery: 'read' }),
+        message('visitor', localize(locale, 'A new pole, please!', '换一根新的，谢谢！'), at, { delivery: 'read' }),
         message(
           'agent',
-          says(
+          localize(
             locale,
             'The pole leaves today and should be with you on Thursday. Have a good trip!',
             '今天寄出，预计周四送达。旅途愉快！',
@@ -429,12 +440,12 @@ export const states: Record<string, (locale: string) => Shown> = {
   offline(locale) {
     const at = noon()
     const who: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
-    return talk(
+    return conversationState(
       locale,
       [
         message(
           'visitor',
-          says(
+          localize(
             locale,
             'Hello, one pole of my Ridgeline 2 arrived cracked. Can I get just the pole?',
             '你好，我买的 Ridgeline 2 帐篷有一根杆子到货时就裂了，可以只换杆子吗？',
@@ -444,13 +455,13 @@ export const states: Record<string, (locale: string) => Shown> = {
         ),
         message(
           'agent',
-          says(locale, 'Sorry about that! A single pole is no problem.', '非常抱歉！单独更换一根没有问题。'),
+          localize(locale, 'Sorry about that! A single pole is no problem.', '非常抱歉！单独更换一根没有问题。'),
           at + MINUTE,
           who,
         ),
         message(
           'agent',
-          says(
+          localize(
             locale,
             'Could you send a photo of the crack? It leaves today.',
             '麻烦您发一张裂口的照片，我今天就安排寄出，预计 3 天内送达。',
@@ -458,11 +469,11 @@ export const states: Record<string, (locale: string) => Shown> = {
           at + MINUTE,
           who,
         ),
-        message('visitor', says(locale, 'Sure, one moment.', '好的，稍等，我拍一下。'), at + 2 * MINUTE, {
+        message('visitor', localize(locale, 'Sure, one moment.', '好的，稍等，我拍一下。'), at + 2 * MINUTE, {
           delivery: 'sending',
           seq: null,
         }),
-        message('visitor', says(locale, 'The order is 10-2418', '订单号是 10-2418'), at + 2 * MINUTE, {
+        message('visitor', localize(locale, 'The order is 10-2418', '订单号是 10-2418'), at + 2 * MINUTE, {
           delivery: 'sending',
           seq: null,
         }),
@@ -473,12 +484,12 @@ export const states: Record<string, (locale: string) => Shown> = {
 
   file(locale) {
     const who = agent('Oleandra-Maximiliana van der Moos', 'a6')
-    return talk(
+    return conversationState(
       locale,
       [
         message(
           'agent',
-          says(locale, 'Could you show me the tag inside the door?', '能给我看看门内侧的标签吗？'),
+          localize(locale, 'Could you show me the tag inside the door?', '能给我看看门内侧的标签吗？'),
           noon(),
           { agent: who },
         ),
@@ -490,7 +501,7 @@ export const states: Record<string, (locale: string) => Shown> = {
 
   earlier(locale) {
     const chats = [9, 4, 1].map((days, at) =>
-      conversation([message('agent', says(locale, 'Have a good trip!', '旅途愉快！'), Date.now() - days * DAY)], {
+      conversation([message('agent', localize(locale, 'Have a good trip!', '旅途愉快！'), Date.now() - days * DAY)], {
         state: 'ended',
         agent: [alder, fern, xiaoman][at] ?? null,
       }),
@@ -502,7 +513,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   },
 
   card(locale) {
-    const text = says(
+    const text = localize(
       locale,
       'Two people or three? I can tell you which size fits.',
       '两人还是三人？我可以告诉您哪个尺寸合适。',
