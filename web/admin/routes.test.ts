@@ -127,7 +127,8 @@ const matches = (route: string, pattern: string) => {
   const [method = '', path = ''] = pattern.split(' ')
   const [routeMethod = '', routePath = ''] = route.split(' ')
   return (
-    (method === '*' || method === routeMethod) && (path.endsWith('*') ? routePath.startsWith(path.slice(0, -1)) : routePath === path)
+    (method === '*' || method === routeMethod) &&
+    (path.endsWith('*') ? routePath.startsWith(path.slice(0, -1)) : routePath === path)
   )
 }
 

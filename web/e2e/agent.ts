@@ -53,7 +53,8 @@ export class TestAgent {
         body: JSON.stringify(body),
       }).catch(() => null)
       if (response?.ok) return
-      if (response && response.status < 500 && response.status !== 409) throw new Error(`${path}: ${await response.text()}`)
+      if (response && response.status < 500 && response.status !== 409)
+        throw new Error(`${path}: ${await response.text()}`)
       await new Promise(resolve => setTimeout(resolve, 250))
     }
     throw new Error(`${path}: all attempts failed`)
@@ -67,7 +68,9 @@ export class TestAgent {
   async events(): Promise<SessionEvent[]> {
     const path = `v1/conversations/${this.session}/events?limit=100`
     for (const node of this.#nodes) {
-      const response = await fetch(node + path, { headers: { Authorization: `Bearer ${this.#token}` } }).catch(() => null)
+      const response = await fetch(node + path, { headers: { Authorization: `Bearer ${this.#token}` } }).catch(
+        () => null,
+      )
       if (response?.ok) return ((await response.json()) as { events: SessionEvent[] }).events
     }
     return []

@@ -274,7 +274,9 @@ test.skipIf(!process.env.MEASURE)(
     console.log(`an unresponsive node was shown as up for ${silent.longest_ms} ms at most (${silent.description})`)
     const late = faults.filter(isNoticeable).filter(fault => (fault.seen_ms ?? Infinity) > SEEN_WITHIN_MS)
     for (const fault of faults)
-      console.log(`${isNoticeable(fault) ? `${fault.seen_ms} ms` : 'not noticeable'} (${fault.clients} clients): ${fault.line}`)
+      console.log(
+        `${isNoticeable(fault) ? `${fault.seen_ms} ms` : 'not noticeable'} (${fault.clients} clients): ${fault.line}`,
+      )
     expect(faults.length).toBeGreaterThan(2 * MINUTES)
     // The page must recover without a reload, even if the node that served it was killed.
     await until(

@@ -320,7 +320,8 @@ test('no text, file or recovery code reaches a node', () => {
     `${data}.log`,
     ...readdirSync(data, { recursive: true, encoding: 'utf8' }).map(name => join(data, name)),
   ])
-  const filesContaining = (text: string) => files.filter(file => statSync(file).isFile() && readFileSync(file).includes(text))
+  const filesContaining = (text: string) =>
+    files.filter(file => statSync(file).isFile() && readFileSync(file).includes(text))
   expect(filesContaining('A plain question')).not.toEqual([])
   expect(filesContaining(SECRET)).toEqual([])
 })

@@ -24,7 +24,9 @@ beforeAll(async () => {
   harness = new ConsoleHarness(proxy, token)
   await harness.api('PUT', 'teams/t2', { name: 'Advice' })
   for (let created = 0; created < COUNT; created += CONCURRENCY)
-    await Promise.all(Array.from({ length: CONCURRENCY }, (_, at) => harness.visitorWrites(`Question ${created + at}`, 't2')))
+    await Promise.all(
+      Array.from({ length: CONCURRENCY }, (_, at) => harness.visitorWrites(`Question ${created + at}`, 't2')),
+    )
   browser = await launch()
 }, 1_800_000)
 

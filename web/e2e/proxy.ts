@@ -46,7 +46,10 @@ export class TestProxy {
       const path = new URL(incoming.url ?? '/', 'http://front').pathname
       const staticPage = path === '/favicon.ico' ? this.#icon : this.pages[path]
       if (staticPage) {
-        response.writeHead(staticPage.status ?? 200, { 'Content-Type': 'text/html; charset=utf-8', ...staticPage.headers })
+        response.writeHead(staticPage.status ?? 200, {
+          'Content-Type': 'text/html; charset=utf-8',
+          ...staticPage.headers,
+        })
         return response.end(staticPage.body)
       }
       const isForNodes =
@@ -124,13 +127,16 @@ export class TestProxy {
     }
     const path = `/${incoming.url?.slice(this.prefix.length)}`
     this.onRequest(path, body)
-    const upstreamRequest = request({ host: '127.0.0.1', port, path, method: incoming.method, headers: incoming.headers }, upstreamResponse => {
-      const writeHead = () => response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers)
-      if (!this.isBuffering) return void upstreamResponse.pipe(writeHead())
-      const chunks: Buffer[] = []
-      upstreamResponse.on('data', chunk => chunks.push(chunk))
-      upstreamResponse.on('end', () => writeHead().end(Buffer.concat(chunks)))
-    })
+    const upstreamRequest = request(
+      { host: '127.0.0.1', port, path, method: incoming.method, headers: incoming.headers },
+      upstreamResponse => {
+        const writeHead = () => response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers)
+        if (!this.isBuffering) return void upstreamResponse.pipe(writeHead())
+        const chunks: Buffer[] = []
+        upstreamResponse.on('data', chunk => chunks.push(chunk))
+        upstreamResponse.on('end', () => writeHead().end(Buffer.concat(chunks)))
+      },
+    )
     response.on('close', () => upstreamRequest.destroy())
     upstreamRequest.on('error', error => {
       if ((error as { code?: string }).code === 'ECONNREFUSED') this.#forward(incoming, body, response, at + 1)

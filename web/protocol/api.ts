@@ -94,7 +94,10 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     opens: settings.opens ?? null,
     appearance: { ...settings.appearance, logo: resolveUrl(lastResponder, settings.appearance?.logo) },
     teams: settings.teams ?? [],
-    agents: (settings.agents ?? []).map((agent: Agent) => ({ ...agent, picture: resolveUrl(lastResponder, agent.picture) })),
+    agents: (settings.agents ?? []).map((agent: Agent) => ({
+      ...agent,
+      picture: resolveUrl(lastResponder, agent.picture),
+    })),
     replyMinutes: settings.reply_minutes ?? null,
     isAvailable: settings.available,
     hasBot: settings.bot,

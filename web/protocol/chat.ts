@@ -155,7 +155,10 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       outbox: this.#outbox,
       siteInfo: () => this.#site,
     }
-    const online = new Online(onlineOptions, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
+    const online = new Online(onlineOptions, {
+      onChange: () => this.#changed(),
+      onLive: event => this.#handleLiveEvent(event),
+    })
     const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
     // A separate statement, because the draft may be set during the read.
     this.#draft ||= savedDraft ?? ''

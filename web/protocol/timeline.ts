@@ -303,7 +303,11 @@ export function eventOf(
 
 function react(item: Mutable<MessageItem>, emoji: string, isMine: boolean, on: boolean) {
   const flag = isMine ? 'isMine' : 'isTheirs'
-  const existing = item.reactions.find(reaction => reaction.emoji === emoji) ?? { emoji, isMine: false, isTheirs: false }
+  const existing = item.reactions.find(reaction => reaction.emoji === emoji) ?? {
+    emoji,
+    isMine: false,
+    isTheirs: false,
+  }
   const changed = { ...existing, [flag]: on }
   const others = item.reactions.filter(reaction => reaction !== existing)
   item.reactions = changed.isMine || changed.isTheirs ? [...others, changed] : others

@@ -145,7 +145,8 @@ export class Uploads {
     // An HTML page comes from a captive portal, which is temporary, or from a proxy that always rejects the file.
     const isHtml = request.getResponseHeader('Content-Type')?.startsWith('text/html')
     const isRejected = () =>
-      request.status === 413 || (request.status >= 400 && request.status < 500 && ++upload.failedTries >= FAILED_TRIES_MAX)
+      request.status === 413 ||
+      (request.status >= 400 && request.status < 500 && ++upload.failedTries >= FAILED_TRIES_MAX)
     const status = isHtml && !isRejected() ? 0 : request.status
     upload.request = null
     if (status === 200) {

@@ -19,6 +19,7 @@ const CHARS_MAX = 60
 
 /** Returns a name such as `Firefox · Linux`, or the start of the user agent if it is not recognized. */
 export function deviceName(userAgent: string): string {
-  const find = (names: readonly (readonly [RegExp, string])[]) => names.find(([pattern]) => pattern.test(userAgent))?.[1]
+  const find = (names: readonly (readonly [RegExp, string])[]) =>
+    names.find(([pattern]) => pattern.test(userAgent))?.[1]
   return [find(BROWSERS), find(SYSTEMS)].filter(Boolean).join(' · ') || userAgent.slice(0, CHARS_MAX)
 }

@@ -25,7 +25,9 @@ export function FormFields({ settings, language, change }: EditorProps) {
   const custom = fields.filter(({ name }) => !BUILT_IN.some(each => each === name))
   const setCustom = (next: readonly FormField[]) => change({ fields: [...BUILT_IN.flatMap(builtIn), ...next] })
   const setIncluded = (name: string, isIncluded: boolean) => {
-    const included = BUILT_IN.flatMap(each => (each !== name ? builtIn(each) : isIncluded ? [{ name, required: true }] : []))
+    const included = BUILT_IN.flatMap(each =>
+      each !== name ? builtIn(each) : isIncluded ? [{ name, required: true }] : [],
+    )
     change({ fields: [...included, ...custom] })
   }
   return (

@@ -55,7 +55,13 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
   const botNames = [...new Set([...bots.map(bot => bot.name), ...entry.bots])]
   const botTitle = (botName: string) => bots.filter(bot => bot.name === botName).map(titleOf)[0] ?? botName
   return (
-    <Sheet title={isNew ? say('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet
+      title={isNew ? say('kb.one') : entry.name}
+      isWide
+      onClose={onClose}
+      save={save}
+      isChanged={draft !== initial}
+    >
       {note && <p class="notice">{note}</p>}
       <TextField
         label={say('kb.title')}

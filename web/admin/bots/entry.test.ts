@@ -40,7 +40,11 @@ it('keeps every action through the editor', () => {
 })
 
 it('exports all pages, without the counts', async () => {
-  const all = Array.from({ length: 450 }, (_, index) => ({ ...NEW_ENTRY, name: `Q&A #${1000 + index}`, answer: 'a\n"b"' }))
+  const all = Array.from({ length: 450 }, (_, index) => ({
+    ...NEW_ENTRY,
+    name: `Q&A #${1000 + index}`,
+    answer: 'a\n"b"',
+  }))
   const counted = all.map(entry => ({ ...entry, answered: 3, handed_off: 1 }))
   const get = async <Page>(path: string) => entryPage(counted, new URL(path, 'http://node/').searchParams) as Page
   expect(JSON.parse(await exportEntries({ get }))).toEqual({ entries: all })

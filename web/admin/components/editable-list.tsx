@@ -44,8 +44,22 @@ interface EditableListProps<Value, Row> {
 
 /** A list of named items, such as canned replies, macros or labels, with a form to edit each one. */
 export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
-  const { title, about, addLabel, path, rows, nameOf, renderRow, searchTextOf, pathOf, removeWarning, edit, actions, empty, children } =
-    props
+  const {
+    title,
+    about,
+    addLabel,
+    path,
+    rows,
+    nameOf,
+    renderRow,
+    searchTextOf,
+    pathOf,
+    removeWarning,
+    edit,
+    actions,
+    empty,
+    children,
+  } = props
   const say = useWords()
   const site = useSite()
   const resource = useResource<Value>(path)
@@ -54,7 +68,12 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const { act, problem } = useAction()
   const remove = async (row: Row) => {
     const title = say('ask.remove', { name: nameOf(row) })
-    const question = { title, ...(removeWarning && { text: say(removeWarning) }), confirmLabel: say('do.remove'), cancelLabel: say('cancel') }
+    const question = {
+      title,
+      ...(removeWarning && { text: say(removeWarning) }),
+      confirmLabel: say('do.remove'),
+      cancelLabel: say('cancel'),
+    }
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
   }
   const others = resource.value ? rows(resource.value).filter(row => row !== opened?.row) : []

@@ -5,7 +5,15 @@ import { useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
 
 /** The title of a section. `children` are its action buttons. */
-export function SectionTitle({ children, text, level = 1 }: { text: string; level?: 1 | 2; children?: ComponentChildren }) {
+export function SectionTitle({
+  children,
+  text,
+  level = 1,
+}: {
+  text: string
+  level?: 1 | 2
+  children?: ComponentChildren
+}) {
   const Heading = level === 1 ? 'h1' : 'h2'
   return (
     <header class="title">

@@ -4,7 +4,13 @@ import { type AdminKey, useWords } from '../words.ts'
 const MARK = '\u0001'
 
 /** A translated sentence whose placeholders are filled with elements. */
-export function Sentence({ textKey, values }: { textKey: AdminKey; values: Readonly<Record<string, ComponentChildren>> }) {
+export function Sentence({
+  textKey,
+  values,
+}: {
+  textKey: AdminKey
+  values: Readonly<Record<string, ComponentChildren>>
+}) {
   const say = useWords()
   const marked = Object.fromEntries(Object.keys(values).map(name => [name, `${MARK}${name}${MARK}`]))
   // Every second part is the name of a placeholder.

@@ -22,7 +22,16 @@ interface SheetProps {
 }
 
 /** A modal form that edits one item. */
-export function Sheet({ title, onClose, save, submitLabel, staysOpen, isChanged = false, isWide, children }: SheetProps) {
+export function Sheet({
+  title,
+  onClose,
+  save,
+  submitLabel,
+  staysOpen,
+  isChanged = false,
+  isWide,
+  children,
+}: SheetProps) {
   const say = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
@@ -31,7 +40,12 @@ export function Sheet({ title, onClose, save, submitLabel, staysOpen, isChanged 
   // This runs after the dialog's own effect, which would focus the close button.
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, select, textarea, .btn')?.focus(), [])
   const requestClose = async () => {
-    const question = { title: say('ask.leave'), text: say('ask.leave_why'), confirmLabel: say('ask.drop'), cancelLabel: say('ask.stay') }
+    const question = {
+      title: say('ask.leave'),
+      text: say('ask.leave_why'),
+      confirmLabel: say('ask.drop'),
+      cancelLabel: say('ask.stay'),
+    }
     if (!isChanged || (await site.confirm(question))) onClose()
   }
   return (

@@ -79,7 +79,12 @@ export function Unlock({ signingKey }: { signingKey: string }) {
         </button>
       </p>
       {code !== null && (
-        <Sheet title={say('crypt.unlock')} submitLabel={say('crypt.unlock_go')} save={unlock} onClose={() => setCode(null)}>
+        <Sheet
+          title={say('crypt.unlock')}
+          submitLabel={say('crypt.unlock_go')}
+          save={unlock}
+          onClose={() => setCode(null)}
+        >
           <TextField
             label={say('crypt.code')}
             error={code === wrongCode ? say('crypt.code_wrong') : undefined}

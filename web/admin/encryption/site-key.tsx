@@ -21,7 +21,15 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   const [rotating, setRotating] = useState<CheckedKeys | null>(null)
   const forget = async (action: 'lock' | 'reset') => {
     const title = say(`crypt.${action}`)
-    if (!(await site.confirm({ title, text: say(`crypt.${action}_why`), confirmLabel: title, cancelLabel: say('cancel') }))) return
+    if (
+      !(await site.confirm({
+        title,
+        text: say(`crypt.${action}_why`),
+        confirmLabel: title,
+        cancelLabel: say('cancel'),
+      }))
+    )
+      return
     if (action === 'reset') await site.api.write('DELETE', PATH)
     await saveOwnerKey(site, undefined)
   }

@@ -19,26 +19,27 @@ export interface PersonRow {
   capacity: number | null
 }
 
-export const PEOPLE_COLUMNS: readonly Column<'name' | 'displayName' | 'email' | 'role' | 'teams' | 'skills' | 'capacity'>[] =
-  [
-    {
-      key: 'name',
-      isNeeded: true,
-      names: [
-        ...['login', 'loginname', 'username', 'user', 'account', 'email', 'emailaddress', 'mail'],
-        ...['登录名', '用户名', '账号', '帐号', '账户', '邮箱', '电子邮箱', '邮件', 'name'],
-      ],
-    },
-    {
-      key: 'displayName',
-      names: ['displayname', 'shownname', 'nickname', 'fullname', 'name', '显示名称', '显示名', '昵称', '姓名', '名称'],
-    },
-    { key: 'email', names: ['email', 'emailaddress', 'mail', '邮箱', '电子邮箱', '邮件'] },
-    { key: 'role', names: ['role', 'permission', '角色', '权限'] },
-    { key: 'teams', names: ['teams', 'team', 'groups', 'group', 'department', '团队', '分组', '部门'] },
-    { key: 'skills', names: ['skills', 'skill', '技能'] },
-    { key: 'capacity', names: ['capacity', 'conversationsatthesametime', 'atonce', 'limit', '同时接待', '接待上限'] },
-  ]
+export const PEOPLE_COLUMNS: readonly Column<
+  'name' | 'displayName' | 'email' | 'role' | 'teams' | 'skills' | 'capacity'
+>[] = [
+  {
+    key: 'name',
+    isNeeded: true,
+    names: [
+      ...['login', 'loginname', 'username', 'user', 'account', 'email', 'emailaddress', 'mail'],
+      ...['登录名', '用户名', '账号', '帐号', '账户', '邮箱', '电子邮箱', '邮件', 'name'],
+    ],
+  },
+  {
+    key: 'displayName',
+    names: ['displayname', 'shownname', 'nickname', 'fullname', 'name', '显示名称', '显示名', '昵称', '姓名', '名称'],
+  },
+  { key: 'email', names: ['email', 'emailaddress', 'mail', '邮箱', '电子邮箱', '邮件'] },
+  { key: 'role', names: ['role', 'permission', '角色', '权限'] },
+  { key: 'teams', names: ['teams', 'team', 'groups', 'group', 'department', '团队', '分组', '部门'] },
+  { key: 'skills', names: ['skills', 'skill', '技能'] },
+  { key: 'capacity', names: ['capacity', 'conversationsatthesametime', 'atonce', 'limit', '同时接待', '接待上限'] },
+]
 
 const ROLES: Readonly<Record<string, Role>> = {
   '': 'agent',

@@ -130,7 +130,10 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
       <SelectField
         label={say('key.lasts')}
         value={days}
-        options={[['', say('key.for_ever')], ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const)]}
+        options={[
+          ['', say('key.for_ever')],
+          ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const),
+        ]}
         onPick={setDays}
       />
     </Sheet>

@@ -44,7 +44,8 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
     }
     if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
-    if (hasChanged('displayName')) await site.write('PUT', `${path}/profile`, { name: draft.displayName.trim() || null })
+    if (hasChanged('displayName'))
+      await site.write('PUT', `${path}/profile`, { name: draft.displayName.trim() || null })
     // Saving an unchanged address makes password resets work again.
     if (hasChanged('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
     if (hasChanged('capacity', 'teams', 'skills')) {

@@ -16,7 +16,8 @@ interface Props {
 /** Edits a plug-in's settings or secrets as names and values. */
 export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
   const say = usePluginWords()
-  const isRepeated = ({ name }: Pair, index: number) => pairs.findIndex(each => each.name.trim() === name.trim()) < index
+  const isRepeated = ({ name }: Pair, index: number) =>
+    pairs.findIndex(each => each.name.trim() === name.trim()) < index
   return (
     <fieldset class="steps">
       <legend class="label">{say(`plugin.${kind}`)}</legend>

@@ -52,7 +52,13 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
   }
   return (
-    <Sheet title={plugin?.name ?? say('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet
+      title={plugin?.name ?? say('plugins.one')}
+      isWide
+      onClose={onClose}
+      save={save}
+      isChanged={draft !== initial}
+    >
       <FileDrop label={say(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
       {plugin ? (
         <ModuleSummary {...plugin.module} />

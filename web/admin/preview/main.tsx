@@ -40,7 +40,10 @@ function show(options: PreviewOptions) {
   const sample = conversation(items, { agent })
   const isConversation = screen === 'talk'
   const chat = new PreviewChat(
-    state({ site, ...(isConversation && { items, conversation: sample, conversations: [sample], isAgentOnline: true }) }),
+    state({
+      site,
+      ...(isConversation && { items, conversation: sample, conversations: [sample], isAgentOnline: true }),
+    }),
   )
   const host = new PreviewHost(page)
   shown = { screen: key, chat, host }

@@ -149,7 +149,9 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
         const end = points.at(-1)
         return (
           <g key={name} class={`line-${line + 1}`}>
-            <path d={points.map(([x, top], index) => `${index ? 'L' : 'M'}${x.toFixed(1)} ${top.toFixed(1)}`).join('')} />
+            <path
+              d={points.map(([x, top], index) => `${index ? 'L' : 'M'}${x.toFixed(1)} ${top.toFixed(1)}`).join('')}
+            />
             {end && <circle cx={end[0]} cy={end[1]} r="3" />}
             {end && (
               <text class="v" x={Math.min(end[0] + 32, width)} y={nameY(line, end[1])} text-anchor="end">

@@ -80,7 +80,10 @@ export const states: Record<string, State> = {
   labels: { section: 'labels' },
   label: { section: 'labels', act: () => press('do.edit_one', { name: 'refund' }) },
   attributes: { section: 'attributes' },
-  attribute: { section: 'attributes', act: () => press('do.edit_one', { name: `Plan (${translate('attr.visitor')})` }) },
+  attribute: {
+    section: 'attributes',
+    act: () => press('do.edit_one', { name: `Plan (${translate('attr.visitor')})` }),
+  },
   import: {
     section: 'canned',
     async act() {

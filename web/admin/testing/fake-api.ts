@@ -160,7 +160,8 @@ export class FakeApi {
     }
     if (action === 'link')
       return { status: 200, body: { link: 'invite.made-for-you', until_ms: Date.now() + 3 * 86_400_000 } }
-    if (action === 'profile') return this.#change('agents', 'agents', 'agent', 'PUT', agent, { display_name: body.name })
+    if (action === 'profile')
+      return this.#change('agents', 'agents', 'agent', 'PUT', agent, { display_name: body.name })
     return this.#change('agents', 'agents', 'agent', method, agent, body)
   }
 }

@@ -32,12 +32,16 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
 export function report(query: URLSearchParams) {
   const [from = 0, to = 0] = ['from', 'to'].map(name => Number(query.get(name)))
   const grouping = query.get('group_by') ?? ''
-  const values = VALUES[grouping]?.map((id, index) => row(from, 318 - index * 57, 24_000 + index * 9000, { [grouping]: id }))
+  const values = VALUES[grouping]?.map((id, index) =>
+    row(from, 318 - index * 57, 24_000 + index * 9000, { [grouping]: id }),
+  )
   const step = grouping === 'hour' ? DAY_MS / 24 : DAY_MS
   const periods = Array.from({ length: Math.ceil((to - from) / step) }, (_, index) => {
     const begin = from + index * step
     const isWeekend = [0, 6].includes(new Date(begin).getDay())
-    return row(begin, (isWeekend ? 96 : 200) + ((index * 37) % 40), 30_000 + ((index * 7) % 22) * 1000, { to: begin + step })
+    return row(begin, (isWeekend ? 96 : 200) + ((index * 37) % 40), 30_000 + ((index * 7) % 22) * 1000, {
+      to: begin + step,
+    })
   })
   const opened = periods.reduce((sum, period) => sum + period.opened, 0)
   return { partial: false, rows: values ?? (grouping ? periods : [row(from, opened, 38_000)]) }

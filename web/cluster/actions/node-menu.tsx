@@ -27,7 +27,10 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
               </MenuItem>
             )}
             {node.state === 'active' && node.up && (
-              <MenuItem icon={pass} onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}>
+              <MenuItem
+                icon={pass}
+                onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}
+              >
                 {say('drain.go', { node: name })}
               </MenuItem>
             )}

@@ -53,7 +53,9 @@ export const drainNode =
     title: say('drain.ask', { node }),
     text: joinSentences(say, [
       say('drain.leads', { n: shardsLedBy(node, view) }),
-      connections === null ? say('drain.clients') : say('drain.pages', { n: connections, pages: formatNumber(say, connections) }),
+      connections === null
+        ? say('drain.clients')
+        : say('drain.pages', { n: connections, pages: formatNumber(say, connections) }),
       say('drain.stays'),
     ]),
     refusal: quorumBlocker(node, view, say),

@@ -37,7 +37,10 @@ it('the last view and fallback URLs remain when no node responds', async () => {
   for (const { node } of cluster.view.nodes) cluster.unreachable.add(node)
   await poller.poll()
   expect(poller.state.isDisconnected).toBe(true)
-  expect(poller.state.fallbacks.map(fallback => fallback.url)).toEqual(['http://10.0.0.2:9080/', 'http://10.0.0.3:9080/'])
+  expect(poller.state.fallbacks.map(fallback => fallback.url)).toEqual([
+    'http://10.0.0.2:9080/',
+    'http://10.0.0.3:9080/',
+  ])
   expect(leaders()).not.toContain('n1')
   cluster.unreachable.clear()
   await poller.poll()

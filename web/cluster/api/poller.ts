@@ -104,7 +104,7 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
       if (error instanceof AdminApiError && error.status === 401) this.#onLogout()
       else if (error instanceof UnreachableError && number > this.#lastApplied) this.#handleUnreachable()
     } finally {
-      this.#looks--
+      this.#pollsInFlight--
     }
   }
 
@@ -134,7 +134,11 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
   #handleUnreachable() {
     const { view, isDisconnected, home, fallbacks } = this.state
     if (!view || isDisconnected) return this.#set({ isDisconnected: true })
-    const tried = [view.node, home, ...fallbacks.flatMap(fallback => (fallback.isPrivate && fallback.url ? fallback.node : []))]
+    const tried = [
+      view.node,
+      home,
+      ...fallbacks.flatMap(fallback => (fallback.isPrivate && fallback.url ? fallback.node : [])),
+    ]
     const nodes = view.nodes.map(node => (tried.includes(node.node) ? { ...node, up: false } : node))
     this.#set({ isDisconnected: true, view: withoutDeadLeaders({ ...view, nodes }) })
   }

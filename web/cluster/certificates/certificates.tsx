@@ -71,7 +71,9 @@ export function Certificates() {
           )
         }}
       </AsyncContent>
-      {isConfirming && <PlanDialog planner={renew} onClose={() => setConfirming(false)} onDone={() => void resource.load()} />}
+      {isConfirming && (
+        <PlanDialog planner={renew} onClose={() => setConfirming(false)} onDone={() => void resource.load()} />
+      )}
     </Section>
   )
 }

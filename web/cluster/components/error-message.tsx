@@ -2,7 +2,12 @@ import { Alert } from '../../ui/alert.tsx'
 import { AdminApiError } from '../api/admin-client.ts'
 import { type ClusterKey, useWords } from '../words.ts'
 
-const TEXT_BY_STATUS: Record<number, ClusterKey> = { 401: 'bad.login', 403: 'bad.role', 404: 'bad.gone', 503: 'bad.later' }
+const TEXT_BY_STATUS: Record<number, ClusterKey> = {
+  401: 'bad.login',
+  403: 'bad.role',
+  404: 'bad.gone',
+  503: 'bad.later',
+}
 
 /** Shows an error, the suggested next step and the node's detail message. */
 export function ErrorMessage({ problem }: { problem: unknown }) {

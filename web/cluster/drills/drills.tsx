@@ -53,7 +53,11 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
   const run = async () => {
     const for_ms = Math.round(Number(seconds) * 1000)
     const target = { leader: { shard }, link: { node, peer }, disk: { node, delay_ms: Number(delay) } }[kind]
-    const request = { method: 'POST', body: { kind, for_ms, ...target }, timeout_ms: for_ms + REPORT_TIMEOUT_MS } as const
+    const request = {
+      method: 'POST',
+      body: { kind, for_ms, ...target },
+      timeout_ms: for_ms + REPORT_TIMEOUT_MS,
+    } as const
     if (await act(() => client.request('drills', request))) await onDone()
   }
   const toOptions = (names: string[]) => names.map(name => [name, name] as const)

@@ -19,7 +19,8 @@ export function summarizeHealth(state: ClusterState, say: ClusterTranslator): He
   const { view, isDisconnected } = state
   if (!view) return isDisconnected ? { tone: 'warn', title: say('enter.nobody'), text: '' } : null
   const list = (items: readonly string[]) => joinWithAnd(say, items)
-  if (isDisconnected) return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
+  if (isDisconnected)
+    return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
   const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes))

@@ -103,7 +103,11 @@ function Axis({ now }: { now: number }) {
       ))}
       <span>{say('shard.now')}</span>
       {outages.map(({ node, share }) => (
-        <span key={node} class="tag danger fell" style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}>
+        <span
+          key={node}
+          class="tag danger fell"
+          style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}
+        >
           {say('shard.fell', { node })}
         </span>
       ))}
@@ -114,7 +118,10 @@ function Axis({ now }: { now: number }) {
 /** Returns the nodes that are down, with the timeline position at which each went down. */
 function useOutages(now: number) {
   const { downSince } = useCluster()
-  const outages = Object.entries(downSince).map(([node, since]) => ({ node, share: (since - now + WINDOW_MS) / WINDOW_MS }))
+  const outages = Object.entries(downSince).map(([node, since]) => ({
+    node,
+    share: (since - now + WINDOW_MS) / WINDOW_MS,
+  }))
   return outages.filter(({ share }) => share > 0)
 }
 
@@ -201,7 +208,9 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
         </span>
       ))}
       {!shard.leader && (
-        <span class={`tag now ${isDisconnected ? '' : 'danger'}`}>{say(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}</span>
+        <span class={`tag now ${isDisconnected ? '' : 'danger'}`}>
+          {say(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}
+        </span>
       )}
       {outages.map(({ node, share }) => (
         <i key={node} class="fall" style={{ insetInlineStart: percent(share) }} />

@@ -44,7 +44,11 @@ export function Upgrade() {
               </button>
             )}
             {isConfirming && next !== null && (
-              <PlanDialog planner={finalize(next)} onClose={() => setConfirming(false)} onDone={() => void resource.load()} />
+              <PlanDialog
+                planner={finalize(next)}
+                onClose={() => setConfirming(false)}
+                onDone={() => void resource.load()}
+              />
             )}
             <table class="list">
               <thead>

@@ -46,8 +46,7 @@ export class FrameSender {
   async #sendAll() {
     while (this.#queue.length) {
       let body = this.#queue.shift() ?? ''
-      while (this.#queue[0] && body.length + this.#queue[0].length < BODY_CHARS_MAX)
-        body += `\n${this.#queue.shift()}`
+      while (this.#queue[0] && body.length + this.#queue[0].length < BODY_CHARS_MAX) body += `\n${this.#queue.shift()}`
       const url = `${this.#url}?n=${++this.#count}`
       const { status } = await request(url, { method: 'POST', body, signal: this.#signal })
       // A captive portal answers everything with its own page.

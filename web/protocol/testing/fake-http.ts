@@ -73,7 +73,12 @@ export class FakeHttp {
     return new Promise<void>(resolve => setTimeout(resolve, 5 + this.#cluster.random() * 150))
   }
 
-  async #handle(transport: string, name: string | undefined, query: URLSearchParams, init: RequestInit): Promise<Response> {
+  async #handle(
+    transport: string,
+    name: string | undefined,
+    query: URLSearchParams,
+    init: RequestInit,
+  ): Promise<Response> {
     if (!name) {
       if (transport === 'sse' && this.buffersStreams) return new Promise(() => {})
       const opened = this.#open()

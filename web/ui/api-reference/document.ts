@@ -80,7 +80,9 @@ export function routesOf(document: Document): Route[] {
         parameters: (operation.parameters ?? []).filter(parameter => parameter.in !== 'header'),
         body: content['application/json']?.schema ?? null,
         takesFile: 'application/octet-stream' in content,
-        responses: Object.entries(operation.responses).map(([status, { description }]) => [status, description] as const),
+        responses: Object.entries(operation.responses).map(
+          ([status, { description }]) => [status, description] as const,
+        ),
       }
     }),
   )
