@@ -47,7 +47,8 @@ interface SheetProps {
 function BlockSheet({ blocked, others, onClose }: SheetProps) {
   const say = useWords()
   const site = useSite()
-  const [kind, setKind] = useState<'word' | 'network'>(blocked?.network ? 'network' : 'word')
+  const initialKind = blocked?.network ? 'network' : 'word'
+  const [kind, setKind] = useState<'word' | 'network'>(initialKind)
   const initial = { name: blocked?.name ?? '', text: blocked?.network ?? blocked?.word ?? '' }
   const [draft, setDraft] = useState(initial)
   const text = draft.text.trim()
@@ -58,7 +59,7 @@ function BlockSheet({ blocked, others, onClose }: SheetProps) {
       title={say('block.one')}
       onClose={onClose}
       save={() => site.write('PUT', pathOf({ name }), { [kind]: text })}
-      isChanged={draft.text !== initial.text}
+      isChanged={kind !== initialKind || draft.text !== initial.text || draft.name !== initial.name}
     >
       <SelectField
         label={say('attr.type')}

@@ -49,7 +49,8 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
     () => attribute ?? { whose: 'visitor', name: '', type: 'text', title: '', options: [] },
   )
   const [draft, setDraft] = useState(initial)
-  const [options, setOptions] = useState((initial.options ?? []).join('\n'))
+  const initialOptions = (initial.options ?? []).join('\n')
+  const [options, setOptions] = useState(initialOptions)
   const isTaken = others.some(({ whose, name }) => whose === draft.whose && name === draft.name.trim())
   const save = () => {
     const { type, title } = draft
@@ -60,7 +61,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
       title={attribute ? attribute.title || attribute.name : say('attr.one')}
       onClose={onClose}
       save={save}
-      isChanged={draft !== initial}
+      isChanged={draft !== initial || options !== initialOptions}
     >
       {!attribute && (
         <SelectField

@@ -1,4 +1,5 @@
 import { EditableList } from '../components/editable-list.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
 import { RowSwitch } from '../components/form.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -9,13 +10,6 @@ const pathOf = ({ name }: Trigger) => `triggers/${encodeURIComponent(name)}`
 
 /** The triggers that prompt visitors before they write, and how often visitors replied. */
 export function Triggers() {
-  const say = useWords()
-  const site = useSite()
-  const { act } = useAction()
-  const toggle = (trigger: Trigger) => {
-    const { name, spoken, answered, ...rule } = trigger
-    void act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
-  }
   return (
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
@@ -27,21 +21,29 @@ export function Triggers() {
       searchTextOf={({ text }) => text}
       pathOf={pathOf}
       removeWarning="trig.remove_why"
-      renderRow={trigger => (
-        <div class="trigger">
-          <RowSwitch label={trigger.name} isOn={trigger.enabled} onSwitch={() => toggle(trigger)} />
-          <div>
-            <b dir="auto">{trigger.name}</b>{' '}
-            <span class="quiet num">
-              {say('trig.counts', { n: trigger.spoken ?? 0, answered: trigger.answered ?? 0 })}
-            </span>
-            <span class="cut" dir="auto">
-              {trigger.text}
-            </span>
-          </div>
-        </div>
-      )}
+      renderRow={trigger => <TriggerRow trigger={trigger} />}
       edit={(row, onClose, others) => <TriggerSheet trigger={row} others={others} onClose={onClose} />}
     />
+  )
+}
+
+function TriggerRow({ trigger }: { trigger: Trigger }) {
+  const say = useWords()
+  const site = useSite()
+  const { act, problem } = useAction()
+  const { name, spoken, answered, ...rule } = trigger
+  const toggle = () => act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
+  return (
+    <div class="trigger">
+      <RowSwitch label={name} isOn={trigger.enabled} onSwitch={() => void toggle()} />
+      <div>
+        <b dir="auto">{name}</b>{' '}
+        <span class="quiet num">{say('trig.counts', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
+        <span class="cut" dir="auto">
+          {trigger.text}
+        </span>
+        <ErrorMessage problem={problem} />
+      </div>
+    </div>
   )
 }

@@ -16,11 +16,18 @@ interface Props {
 
 export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
   const say = useWords()
-  const [rows, setRows] = useState<readonly ConditionRow[]>(() => (route.when ?? []).map(rowOf))
-  const [team, setTeam] = useState(route.team ?? '')
-  const [skills, setSkills] = useState((route.skills ?? []).join(', '))
-  const [priority, setPriority] = useState(String(route.priority ?? 0))
-  const [isChanged, setChanged] = useState(false)
+  const [initial] = useState(() => ({
+    rows: (route.when ?? []).map(rowOf),
+    team: route.team ?? '',
+    skills: (route.skills ?? []).join(', '),
+    priority: String(route.priority ?? 0),
+  }))
+  const [rows, setRows] = useState<readonly ConditionRow[]>(initial.rows)
+  const [team, setTeam] = useState(initial.team)
+  const [skills, setSkills] = useState(initial.skills)
+  const [priority, setPriority] = useState(initial.priority)
+  const isChanged =
+    rows !== initial.rows || team !== initial.team || skills !== initial.skills || priority !== initial.priority
   return (
     <Sheet
       title={say(isNew ? 'route.one' : 'route.edit')}
@@ -31,22 +38,12 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
         save({ when: rows.map(conditionOf), team: team || null, skills: parseList(skills), priority: Number(priority) })
       }
     >
-      <ConditionsEditor
-        rows={rows}
-        hint={say('route.if_why')}
-        onChange={next => {
-          setRows(next)
-          setChanged(true)
-        }}
-      />
+      <ConditionsEditor rows={rows} hint={say('route.if_why')} onChange={setRows} />
       <SelectField
         label={say('route.team')}
         value={team}
         options={[['', say('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
-        onPick={next => {
-          setTeam(next)
-          setChanged(true)
-        }}
+        onPick={setTeam}
       />
       <div class="two">
         <TextField label={say('who.skills')} hint={say('route.skills_why')} value={skills} onText={setSkills} />
