@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import type { WarningCause } from '../api/types.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
@@ -81,4 +82,26 @@ it('a copy shows its progress, and its replica does not count toward a quorum', 
   ])
   const { shards, nodes } = cluster.view
   expect(['n2', 'n3'].map(node => shardsLosingQuorum(node, shards, nodes))).toEqual([['g1'], []])
+})
+
+async function blockedCopyInChinese(blocked: string) {
+  const copy = { sent_bytes: 0, total_bytes: 0, remaining_s: null, blocked }
+  const causes: WarningCause[] = [{ node: 'n3', text: 'a', about: 'replica_copy', shard: 'g1', copy }]
+  return warningsOf({ warnings: ['a'], causes }, await loadClusterTranslator('zh-CN'))[0]?.text
+}
+
+it.each([
+  ['the node is copying another shard first', 'n3 正在复制其他分片，完成后再复制 g1'],
+  [
+    "the node's disk has no room for the copy: free up space or enlarge the disk",
+    'n3 的磁盘空间不足，无法复制 g1，请清理磁盘或扩容',
+  ],
+])('a blocked copy translates the reason "%s"', async (reason, text) => {
+  const source = readFileSync(new URL('../../../cluster/src/raft/snapshot_receiver.rs', import.meta.url), 'utf8')
+  expect(source).toContain(`"${reason}"`)
+  expect(await blockedCopyInChinese(reason)).toBe(text)
+})
+
+it('a blocked copy shows any other reason untranslated', async () => {
+  expect(await blockedCopyInChinese('timed out')).toBe('n3 正在等待复制 g1，原因：timed out')
 })

@@ -1,13 +1,19 @@
 // What nodes warn of, in the reader's language.
 import type { ClusterView, WarningCause } from '../api/types.ts'
 import { formatBytes, formatDate, formatShortTime, formatSpan, joinWithAnd, joinWithOr } from '../format.ts'
-import type { ClusterTranslator } from '../words.ts'
+import type { ClusterKey, ClusterTranslator } from '../words.ts'
 
 export interface Warning {
   text: string
   /** The language of the text: that of a node, if this page does not know the cause. */
   language: string
 }
+
+/** The usual reasons for a blocked copy, exactly as `cluster/src/raft/snapshot_receiver.rs` words them. */
+const BLOCKED_COPY_KEYS = new Map<string, ClusterKey>([
+  ['the node is copying another shard first', 'warn.copy_queued'],
+  ["the node's disk has no room for the copy: free up space or enlarge the disk", 'warn.copy_no_space'],
+])
 
 export function warningsOf({ warnings, causes }: ClusterView['health'], say: ClusterTranslator): Warning[] {
   return warnings.map(text => {
@@ -78,7 +84,8 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
 
 function describeCopy({ node, shard, copy }: WarningCause & { about: 'replica_copy' }, say: ClusterTranslator): string {
   const names = { node: node ?? '', shard }
-  if (copy.blocked) return say('warn.copy_blocked', { ...names, why: copy.blocked })
+  if (copy.blocked)
+    return say(BLOCKED_COPY_KEYS.get(copy.blocked) ?? 'warn.copy_blocked', { ...names, why: copy.blocked })
   const sizes = { ...names, sent: formatBytes(say, copy.sent_bytes), total: formatBytes(say, copy.total_bytes) }
   if (typeof copy.remaining_s !== 'number') return say('warn.copy', sizes)
   return say('warn.copy_timed', { ...sizes, time: formatSpan(say, copy.remaining_s * 1000) })

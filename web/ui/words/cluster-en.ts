@@ -69,6 +69,8 @@ export const clusterEn = {
   'warn.copy': '{node} is copying {shard}: {sent} of {total}.',
   'warn.copy_timed': '{node} is copying {shard}: {sent} of {total}, about {time} left.',
   'warn.copy_blocked': '{node} is waiting for a copy of {shard}, because {why}.',
+  'warn.copy_queued': '{node} is waiting for a copy of {shard}, because it is copying another shard first.',
+  'warn.copy_no_space': "{node} doesn't have enough disk space to copy {shard}. Free up space or expand the disk.",
   'warn.behind': '{node} is catching up on {shards}.',
   'warn.required': "Don't stop {nodes} now. That would interrupt the service.",
   'warn.zone': 'Zone "{zone}" holds most of the voters of {shards}. If it fails, they lose quorum.',

@@ -51,6 +51,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warn.copy': '{node} 正在复制 {shard}：已完成 {sent}，共 {total}',
   'warn.copy_timed': '{node} 正在复制 {shard}：已完成 {sent}，共 {total}，预计还需 {time}',
   'warn.copy_blocked': '{node} 正在等待复制 {shard}，原因：{why}',
+  'warn.copy_queued': '{node} 正在复制其他分片，完成后再复制 {shard}',
+  'warn.copy_no_space': '{node} 的磁盘空间不足，无法复制 {shard}，请清理磁盘或扩容',
   'warn.behind': '{node} 正在同步 {shards}',
   'warn.required': '现在请勿停止 {nodes}，否则服务会中断',
   'warn.zone': '{shards} 的多数投票副本位于可用区“{zone}”，该可用区故障时将无法提供服务',
