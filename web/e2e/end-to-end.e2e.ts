@@ -170,7 +170,7 @@ test('an agent can read transferred history once their device is approved', asyn
 test('a message survives a reload without a network, and keeps the conversation key', async () => {
   node.proxy.cut()
   await writeInWidget(panel, `No, ${SECRET} works`)
-  await panel.getByText("Will send when you're back online").waitFor()
+  await panel.getByText('Not sent yet').waitFor()
   await shop.reload()
   node.proxy.restore()
   panel = await openWidget(shop)

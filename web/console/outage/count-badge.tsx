@@ -1,9 +1,9 @@
+import { useWords } from '../../ui/console-words.ts'
 import type { Count } from '../desk/counts.ts'
-import { useOutageWords } from './words.ts'
 
 /** Shows a count as `12`, as `12+` if it is a lower bound, or as `~12` if it is out of date. */
 export function CountBadge({ count: { value, accuracy }, class: name }: { count: Count; class: string }) {
-  const say = useOutageWords()
+  const say = useWords()
   if (value === 0 && accuracy !== 'partial') return null
   const number = new Intl.NumberFormat(say.locale).format(value)
   if (accuracy === 'exact') return <span class={name}>{number}</span>

@@ -1,11 +1,11 @@
+import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf, isSearch } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useOutageWords } from './words.ts'
 
 /** Warns that the list is incomplete or out of date. `Lists` keeps retrying, so the notice needs no button. */
 export function ListNotice() {
-  const say = useOutageWords()
+  const say = useWords()
   const { view, saved, entries, isPartial, hasFailed } = useStore(useScreen().lists)
   const { connection } = useDesk()
   const missing =

@@ -145,6 +145,15 @@ export const consoleEn = {
 
   'net.away': 'Reconnecting… You can keep typing.',
 
+  'outage.conversations': 'Some conversations are temporarily unavailable. Retrying…',
+  'outage.visitors': 'Some visitors may be missing from this list. Retrying…',
+  'outage.results': 'Some results are temporarily missing.',
+  'outage.stale': "Couldn't update this list. Retrying…",
+  'outage.search_slow': 'Still searching…',
+  'outage.search_failed': "Couldn't search messages, so results may be incomplete.",
+  'outage.count_partial': 'At least {n}. Some data is temporarily unavailable.',
+  'outage.count_stale': "Last known count: {n}. Couldn't update it.",
+
   'sla.left': '{time} left',
   'sla.overdue': '{time} overdue',
   'sla.first_response': 'First response due: {time}',

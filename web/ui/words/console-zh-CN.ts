@@ -140,6 +140,15 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
 
   'net.away': '正在重新连接，可以继续输入',
 
+  'outage.conversations': '部分对话暂时无法显示，正在重试…',
+  'outage.visitors': '部分访客可能未显示，正在重试…',
+  'outage.results': '部分结果暂时无法显示',
+  'outage.stale': '列表未能更新，正在重试…',
+  'outage.search_slow': '仍在搜索…',
+  'outage.search_failed': '暂时无法搜索消息，结果可能不完整',
+  'outage.count_partial': '至少 {n} 个，部分数据暂时无法获取',
+  'outage.count_stale': '上次统计为 {n} 个，暂时无法更新',
+
   'sla.left': '剩余 {time}',
   'sla.overdue': '超时 {time}',
   'sla.first_response': '首次响应截止：{time}',
