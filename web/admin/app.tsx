@@ -28,7 +28,7 @@ interface AppProps {
 
 /** Shows the sign-in form, or the admin pages if the role allows them. The login is shared with the console. */
 export function App({ nodes, locale }: AppProps) {
-  const [say, setLoadedTranslator] = useState<AdminTranslator | null>(null)
+  const [t, setLoadedTranslator] = useState<AdminTranslator | null>(null)
   const [site, setSite] = useState<Site | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
   const [setupLink, setSetupLink] = useState(setupLinkFromUrl)
@@ -67,10 +67,10 @@ export function App({ nodes, locale }: AppProps) {
     })
   }, [locale])
   useEffect(() => {
-    if (say) document.title = `${say('adm.title')} · Everdesk`
-  }, [say])
-  if (!say) return null
-  setTranslator(say)
+    if (t) document.title = `${t('adm.title')} · Everdesk`
+  }, [t])
+  if (!t) return null
+  setTranslator(t)
   if (setupLink) return <SetupPage nodes={nodes} link={setupLink} onLogin={beginSetup} />
   const account = loadAccount()
   if (problem && account) return <LoadError problem={problem} onRetry={() => open(account)} />

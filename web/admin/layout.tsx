@@ -16,7 +16,7 @@ import { useWords } from './words.ts'
 
 /** The navigation and the open section. */
 export function Layout() {
-  const say = useWords()
+  const t = useWords()
   const pages = pagesFor(useSite().role)
   const shown = useHashRoute()
   const [isMenuOpen, setMenuOpen] = useState(false)
@@ -39,19 +39,19 @@ export function Layout() {
         <button
           type="button"
           class="ib"
-          aria-label={say(isMenuOpen ? 'close' : 'adm.menu')}
+          aria-label={t(isMenuOpen ? 'close' : 'adm.menu')}
           aria-expanded={isMenuOpen}
           onClick={() => setMenuOpen(!isMenuOpen)}
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="cut">{say(page.name)}</span>
+        <span class="cut">{t(page.name)}</span>
       </header>
       <Navigation pages={pages} page={page} />
-      <main class="pane" ref={main} aria-label={say(page.name)}>
+      <main class="pane" ref={main} aria-label={t(page.name)}>
         <Onboarding section={shown} />
         {page.sections.length > 1 && (
-          <nav class="seg tabs-of-page" aria-label={say(page.name)}>
+          <nav class="seg tabs-of-page" aria-label={t(page.name)}>
             {page.sections.map(({ id, name }) => (
               <a
                 key={id}
@@ -59,7 +59,7 @@ export function Layout() {
                 class={id === shown ? 'on' : ''}
                 aria-current={id === shown ? 'page' : undefined}
               >
-                {say(name)}
+                {t(name)}
               </a>
             ))}
           </nav>
@@ -72,10 +72,10 @@ export function Layout() {
 }
 
 function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   return (
-    <nav class="side" aria-label={say('adm.title')}>
+    <nav class="side" aria-label={t('adm.title')}>
       <MenuRoot
         buttonClass="self"
         label={site.account.site}
@@ -94,16 +94,16 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
         {() => (
           <>
             <MenuItem icon={theme} onPick={toggleTheme}>
-              {say(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+              {t(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
             </MenuItem>
             <MenuItem icon={logout} onPick={() => void site.logout()}>
-              {say('in.out')}
+              {t('in.out')}
             </MenuItem>
           </>
         )}
       </MenuRoot>
       <SettingSearch />
-      <h2>{say('adm.site')}</h2>
+      <h2>{t('adm.site')}</h2>
       {pages.map(each => (
         <a
           key={each.name}
@@ -112,13 +112,13 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
           aria-current={each === page ? 'page' : undefined}
         >
           <Icon path={each.icon} size={16} />
-          <span>{say(each.name)}</span>
+          <span>{t(each.name)}</span>
         </a>
       ))}
       <span class="gap" />
       <a class="nav" href="../console/">
         <Icon path={external} size={16} />
-        <span>{say('adm.console')}</span>
+        <span>{t('adm.console')}</span>
       </a>
     </nav>
   )

@@ -16,7 +16,7 @@ const STEPS = [
 
 /** The setup steps of a new site, with a link to the next one. */
 export function Onboarding({ section }: { section: string }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [isOn, setOn] = useState(() => sessionStorage.getItem(STORAGE_KEY) !== null)
   const current = STEPS.findIndex(([, sectionId]) => sectionId === section)
@@ -35,7 +35,7 @@ export function Onboarding({ section }: { section: string }) {
     location.hash = sectionId
   }
   return (
-    <section class="set-up" aria-label={say('setup.title')}>
+    <section class="set-up" aria-label={t('setup.title')}>
       <ol>
         {STEPS.map(([name, sectionId], index) => (
           <li
@@ -43,23 +43,23 @@ export function Onboarding({ section }: { section: string }) {
             class={index === current ? 'on' : index < current ? 'done' : ''}
             aria-current={index === current ? 'step' : undefined}
           >
-            {sectionId ? <a href={`#${sectionId}`}>{say(`setup.${name}`)}</a> : say(`setup.${name}`)}
+            {sectionId ? <a href={`#${sectionId}`}>{t(`setup.${name}`)}</a> : t(`setup.${name}`)}
           </li>
         ))}
       </ol>
-      <p>{say(`setup.${step[0]}_why`)}</p>
+      <p>{t(`setup.${step[0]}_why`)}</p>
       <p class="save-row">
         {next?.[1] ? (
           <a class="btn main" href={`#${next[1]}`} onClick={event => void saveAndOpen(event, next[1])}>
-            {say('setup.next', { step: say(`setup.${next[0]}`) })}
+            {t('setup.next', { step: t(`setup.${next[0]}`) })}
           </a>
         ) : (
           <a class="btn main" href="../console/" onClick={end}>
-            {say('setup.go')}
+            {t('setup.go')}
           </a>
         )}
         <button type="button" class="btn" onClick={end}>
-          {say('setup.end')}
+          {t('setup.end')}
         </button>
       </p>
     </section>

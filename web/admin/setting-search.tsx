@@ -3,7 +3,7 @@ import { search } from '../ui/console-icons.ts'
 import { matchesQuery } from '../ui/find-text.ts'
 import { Icon } from '../ui/icon.tsx'
 import { KeyboardHints } from '../ui/keyboard-hints.tsx'
-import { keysOf } from '../ui/keys.ts'
+import { keyLabels } from '../ui/keys.ts'
 import { type Group, type Option, Picker } from '../ui/picker.tsx'
 import { pagesFor } from './sections.ts'
 import { settingsIn } from './settings-index.ts'
@@ -16,7 +16,7 @@ const SETTINGS_MAX = 12
 
 /** Finds any section or setting by name. */
 export function SettingSearch() {
-  const say = useWords()
+  const t = useWords()
   const [isOpen, setOpen] = useState(false)
   useEffect(() => {
     const open = (event: KeyboardEvent) => {
@@ -31,8 +31,8 @@ export function SettingSearch() {
     <>
       <button type="button" class="find" onClick={() => setOpen(true)}>
         <Icon path={search} size={16} />
-        <span>{say('adm.find')}</span>
-        <kbd>{keysOf('ctrl k').join(' ')}</kbd>
+        <span>{t('adm.find')}</span>
+        <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {isOpen && <SearchDialog onClose={() => setOpen(false)} />}
     </>
@@ -40,15 +40,15 @@ export function SettingSearch() {
 }
 
 function SearchDialog({ onClose }: { onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const pages = pagesFor(useSite().role)
   const [query, setQuery] = useState('')
   const sectionOptions: Option[] = pages.flatMap(page =>
     page.sections.map(({ id, name }) => ({
       key: id,
-      text: say(name),
+      text: t(name),
       icon: page.icon,
-      hint: name === page.name ? undefined : say(page.name),
+      hint: name === page.name ? undefined : t(page.name),
       pick: () => navigate(id),
     })),
   )
@@ -58,12 +58,12 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
         const [label, shown] = typeof setting === 'string' ? [setting, setting] : setting
         return {
           key: `${id} ${label}`,
-          text: say(label),
+          text: t(label),
           icon: page.icon,
-          hint: say(name),
+          hint: t(name),
           pick: () => {
             navigate(id)
-            revealSetting(say(shown))
+            revealSetting(t(shown))
           },
         }
       }),
@@ -71,8 +71,8 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   )
   const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   const groups: Group[] = [
-    { title: say('adm.sections'), options: matching(sectionOptions) },
-    { title: say('adm.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
+    { title: t('adm.sections'), options: matching(sectionOptions) },
+    { title: t('adm.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
   ]
   const pick = (option: Option) => {
     onClose()
@@ -81,7 +81,7 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   }
   return (
     <Picker
-      label={say('adm.find')}
+      label={t('adm.find')}
       icon={search}
       groups={groups}
       query={query}

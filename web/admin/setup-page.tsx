@@ -17,36 +17,36 @@ export const setupLinkFromUrl = () => LINK.exec(location.hash)?.[1] ?? null
 
 /** The setup page of a new cluster: it creates the first site and its owner. */
 export function SetupPage({ nodes, link, onLogin }: Props) {
-  const say = useWords()
+  const t = useWords()
   return (
     <LoginForm
-      title={say('start.title')}
+      title={t('start.title')}
       fields={[
         {
           name: 'site',
-          label: say('start.site'),
+          label: t('start.site'),
           autocomplete: 'organization',
-          hint: say('start.site_why'),
+          hint: t('start.site_why'),
           value: 'demo',
         },
-        { name: 'name', label: say('in.name'), autocomplete: 'username', hint: say('start.name_why') },
-        { name: 'password', label: say('in.password'), autocomplete: 'new-password', hint: say('new.why') },
+        { name: 'name', label: t('in.name'), autocomplete: 'username', hint: t('start.name_why') },
+        { name: 'password', label: t('in.password'), autocomplete: 'new-password', hint: t('new.why') },
       ]}
-      submitLabel={say('start.go')}
+      submitLabel={t('start.go')}
       onSubmit={({ site = '', name = '', password = '' }) =>
         createFirstSite(nodes, { link, site, name, password }).then(onLogin)
       }
       explain={async error => {
         const weakness = await passwordProblem(error)
-        if (weakness) return { text: say(weakness), fields: ['password'] }
+        if (weakness) return { text: t(weakness), fields: ['password'] }
         const { detail, text } = await toProblem(error)
         // The server names the invalid field first.
         const field = /^(site|name):/.exec(detail)?.[1]
-        if (field) return { text: say('start.bad_name'), fields: [field] }
-        return { text: detail || say(text) }
+        if (field) return { text: t('start.bad_name'), fields: [field] }
+        return { text: detail || t(text) }
       }}
     >
-      <p class="quiet">{say('start.why')}</p>
+      <p class="quiet">{t('start.why')}</p>
     </LoginForm>
   )
 }

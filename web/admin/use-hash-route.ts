@@ -6,7 +6,7 @@ import { useWords } from './words.ts'
 /** Returns the open section. If there are unsaved changes, navigation waits until the user confirms discarding them. */
 export function useHashRoute(): string {
   const site = useSite()
-  const say = useWords()
+  const t = useWords()
   const read = () => sectionAt(location.hash, site.role)
   const [section, setSection] = useState(read)
   const currentId = useRef(section)
@@ -21,10 +21,10 @@ export function useHashRoute(): string {
       if (site.unsaved.size === 0) return open(next)
       history.replaceState(null, '', `#${currentId.current}`)
       const isLeaving = await site.confirm({
-        title: say('ask.leave'),
-        text: say('ask.leave_why'),
-        confirmLabel: say('ask.drop'),
-        cancelLabel: say('ask.stay'),
+        title: t('ask.leave'),
+        text: t('ask.leave_why'),
+        confirmLabel: t('ask.drop'),
+        cancelLabel: t('ask.stay'),
       })
       if (!isLeaving) return
       history.replaceState(null, '', `#${next}`)
@@ -39,6 +39,6 @@ export function useHashRoute(): string {
       removeEventListener('hashchange', onHashChange)
       removeEventListener('beforeunload', onBeforeUnload)
     }
-  }, [site, say])
+  }, [site, t])
   return section
 }

@@ -15,7 +15,7 @@ import { type ClusterTranslator, loadClusterTranslator } from './words.ts'
 
 /** Shows the sign-in form or the cluster page. `ownUrl` is the base URL of the node that served the page. */
 export function App({ ownUrl, locale }: { ownUrl: string; locale: string }) {
-  const [say, setLoadedTranslator] = useState<ClusterTranslator | null>(null)
+  const [t, setLoadedTranslator] = useState<ClusterTranslator | null>(null)
   const [login, setLogin] = useState<Login | null>(null)
   const [poller, setPoller] = useState<ClusterPoller | null>(null)
   const [isRestored, setRestored] = useState(false)
@@ -45,8 +45,8 @@ export function App({ ownUrl, locale }: { ownUrl: string; locale: string }) {
     setLogin(null)
     setPoller(null)
   }
-  if (!say || !isRestored) return null
-  setTranslator(say)
+  if (!t || !isRestored) return null
+  setTranslator(t)
   if (!login) return <ClusterLogin ownUrl={ownUrl} onLogin={setLogin} />
   if (!poller) return null
   return (

@@ -6,22 +6,22 @@ import { useWords } from './words.ts'
 
 /** Asks for the code that the admin password requires while TOTP is on. */
 export function CodeForm({ onCode, onBack }: { onCode: (code: string) => Promise<void>; onBack: () => void }) {
-  const say = useWords()
-  const saySignIn = useSignInWords()
+  const t = useWords()
+  const tSignIn = useSignInWords()
   return (
     <LoginForm
-      title={saySignIn('step.title')}
-      fields={[{ name: 'code', label: saySignIn('step.code'), autocomplete: 'one-time-code', hasFocus: true }]}
-      submitLabel={saySignIn('step.verify')}
+      title={tSignIn('step.title')}
+      fields={[{ name: 'code', label: tSignIn('step.code'), autocomplete: 'one-time-code', hasFocus: true }]}
+      submitLabel={tSignIn('step.verify')}
       onSubmit={({ code = '' }) => onCode(code)}
       explain={error =>
         error instanceof AdminApiError && error.status < 500
-          ? { text: explainProblem(saySignIn, error.problem), fields: ['code'] }
-          : { text: say('enter.nobody') }
+          ? { text: explainProblem(tSignIn, error.problem), fields: ['code'] }
+          : { text: t('enter.nobody') }
       }
-      link={{ label: say('cancel'), onClick: onBack }}
+      link={{ label: t('cancel'), onClick: onBack }}
     >
-      <p>{saySignIn('step.code_why')}</p>
+      <p>{tSignIn('step.code_why')}</p>
     </LoginForm>
   )
 }

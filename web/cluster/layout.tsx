@@ -11,7 +11,7 @@ const sectionFromUrl = () => sections.find(({ id }) => id === location.hash.repl
 
 /** The navigation and the open section. */
 export function Layout() {
-  const say = useWords()
+  const t = useWords()
   const [section, show] = useState(sectionFromUrl)
   const [isMenuOpen, setMenuOpen] = useState(false)
   useEffect(() => {
@@ -33,16 +33,16 @@ export function Layout() {
         <button
           type="button"
           class="ib"
-          aria-label={say(isMenuOpen ? 'close' : 'cluster.menu')}
+          aria-label={t(isMenuOpen ? 'close' : 'cluster.menu')}
           aria-expanded={isMenuOpen}
           onClick={() => setMenuOpen(!isMenuOpen)}
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="cut">{say(section.name)}</span>
+        <span class="cut">{t(section.name)}</span>
       </header>
       <Navigation shown={section.id} />
-      <main class="pane" aria-label={say(section.name)}>
+      <main class="pane" aria-label={t(section.name)}>
         <section.View />
       </main>
     </div>
@@ -50,23 +50,23 @@ export function Layout() {
 }
 
 function Navigation({ shown }: { shown: string }) {
-  const say = useWords()
+  const t = useWords()
   const { signOut, role } = useClusterSession()
   const [isDark, setDark] = useState(() => currentTheme() === 'dark')
   return (
-    <nav class="side" aria-label={say('cluster.title')}>
+    <nav class="side" aria-label={t('cluster.title')}>
       <p class="self">
         <span class="av c1 s24">
           <Icon path={desk} size={14} />
         </span>
-        <span class="cut">{say('cluster.title')}</span>
+        <span class="cut">{t('cluster.title')}</span>
       </p>
       {sections
         .filter(section => roleIncludes(role, section.role))
         .map(({ id, name, icon }) => (
           <a key={id} href={`#/${id}`} class={`nav ${id === shown ? 'on' : ''}`} aria-current={id === shown && 'page'}>
             <Icon path={icon} size={16} />
-            <span class="cut">{say(name)}</span>
+            <span class="cut">{t(name)}</span>
           </a>
         ))}
       <span class="gap" />
@@ -79,11 +79,11 @@ function Navigation({ shown }: { shown: string }) {
         }}
       >
         <Icon path={theme} size={16} />
-        <span class="cut">{say(isDark ? 'cluster.light' : 'cluster.dark')}</span>
+        <span class="cut">{t(isDark ? 'cluster.light' : 'cluster.dark')}</span>
       </button>
       <button type="button" class="nav" onClick={signOut}>
         <Icon path={logout} size={16} />
-        <span class="cut">{say('cluster.logout')}</span>
+        <span class="cut">{t('cluster.logout')}</span>
       </button>
     </nav>
   )

@@ -7,7 +7,7 @@ import { useWords } from './words.ts'
 
 /** Asks for the admin password or a token. */
 export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (login: Login) => void }) {
-  const say = useWords()
+  const t = useWords()
   const [password, setPassword] = useState<string | null>(null)
   if (password !== null) {
     return (
@@ -16,17 +16,17 @@ export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (lo
   }
   return (
     <LoginForm
-      title={say('enter.title')}
+      title={t('enter.title')}
       fields={[
         {
           name: 'secret',
-          label: say('enter.secret'),
+          label: t('enter.secret'),
           autocomplete: 'current-password',
-          hint: <WithCode text={say('enter.why')} />,
+          hint: <WithCode text={t('enter.why')} />,
           hasFocus: true,
         },
       ]}
-      submitLabel={say('enter.go')}
+      submitLabel={t('enter.go')}
       onSubmit={({ secret = '' }) =>
         login(ownUrl, secret.trim()).then(onLogin, error => {
           if (!needsCode(error)) throw error
@@ -35,8 +35,8 @@ export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (lo
       }
       explain={error =>
         error instanceof AdminApiError && error.status === 401
-          ? { text: say('enter.wrong'), fields: ['secret'] }
-          : { text: say('enter.nobody') }
+          ? { text: t('enter.wrong'), fields: ['secret'] }
+          : { text: t('enter.nobody') }
       }
     >
       {/* Password managers need a username to store the password under. */}

@@ -13,7 +13,7 @@ const PROBLEMS: Record<string, ConsoleKey> = {
 
 /** The agent's own email address, which receives password reset links. Changing it needs the password. */
 export function AgentEmail() {
-  const say = useWords()
+  const t = useWords()
   const { api } = useScreen().desk
   const [saved, setSaved] = useState<Address | null>(null)
   const [email, setEmail] = useState('')
@@ -46,7 +46,7 @@ export function AgentEmail() {
       }}
     >
       <label class="field">
-        <span>{say('own_email.label')}</span>
+        <span>{t('own_email.label')}</span>
         <input
           class="in"
           type="email"
@@ -61,19 +61,19 @@ export function AgentEmail() {
         />
       </label>
       <p class="hint" id="own-email-hint">
-        {say(isInactive ? 'own_email.inactive' : 'own_email.why')}
+        {t(isInactive ? 'own_email.inactive' : 'own_email.why')}
       </p>
       {canSave && (
         <label class="field">
-          <span>{say('own_email.password')}</span>
+          <span>{t('own_email.password')}</span>
           <input class="in" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
       <p class={`hint ${isBad ? 'bad' : ''}`} role={isBad ? 'alert' : 'status'}>
-        {result && say(result)}
+        {result && t(result)}
       </p>
       <button type="submit" class="btn" aria-disabled={!canSave}>
-        {say('own_email.save')}
+        {t('own_email.save')}
       </button>
     </form>
   )

@@ -31,7 +31,7 @@ interface AppProps {
 
 /** Shows the sign-in form, or the console of the signed-in agent. */
 export function App({ nodes, locale, sso, deskOptions }: AppProps) {
-  const [say, setLoadedTranslator] = useState<ConsoleTranslator | null>(null)
+  const [t, setLoadedTranslator] = useState<ConsoleTranslator | null>(null)
   const [screen, setScreen] = useState<Screen | null>(null)
   const [link, setLink] = useState(linkFromUrl)
   const [wasSignedOut, setSignedOut] = useState(false)
@@ -77,8 +77,8 @@ export function App({ nodes, locale, sso, deskOptions }: AppProps) {
       setLoadedTranslator(() => next)
     })
   }, [locale])
-  if (!say) return null
-  setTranslator(say)
+  if (!t) return null
+  setTranslator(t)
   if (sso) return <FinishSso nodes={nodes} response={sso} />
   if (link) {
     const dropLink = () => {

@@ -14,7 +14,7 @@ const BUILT_IN = new Map<string, ConsoleKey>([
 ])
 
 /** The site's own title for an attribute, or else the built-in one, or else its name. */
-export function attributeTitle(name: string, attributes: readonly AttributeView[], say: ConsoleTranslator): string {
+export function attributeTitle(name: string, attributes: readonly AttributeView[], t: ConsoleTranslator): string {
   const key = BUILT_IN.get(name)
-  return sanitizeName(attributes.find(each => each.name === name)?.title || (key ? say(key) : name))
+  return sanitizeName(attributes.find(each => each.name === name)?.title || (key ? t(key) : name))
 }

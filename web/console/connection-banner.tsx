@@ -5,14 +5,14 @@ import { useDesk } from './use-screen.ts'
 
 /** Shows a one-line banner while the console is disconnected. */
 export function ConnectionBanner() {
-  const say = useWords()
+  const t = useWords()
   const { connection } = useDesk()
   return (
     <div role="status">
       {connection === 'offline' && (
         <p class="strip warn">
           <Icon path={retry} size={16} />
-          {say('net.away')}
+          {t('net.away')}
         </p>
       )}
     </div>

@@ -12,7 +12,7 @@ type Outcome = { ticket: string } | { failure: string } | 'linked'
 
 /** Completes a single sign-on, and returns to the page that started it. */
 export function FinishSso({ nodes, response }: { nodes: readonly string[]; response: SsoReturn }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const { started, error } = response
   const [outcome, setOutcome] = useState<Outcome | null>(null)
   const leave = (hash = '') => {
@@ -20,30 +20,28 @@ export function FinishSso({ nodes, response }: { nodes: readonly string[]; respo
     location.reload()
   }
   useEffect(() => {
-    if (!started) return setOutcome({ failure: say('failed.no_flow') })
-    if (error !== null) return setOutcome({ failure: say('failed.denied') })
+    if (!started) return setOutcome({ failure: t('failed.no_flow') })
+    if (error !== null) return setOutcome({ failure: t('failed.denied') })
     finish(nodes, started, response).then(
       () => (started.isLinking ? setOutcome('linked') : leave()),
       async cause => {
         const ticket = await ticketOf(cause)
-        setOutcome(ticket ? { ticket } : { failure: await explain(say, cause) })
+        setOutcome(ticket ? { ticket } : { failure: await explain(t, cause) })
       },
     )
   }, [])
   if (!outcome) return null
   if (outcome === 'linked') {
-    return (
-      <Notice title={say('sso.linked')} text={say('sso.linked_why')} button={say('own.continue')} onClick={leave} />
-    )
+    return <Notice title={t('sso.linked')} text={t('sso.linked_why')} button={t('own.continue')} onClick={leave} />
   }
   if ('ticket' in outcome) {
     return <SecondStep nodes={nodes} ticket={outcome.ticket} onLogin={() => leave()} onBack={() => leave()} />
   }
   return (
     <Notice
-      title={say(started?.isLinking ? 'sso.not_linked' : 'failed.title')}
+      title={t(started?.isLinking ? 'sso.not_linked' : 'failed.title')}
       text={outcome.failure}
-      button={say('sso.back')}
+      button={t('sso.back')}
       onClick={() => leave(started?.link ? `#${started.link}` : '')}
     />
   )

@@ -19,34 +19,34 @@ function inUnits(count: number, unit: Unit, locale: string): string {
 }
 
 /** Formats a past time: `now`, `4 min`, `13:47`, `12 Nov`. */
-export function formatTimestamp(at: number, now: number, say: ConsoleTranslator): string {
+export function formatTimestamp(at: number, now: number, t: ConsoleTranslator): string {
   const past = Math.floor((now - at) / 60_000)
-  if (past < 1) return say('now')
-  if (past < 60) return inUnits(past, 'minute', say.locale)
+  if (past < 1) return t('now')
+  if (past < 60) return inUnits(past, 'minute', t.locale)
   return dayNumber(at) === dayNumber(now)
-    ? timeFormats(say.locale).clock(at)
-    : timeFormats(say.locale).ago(at, say('now'), now)
+    ? timeFormats(t.locale).clock(at)
+    : timeFormats(t.locale).ago(at, t('now'), now)
 }
 
 /** Formats a waiting time: `4 min`, `2 hr`. */
-export function formatWait(since: number, now: number, say: ConsoleTranslator): string {
+export function formatWait(since: number, now: number, t: ConsoleTranslator): string {
   const past = Math.max(0, Math.floor((now - since) / 60_000))
-  if (past < 1) return say('con.less')
-  if (past < 60) return inUnits(past, 'minute', say.locale)
+  if (past < 1) return t('con.less')
+  if (past < 60) return inUnits(past, 'minute', t.locale)
   const unit = past < 1440 ? 'hour' : 'day'
   const count = Math.floor(past / (unit === 'hour' ? 60 : 1440))
-  return inUnits(count, unit, say.locale)
+  return inUnits(count, unit, t.locale)
 }
 
 /** The time until a response target, or since it passed: `4 min left`, `2 hr overdue`. */
-export function formatSla(due: number, now: number, say: ConsoleTranslator): string {
+export function formatSla(due: number, now: number, t: ConsoleTranslator): string {
   const distance = Math.abs(due - now)
-  const time = distance < 60_000 ? `<${inUnits(1, 'minute', say.locale)}` : formatWait(0, distance, say)
-  return say(now > due ? 'sla.overdue' : 'sla.left', { time })
+  const time = distance < 60_000 ? `<${inUnits(1, 'minute', t.locale)}` : formatWait(0, distance, t)
+  return t(now > due ? 'sla.overdue' : 'sla.left', { time })
 }
 
 /** Formats a future time: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */
-export function formatFutureTime(at: number, say: ConsoleTranslator, now = Date.now()): string {
-  const { clock, day } = timeFormats(say.locale)
+export function formatFutureTime(at: number, t: ConsoleTranslator, now = Date.now()): string {
+  const { clock, day } = timeFormats(t.locale)
   return dayNumber(at) === dayNumber(now) ? clock(at) : `${day(at, now)} ${clock(at)}`
 }

@@ -9,7 +9,7 @@ export const needsInstall = () =>
   (navigator as { standalone?: boolean }).standalone === false && navigator.maxTouchPoints > 0
 
 export function InstallHint() {
-  const say = useWords()
+  const t = useWords()
   const [isShown, setShown] = useState(() => needsInstall() && !readPreference(DISMISSED))
   const dismiss = () => {
     writePreference(DISMISSED, 'dismissed')
@@ -18,9 +18,9 @@ export function InstallHint() {
   if (!isShown) return null
   return (
     <p class="strip">
-      <span class="gap">{say('notice.install')}</span>
+      <span class="gap">{t('notice.install')}</span>
       <button type="button" class="btn small" onClick={dismiss}>
-        {say('write.dismiss')}
+        {t('write.dismiss')}
       </button>
     </p>
   )

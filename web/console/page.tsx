@@ -13,14 +13,14 @@ const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.Tea
 
 /** A full-width page that replaces the list and the conversation. */
 export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { refused } = useStore(screen)
   const { me, isSeated } = useDesk()
   const open = (conversation: string) => screen.select(conversation)
   return (
-    <main class="page" aria-label={say(`con.${name}`)}>
-      <button type="button" class="ib to-side" aria-label={say('con.side')} onClick={() => screen.showCover('side')}>
+    <main class="page" aria-label={t(`con.${name}`)}>
+      <button type="button" class="ib to-side" aria-label={t('con.side')} onClick={() => screen.showCover('side')}>
         <Icon path={menu} />
       </button>
       {name === 'customers' && (
@@ -35,13 +35,13 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
       )}
       {name === 'team' && isSeated && !isSupervisor(me.role) && (
         <div class="empty">
-          <h1>{say('empty.team')}</h1>
+          <h1>{t('empty.team')}</h1>
         </div>
       )}
       <ConnectionBanner />
       {refused && (
         <p class="strip warn" role="alert">
-          {say('give.failed')}
+          {t('give.failed')}
         </p>
       )}
     </main>

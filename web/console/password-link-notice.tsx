@@ -5,7 +5,7 @@ import { useDesk, useScreen } from './use-screen.ts'
 
 /** Warns of an open password link. It cannot be dismissed, because nothing else informs the account's owner. */
 export function PasswordLinkNotice() {
-  const say = useWords()
+  const t = useWords()
   const { desk } = useScreen()
   const { passwordLinkExpiresMs } = useDesk()
   const [hasFailed, setFailed] = useState(false)
@@ -16,14 +16,14 @@ export function PasswordLinkNotice() {
   }
   return (
     <div class="strip warn stacked" role="alert">
-      <p>{say('password.link', { time: formatFutureTime(passwordLinkExpiresMs, say) })}</p>
-      <p>{say('password.link_how')}</p>
+      <p>{t('password.link', { time: formatFutureTime(passwordLinkExpiresMs, t) })}</p>
+      <p>{t('password.link_how')}</p>
       <button type="button" class="btn small" onClick={revoke}>
-        {say('password.link_revoke')}
+        {t('password.link_revoke')}
       </button>
       {hasFailed && (
         <p>
-          <b>{say('password.link_failed')}</b>
+          <b>{t('password.link_failed')}</b>
         </p>
       )}
     </div>

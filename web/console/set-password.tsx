@@ -24,7 +24,7 @@ const ERROR_TEXTS: Record<number, ConsoleKey> = {
 
 /** The page behind a password link: the agent chooses a password or uses single sign-on, and is signed in. */
 export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [site, setSite] = useState(new URLSearchParams(location.search).get('site') ?? '')
   // A link need not name its site, but single sign-on needs the name.
   const [asksForSite, setAsksForSite] = useState(false)
@@ -32,13 +32,13 @@ export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
   if (ticket) return <SecondStep nodes={nodes} ticket={ticket} onLogin={onLogin} onBack={onBack} />
   return (
     <LoginForm
-      title={say('new.title')}
+      title={t('new.title')}
       fields={[
         asksForSite
-          ? { name: 'site', label: say('in.site'), autocomplete: 'organization', hasFocus: true, onText: setSite }
-          : { name: 'password', label: say('in.password'), autocomplete: 'new-password', hint: say('new.why') },
+          ? { name: 'site', label: t('in.site'), autocomplete: 'organization', hasFocus: true, onText: setSite }
+          : { name: 'password', label: t('in.password'), autocomplete: 'new-password', hint: t('new.why') },
       ]}
-      submitLabel={asksForSite ? null : say('new.go')}
+      submitLabel={asksForSite ? null : t('new.go')}
       onSubmit={async ({ password }) => {
         if (password === undefined) throw new ApiError(403)
         await setPasswordByLink(nodes, link, password).then(onLogin, async error => {
@@ -49,10 +49,10 @@ export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
       }}
       explain={async error => {
         const weakness = await passwordProblem(error)
-        if (weakness) return { text: say(weakness), fields: ['password'] }
+        if (weakness) return { text: t(weakness), fields: ['password'] }
         const status = error instanceof ApiError ? error.status : 0
         if (status === 403 && !site) setAsksForSite(true)
-        return { text: say(ERROR_TEXTS[status] ?? 'in.nobody') }
+        return { text: t(ERROR_TEXTS[status] ?? 'in.nobody') }
       }}
       alternatives={<SsoButton nodes={nodes} site={site.trim()} />}
     />

@@ -18,7 +18,7 @@ const TITLES = {
 
 /** Rings for everything new that the agent is not looking at, and notifies them while they are in another window. */
 export function useNotifications(screen: Screen): void {
-  const say = useWords()
+  const t = useWords()
   useEffect(() => {
     const tracker = new AlertTracker()
     const check = () => {
@@ -32,7 +32,7 @@ export function useNotifications(screen: Screen): void {
       if (alerts.length === 0 || !hasSound()) return
       playChime().catch(() => {})
       if (!isAway || !('Notification' in globalThis) || Notification.permission !== 'granted') return
-      for (const alert of alerts) notify(alert, screen, say).catch(() => {})
+      for (const alert of alerts) notify(alert, screen, t).catch(() => {})
     }
     const unlock = () => void (hasSound() && unlockAudio().catch(() => {}))
     document.addEventListener('click', unlock, { once: true })
@@ -47,10 +47,10 @@ export function useNotifications(screen: Screen): void {
   }, [screen])
 }
 
-async function notify({ kind, session }: Alert, screen: Screen, say: ConsoleTranslator) {
+async function notify({ kind, session }: Alert, screen: Screen, t: ConsoleTranslator) {
   const line = screen.lists.row(session)
-  const name = visitorName(line, session, say)
-  const title = kind === 'message' ? name : say(TITLES[kind], { name })
+  const name = visitorName(line, session, t)
+  const title = kind === 'message' ? name : t(TITLES[kind], { name })
   const options = { body: kind === 'mention' ? '' : (line?.lastQuestion.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
   if (await showViaWorker(title, options).catch(() => false)) return
   const notification = new Notification(title, options)

@@ -6,12 +6,12 @@ import type { Screen } from './screen.ts'
 
 /** Shows the current view and the number of unread conversations in the tab's title and on the app's icon. */
 export function useTitle(screen: Screen): void {
-  const say = useWords()
+  const t = useWords()
   const { mine, offers, site } = useStore(screen.desk)
   const { view } = useStore(screen.lists)
   const { page } = useStore(screen)
   const unread = mine.filter(({ line }) => line && line.unread > 0).length + offers.length
-  const title = page ? say(`con.${page.name}`) : titleOf(view, say, site?.teams ?? [])
+  const title = page ? t(`con.${page.name}`) : titleOf(view, t, site?.teams ?? [])
   useEffect(() => {
     document.title = `${unread ? `(${unread}) ` : ''}${title} · Everdesk`
   }, [unread, title])

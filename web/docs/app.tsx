@@ -12,7 +12,7 @@ import { useWords } from './words.ts'
 
 /** Anyone can read the reference. Requests use the token in the field, which is never stored. */
 export function App({ base }: { base: string }) {
-  const say = useWords()
+  const t = useWords()
   const [document, setDocument] = useState<Document | null>(null)
   const [hasFailed, setFailed] = useState(false)
   const [token, setToken] = useState('')
@@ -29,9 +29,9 @@ export function App({ base }: { base: string }) {
     })
   return (
     <main class="docs">
-      <h1>{say('docs.title')}</h1>
+      <h1>{t('docs.title')}</h1>
       <div class="field">
-        <label for="token">{say('docs.token')}</label>
+        <label for="token">{t('docs.token')}</label>
         <input
           id="token"
           class="in"
@@ -42,10 +42,10 @@ export function App({ base }: { base: string }) {
           onInput={event => setToken(event.currentTarget.value)}
         />
         <p class="hint" id="token-hint">
-          {say('docs.token_hint')} <code>everdesk admin api-tokens create</code>
+          {t('docs.token_hint')} <code>everdesk admin api-tokens create</code>
         </p>
       </div>
-      <Alert text={hasFailed ? say('docs.load_failed') : null} />
+      <Alert text={hasFailed ? t('docs.load_failed') : null} />
       {document && <ApiReference document={document} base={base} source={source} send={send} />}
     </main>
   )

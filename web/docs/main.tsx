@@ -8,9 +8,9 @@ import { loadDocsTranslator } from './words.ts'
 const base = location.origin + location.pathname.replace(/\/docs\/?(index\.html)?$/, '')
 const locale = new URLSearchParams(location.search).get('lang') ?? navigator.language
 
-void loadDocsTranslator(locale).then(say => {
-  document.documentElement.lang = say.language
-  document.documentElement.dir = say.direction
-  setTranslator(say)
+void loadDocsTranslator(locale).then(t => {
+  document.documentElement.lang = t.language
+  document.documentElement.dir = t.direction
+  setTranslator(t)
   render(<App base={base} />, document.body)
 })

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SiteResponse } from '../api/schemas.ts'
 import type { ConversationView } from '../api/types.ts'
 import { SHARDED } from './cluster.ts'
-import { axe, barriers } from './screens.ts'
+import { axe, axeViolations } from './screens.ts'
 import { SingleNode, WITHIN_MS } from './single-node.ts'
 
 type Customer = SiteResponse<'Customer'>
@@ -35,7 +35,7 @@ const conversationOf = (session: string) => node.api<ConversationView>('GET', `c
 const names = () => page.locator('.customer-table a > .cut').allTextContents()
 
 async function expectAccessible(name: string) {
-  expect.soft(await barriers(page), name).toEqual([])
+  expect.soft(await axeViolations(page), name).toEqual([])
 }
 
 async function edit(control: string, text: string, on = page) {

@@ -8,7 +8,7 @@ import type { EndToEndView, InboxPage } from '../api/types.ts'
 import { createSiteKey, generateOwnerKey } from '../protocol/end-to-end/owner.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { replyField } from './desk.ts'
-import { axe, barriers } from './screens.ts'
+import { axe, axeViolations } from './screens.ts'
 import { openWidget, SingleNode, startConversation, writeInWidget } from './single-node.ts'
 
 /** Every text, file name and file in these tests contains it. */
@@ -78,7 +78,7 @@ async function reply(page: Page, text: string) {
 
 async function expectAccessible(page: Page) {
   await page.evaluate(axe)
-  expect(await barriers(page)).toEqual([])
+  expect(await axeViolations(page)).toEqual([])
 }
 
 test('a site without encryption loads no cryptography', async () => {

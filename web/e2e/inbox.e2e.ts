@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import { TestAgent } from './agent.ts'
 import { SHARDED, until } from './cluster.ts'
-import { axe, barriers } from './screens.ts'
+import { axe, axeViolations } from './screens.ts'
 import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const node = new SingleNode()
@@ -168,7 +168,7 @@ test('a missed SLA warns the agent and stays at risk until the reply', async () 
     .getByText('overdue')
     .waitFor({ timeout: 3 * WITHIN_MS })
   await page.evaluate(axe)
-  expect(await barriers(page)).toEqual([])
+  expect(await axeViolations(page)).toEqual([])
   await page.locator('.sla-warning').getByRole('button', { name: 'Open' }).click()
   await page.getByRole('textbox', { name: 'Reply to Wren' }).fill('It ships **today**')
   await page.keyboard.press('Enter')

@@ -75,7 +75,7 @@ export class Screens {
   }
 
   /** Runs `check` on each state. Returns its findings and the browser's errors by state, omitting states with none. */
-  async onEach(
+  async checkStates(
     states: readonly string[],
     { shown, ...options }: BrowserContextOptions & { shown?: PreviewParams },
     check: (page: Page) => Promise<string[]>,
@@ -120,7 +120,7 @@ function isReady(): boolean {
 }
 
 /** Returns axe's accessibility violations, one line each. */
-export async function barriers(page: Page): Promise<string[]> {
+export async function axeViolations(page: Page): Promise<string[]> {
   const found = await runAxe(page)
   if (found.length === 0) return found
   // Check again, in case the screen was still rendering.
@@ -149,7 +149,7 @@ async function loadAxe(page: Page): Promise<void> {
 }
 
 /** Returns the elements that scroll horizontally or extend past the sides of the window. */
-export async function tooWide(page: Page): Promise<string[]> {
+export async function findOverflow(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     const style = (element: Element) => getComputedStyle(element)
     const isClipped = (element: Element | null): boolean =>
@@ -172,14 +172,14 @@ export async function tooWide(page: Page): Promise<string[]> {
 }
 
 /** Returns the overflowing elements for both text directions: left to right, then right to left in the same window. */
-export async function tooWideEitherWay(page: Page): Promise<string[]> {
-  const found = await tooWide(page)
+export async function findOverflowInBothDirections(page: Page): Promise<string[]> {
+  const found = await findOverflow(page)
   await page.evaluate(() => document.documentElement.setAttribute('dir', 'rtl'))
-  return [...found, ...(await tooWide(page)).map(each => `rtl: ${each}`)]
+  return [...found, ...(await findOverflow(page)).map(each => `rtl: ${each}`)]
 }
 
 /** Returns signs of injection: executed scripts, unsafe links, and markup from user text. */
-export function harmIn(page: Page): Promise<string[]> {
+export function findInjections(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     // Skip buttons that link to another view of the page, because they never come from user text.
     const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]:not(.btn[href^="#"])')]

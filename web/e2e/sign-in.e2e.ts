@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { totpCode } from './authenticator-app.ts'
 import { PASSWORD } from './cluster.ts'
 import { CLIENT, startProvider } from './oidc-provider.ts'
-import { axe, barriers } from './screens.ts'
+import { axe, axeViolations } from './screens.ts'
 import { SingleNode, WITHIN_MS } from './single-node.ts'
 
 const site = new SingleNode()
@@ -50,7 +50,7 @@ async function enterPassword(page: Page, name: string) {
 
 async function expectAccessible(page: Page) {
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe)
-  expect(await barriers(page)).toEqual([])
+  expect(await axeViolations(page)).toEqual([])
 }
 
 const expectConsole = (page: Page, name: string) => page.locator('.self').getByText(name).waitFor()

@@ -3,7 +3,7 @@ import axe from 'axe-core'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
-import { barriers } from './screens.ts'
+import { axeViolations } from './screens.ts'
 import { SingleNode, startConversation, writeInWidget } from './single-node.ts'
 
 const QUESTION = 'How do I return an item?'
@@ -61,7 +61,7 @@ test('Enter sends a suggestion only after an arrow key selects it', async () => 
   }
   await typeAndPress('ArrowDown')
   await page.evaluate(axe.source)
-  expect(await barriers(page)).toEqual([])
+  expect(await axeViolations(page)).toEqual([])
   await page.keyboard.press('Enter')
   await page.getByRole('log').getByText(QUESTION).waitFor()
   await page.getByRole('log').getByText(ANSWER).waitFor()

@@ -138,7 +138,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       request: (body, onAnswer) => this.#online?.send(body, onAnswer) ?? false,
       onAck: (entry, ack) => this.#online?.handleAck(entry, ack),
       onChange: () => this.#changed(),
-      onSpeaker: () => this.#online?.restart(),
+      onSenderChange: () => this.#online?.restart(),
     })
     if (locale) this.about({ language: locale })
   }

@@ -54,8 +54,8 @@ function setup(nodes: string[], behavior: Record<TransportName, (base: string) =
       return behavior[name](base)(base, events)
     },
   ]
-  const onBetter = vi.fn(() => connection.restartWhenIdle())
-  const fallback = new Fallback({ mayStore: () => mayStore, onBetter }, [
+  const onBetterTransport = vi.fn(() => connection.restartWhenIdle())
+  const fallback = new Fallback({ mayStore: () => mayStore, onBetterTransport }, [
     recorded('websocket'),
     recorded('sse'),
     recorded('polling'),
@@ -70,7 +70,7 @@ function setup(nodes: string[], behavior: Record<TransportName, (base: string) =
     onStatus: () => {},
   })
   connection.open()
-  return { connection, fallback, onBetter }
+  return { connection, fallback, onBetterTransport }
 }
 
 const all = (connect: Connect) => () => connect
@@ -156,7 +156,7 @@ test('other transports are tried when the working one is blocked', async () => {
 
 test('a background probe restores the WebSocket once it works again', async () => {
   let websocket = refused
-  const { connection, fallback, onBetter } = setup(['a'], {
+  const { connection, fallback, onBetterTransport } = setup(['a'], {
     websocket: () => websocket,
     sse: all(works),
     polling: all(works),
@@ -166,7 +166,7 @@ test('a background probe restores the WebSocket once it works again', async () =
   expect(online).toHaveLength(1)
   websocket = works
   await vi.advanceTimersByTimeAsync(40_000)
-  expect(onBetter).toHaveBeenCalledTimes(1)
+  expect(onBetterTransport).toHaveBeenCalledTimes(1)
   expect(online).toHaveLength(2)
   expect(fallback.lastWorking).toBe('websocket')
   expect(cluster.sockets.size).toBe(1)

@@ -50,7 +50,7 @@ export interface FallbackEvents {
   /** Whether browser storage may be used. It may not until the visitor has acted. */
   mayStore(): boolean
   /** A better transport works again. The caller should reconnect when it is idle. */
-  onBetter(): void
+  onBetterTransport(): void
 }
 
 export class Fallback {
@@ -124,7 +124,7 @@ export class Fallback {
         if (this.#probe !== probe) return
         if (!works) continue
         this.lastWorking = name
-        return this.#events.onBetter()
+        return this.#events.onBetterTransport()
       }
       this.#scheduleProbe(base)
     }, this.#probeAfter)

@@ -106,7 +106,7 @@ export class Online {
     })
     this.#fallback = new Fallback({
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
-      onBetter: () => this.#connection.restartWhenIdle(),
+      onBetterTransport: () => this.#connection.restartWhenIdle(),
     })
     this.#connection = new Connection(nodes, options.connect ?? this.#fallback.connect, {
       hello: () => {

@@ -58,7 +58,7 @@ export interface OutboxEvents {
   onAck(entry: OutboxEntry, ack: Ack): void
   onChange(): void
   /** `sender` has changed, so the connection must authenticate again. */
-  onSpeaker(): void
+  onSenderChange(): void
 }
 
 /** How many unacked sends a node accepts from one device. */
@@ -125,7 +125,7 @@ export class Outbox {
     const age = ({ unsent }: Lane) => unsent[0]?.at ?? 0
     this.#lanes = [...this.#lanes.slice(0, -1).sort((a, b) => age(a) - age(b)), this.#ownLane]
     if (devices.size) this.#events.onChange()
-    if (this.#activeLane !== activeLane) this.#events.onSpeaker()
+    if (this.#activeLane !== activeLane) this.#events.onSenderChange()
   }
 
   /** Sets or changes the visitor. Entries that already have a sender keep it. */
@@ -264,7 +264,7 @@ export class Outbox {
     if (lane.unsent.length || lane === this.#ownLane) return this.flush()
     const wasActive = lane === this.#activeLane
     this.#lanes = this.#lanes.filter(each => each !== lane)
-    if (wasActive) this.#events.onSpeaker()
+    if (wasActive) this.#events.onSenderChange()
   }
 
   #retryLater(entry: OutboxEntry, error: WireError) {
@@ -294,7 +294,7 @@ export class Outbox {
     void holdLock(lane.device)
     void this.#write([...old.map(entry => [keyOf(this.#site, entry), undefined] as const), ...this.#rows(lane.unsent)])
     this.#events.onChange()
-    this.#events.onSpeaker()
+    this.#events.onSenderChange()
   }
 
   #rows(entries: readonly OutboxEntry[]) {

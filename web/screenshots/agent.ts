@@ -70,7 +70,7 @@ async function chat(studio: Studio, agent: Page): Promise<void> {
   const widget = shop.frameLocator('iframe')
   await studio.click(shop, 'bubble.open')
   await studio.click(widget, 'home.start')
-  await widget.getByLabel(studio.say('pre.name')).fill(visitor)
+  await widget.getByLabel(studio.t('pre.name')).fill(visitor)
   await widget.locator('textarea').fill(chat[0])
   await studio.click(widget, 'pre.go')
 
@@ -83,11 +83,11 @@ async function chat(studio: Studio, agent: Page): Promise<void> {
   await agent.getByRole('option', { name: owner.name }).click()
   await agent.keyboard.type(note)
   await studio.click(main, 'write.add')
-  await main.getByRole('button', { name: studio.say('write.reply'), exact: true }).click()
+  await main.getByRole('button', { name: studio.t('write.reply'), exact: true }).click()
   await studio.click(main, 'do.more')
   await studio.click(agent, 'do.label', 'menuitem')
   await agent.getByRole('dialog').getByRole('combobox').fill(label)
-  await agent.getByRole('option', { name: studio.say('label.new', { label }) }).click()
+  await agent.getByRole('option', { name: studio.t('label.new', { label }) }).click()
   await agent.keyboard.press('Escape')
   await studio.savePair('overview', shop, agent)
 

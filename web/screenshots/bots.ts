@@ -32,7 +32,7 @@ async function importEntries(studio: Studio, admin: Page): Promise<void> {
   const buffer = Buffer.from(JSON.stringify({ entries }))
   await studio.click(admin, 'csv.import')
   await dialog.locator('input[type=file]').setInputFiles({ name: 'faq.json', mimeType: 'application/json', buffer })
-  await dialog.getByRole('button', { name: studio.say('kb.import_go', { n: entries.length }) }).click()
+  await dialog.getByRole('button', { name: studio.t('kb.import_go', { n: entries.length }) }).click()
   await studio.click(dialog, 'do.done')
 }
 

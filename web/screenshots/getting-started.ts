@@ -10,7 +10,7 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   await studio.save('setup', admin.locator('form'))
   await studio.click(admin, 'start.go')
   await studio.field(admin, 'look.name').fill('Pinemoss')
-  await admin.getByRole('link', { name: studio.say('setup.next', { step: studio.say('setup.page') }) }).click()
+  await admin.getByRole('link', { name: studio.t('setup.next', { step: studio.t('setup.page') }) }).click()
   await studio.see(admin, 'put.waiting')
   const snippet = await admin.locator('pre').innerText()
   await studio.save('install', admin)
@@ -76,7 +76,7 @@ async function install(studio: Studio, admin: Page, snippet: string): Promise<vo
     await studio.field(page, 'bubble.open').waitFor()
     await admin
       .getByRole('status')
-      .filter({ hasText: studio.say('put.there') })
+      .filter({ hasText: studio.t('put.there') })
       .getByText(website.origin)
       .waitFor()
     await page.context().close()

@@ -37,7 +37,7 @@ type Scope = Page | Locator | FrameLocator
 
 export class Studio {
   readonly language: Language
-  readonly say: Translator<Key>
+  readonly t: Translator<Key>
   readonly shop: typeof shops.en
   readonly cluster: Cluster
   #browser: Browser
@@ -45,7 +45,7 @@ export class Studio {
 
   private constructor(language: Language, cluster: Cluster, browser: Browser) {
     this.language = language
-    this.say = createTranslator<Key>(WORDS[language], language)
+    this.t = createTranslator<Key>(WORDS[language], language)
     this.shop = shops[language]
     this.cluster = cluster
     this.#browser = browser
@@ -115,18 +115,18 @@ export class Studio {
   }
 
   field(scope: Scope, key: Key, places?: Record<string, string | number>): Locator {
-    return scope.getByLabel(this.say(key, places), { exact: true })
+    return scope.getByLabel(this.t(key, places), { exact: true })
   }
 
   click(scope: Scope, key: Key, role: 'button' | 'link' | 'menuitem' | 'option' = 'button'): Promise<void> {
     return scope
-      .getByRole(role, { name: this.say(key), exact: role === 'link' })
+      .getByRole(role, { name: this.t(key), exact: role === 'link' })
       .first()
       .click()
   }
 
   see(scope: Scope, key: Key, places?: Record<string, string | number>): Promise<void> {
-    return scope.getByText(this.say(key, places)).filter({ visible: true }).first().waitFor()
+    return scope.getByText(this.t(key, places)).filter({ visible: true }).first().waitFor()
   }
 
   /** Saves a page, or one element of it. */

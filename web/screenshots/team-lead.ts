@@ -25,7 +25,7 @@ async function createTeams(studio: Studio, admin: Page): Promise<void> {
     await studio.click(admin, 'team.one')
     await studio.field(dialog, 'say.name').fill(team)
     if (team === wholesale) await dialog.getByLabel(studio.shop.owner.username).check()
-    await dialog.getByLabel(studio.say('team.shares')).setChecked(team === support)
+    await dialog.getByLabel(studio.t('team.shares')).setChecked(team === support)
     await submit(studio, admin)
   }
 }
@@ -81,7 +81,7 @@ async function addReplies(studio: Studio, admin: Page): Promise<void> {
   await studio.click(admin, 'tab.macros', 'link')
   await studio.click(admin, 'macro.one')
   await studio.field(dialog, 'say.name').fill(studio.shop.macro.name)
-  await dialog.getByRole('textbox', { name: studio.say('macro.say') }).fill(studio.shop.macro.reply)
+  await dialog.getByRole('textbox', { name: studio.t('macro.say') }).fill(studio.shop.macro.reply)
   await studio.click(dialog, 'macro.add')
   await studio.field(dialog, 'macro.what').last().selectOption('close')
   await submit(studio, admin)
@@ -95,7 +95,7 @@ async function publishAppearance(studio: Studio, admin: Page): Promise<void> {
     await studio.click(admin, 'look.add_topic')
     await studio.field(admin, 'look.topic', { n: index + 1 }).fill(topic)
   }
-  await admin.getByLabel(studio.say('look.ask_name')).check()
+  await admin.getByLabel(studio.t('look.ask_name')).check()
   await admin.getByLabel(studio.shop.teams.support).check()
   await studio.click(admin, 'look.publish')
   await studio.see(admin, 'do.saved')
@@ -118,7 +118,7 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
   await studio.click(owner, 'seat.online')
   await studio.click(owner, 'do.admin', 'menuitem')
   await studio.click(owner, 'nav.reports', 'link')
-  await studio.see(owner, 'rep.per_day', { name: studio.say('rep.opened') })
+  await studio.see(owner, 'rep.per_day', { name: studio.t('rep.opened') })
   await studio.save('reports', owner)
   await studio.click(owner, 'rep.csv')
   await Promise.all([owner.waitForEvent('download'), studio.click(owner, 'rep.by_day', 'menuitem')])

@@ -27,7 +27,7 @@ interface AgentLoginProps {
 
 /** The sign-in form of the console and the admin pages. It remembers the last site and username. */
 export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
-  const say = useWords()
+  const t = useWords()
   const [last, setLast] = useState(lastLogin)
   const [isResetting, setResetting] = useState(false)
   const [typedSite, setTypedSite] = useState(last.site)
@@ -37,16 +37,16 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
   const focused = last.name ? 'password' : last.site ? 'name' : 'site'
   return (
     <LoginForm
-      title={say('in.title')}
+      title={t('in.title')}
       fields={FIELDS.map(name => ({
         name,
-        label: say(`in.${name}`),
+        label: t(`in.${name}`),
         autocomplete: AUTOCOMPLETE[name],
         value: name === 'password' ? '' : last[name],
         hasFocus: name === focused,
         ...(name === 'site' && { onText: setTypedSite }),
       }))}
-      submitLabel={say('in.go')}
+      submitLabel={t('in.go')}
       onSubmit={({ site = '', name = '', password = '' }) =>
         login(nodes, site.trim(), name.trim(), password).then(onLogin, async error => {
           const next = await ticketOf(error)
@@ -58,10 +58,10 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
       alternatives={<OtherMethods nodes={nodes} site={typedSite.trim()} onLogin={onLogin} />}
       explain={error => {
         const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'in.nobody'
-        return { text: say(key), fields: key === 'in.wrong' ? FIELDS : [] }
+        return { text: t(key), fields: key === 'in.wrong' ? FIELDS : [] }
       }}
       link={{
-        label: say('reset.forgot'),
+        label: t('reset.forgot'),
         onClick({ site = '', name = '' }) {
           setLast({ site, name })
           setResetting(true)
@@ -70,7 +70,7 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
     >
       {wasSignedOut && (
         <p class="quiet" role="status">
-          {say('in.ended')}
+          {t('in.ended')}
         </p>
       )}
     </LoginForm>

@@ -22,7 +22,7 @@ const PAGE = 200
 
 /** Lists the actions of admins or operators, newest first. */
 export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogProps) {
-  const say = useSharedWords()
+  const t = useSharedWords()
   const [entries, setEntries] = useState<readonly Entry[] | null>(null)
   const [next, setNext] = useState<number | null>(null)
   /** The API pages forward from a seq, so an earlier page starts `PAGE` entries before the oldest loaded one. */
@@ -39,22 +39,22 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
   // Each action has a start entry and an end entry, which are shown as one row.
   const ended = new Set(entries?.map(({ begun }) => begun))
   const shown = entries?.filter(({ phase, seq }) => phase !== 'begun' || !ended.has(seq)) ?? []
-  const time = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'medium' })
+  const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'medium' })
   return (
     <>
       <button type="button" class="btn small audit-page" onClick={() => void load(null)}>
-        {say('audit.newest')}
+        {t('audit.newest')}
       </button>
-      {entries !== null && shown.length === 0 && <p>{say('audit.none')}</p>}
+      {entries !== null && shown.length === 0 && <p>{t('audit.none')}</p>}
       {shown.length > 0 && (
         <div class="audit">
           <table>
             <thead>
               <tr>
-                <th>{say('audit.when')}</th>
-                <th>{say('audit.who')}</th>
-                <th>{say('audit.what')}</th>
-                <th>{say('audit.address')}</th>
+                <th>{t('audit.when')}</th>
+                <th>{t('audit.who')}</th>
+                <th>{t('audit.what')}</th>
+                <th>{t('audit.address')}</th>
               </tr>
             </thead>
             <tbody>
@@ -67,8 +67,8 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
                     <code class="quiet">
                       {method} {target.replace(/^\/(admin\/)?v1\//, '')}
                     </code>
-                    {phase === 'refused' && <span class="tag warn">{say('audit.refused')}</span>}
-                    {phase === 'begun' && <span class="tag">{say('audit.open')}</span>}
+                    {phase === 'refused' && <span class="tag warn">{t('audit.refused')}</span>}
+                    {phase === 'begun' && <span class="tag">{t('audit.open')}</span>}
                     {phase === 'done' && status >= 400 && <span class="tag warn">{status}</span>}
                   </td>
                   <td class="quiet num">{address}</td>
@@ -80,7 +80,7 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
       )}
       {next !== null && (
         <button type="button" class="btn audit-page" onClick={() => void load(next)}>
-          {say('audit.earlier')}
+          {t('audit.earlier')}
         </button>
       )}
     </>

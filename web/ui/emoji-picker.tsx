@@ -11,7 +11,7 @@ const EMOJI = [
 
 /** A grid of emoji to insert. The arrow keys move the focus, and `Esc` closes it. */
 export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => void; onClose: () => void }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const root = useRef<HTMLFieldSetElement>(null)
   const buttons = () => [...(root.current?.querySelectorAll<HTMLElement>('button') ?? [])]
   useEffect(() => {
@@ -23,7 +23,7 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
     return () => document.removeEventListener('pointerdown', closeIfOutside)
   }, [])
   const onKeyDown = (event: KeyboardEvent) => {
-    const forward = say.direction === 'rtl' ? -1 : 1
+    const forward = t.direction === 'rtl' ? -1 : 1
     const step = { ArrowRight: forward, ArrowLeft: -forward, ArrowDown: COLUMNS, ArrowUp: -COLUMNS }[event.key]
     if (event.key === 'Escape') onClose()
     else if (step) buttons()[buttons().indexOf(document.activeElement as HTMLElement) + step]?.focus()
@@ -32,7 +32,7 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
     event.stopPropagation()
   }
   return (
-    <fieldset ref={root} class="emoji" aria-label={say('talk.emoji')} onKeyDown={onKeyDown}>
+    <fieldset ref={root} class="emoji" aria-label={t('talk.emoji')} onKeyDown={onKeyDown}>
       {EMOJI.map((emoji, at) => (
         <button type="button" key={emoji} tabIndex={at === 0 ? 0 : -1} onClick={() => onPick(emoji)}>
           {emoji}

@@ -17,12 +17,12 @@ const HEIGHT_MAX = 260
 
 /** An attachment. Images are shown, audio and video are played, and other files are downloaded. */
 export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: boolean }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [isBroken, setBroken] = useState(false)
   const [viewed, setViewed] = useState<{ images: ViewedImage[]; first: number } | null>(null)
   const href = safeHref(file.url) ?? undefined
   const name = sanitizeName(file.name)
-  const details = [fileKind(name), fileSize(file.bytes, say.locale)].filter(Boolean).join(' · ')
+  const details = [fileKind(name), fileSize(file.bytes, t.locale)].filter(Boolean).join(' · ')
   if (file.secret) return <EncryptedFile url={file.url} secret={file.secret} name={name} details={details} />
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
@@ -47,7 +47,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
         >
           <img
             src={safeHref(thumbnail) ?? href}
-            alt={say('file.image', { name })}
+            alt={t('file.image', { name })}
             width={Math.max(48, Math.round(width * scale))}
             height={Math.max(32, Math.round(height * scale))}
             onError={() => setBroken(true)}
@@ -69,7 +69,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
 
 /** An encrypted file can only be downloaded, because no node has checked its content. */
 function EncryptedFile({ url, secret, name, details }: Record<'url' | 'secret' | 'name' | 'details', string>) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [state, setState] = useState<'idle' | 'busy' | 'failed'>('idle')
   const download = async () => {
     if (state === 'busy') return
@@ -86,11 +86,11 @@ function EncryptedFile({ url, secret, name, details }: Record<'url' | 'secret' |
     <button
       type="button"
       class="document"
-      title={say('file.download', { name })}
+      title={t('file.download', { name })}
       aria-busy={state === 'busy'}
       onClick={() => void download()}
     >
-      <DocumentLines name={name} below={state === 'failed' ? say('end.later') : details} />
+      <DocumentLines name={name} below={state === 'failed' ? t('end.later') : details} />
     </button>
   )
 }

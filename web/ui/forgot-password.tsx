@@ -13,41 +13,41 @@ interface ForgotPasswordProps {
 
 /** Requests a password reset link by email. The result does not reveal whether the account exists. */
 export function ForgotPassword({ nodes, site, name, onBack }: ForgotPasswordProps) {
-  const say = useWords()
+  const t = useWords()
   const [isSent, setSent] = useState(false)
   if (isSent) {
     return (
       <LoginForm
         key="sent"
-        title={say('reset.sent')}
+        title={t('reset.sent')}
         fields={[]}
-        submitLabel={say('reset.back')}
+        submitLabel={t('reset.back')}
         onSubmit={async () => onBack()}
         explain={() => ({ text: '' })}
       >
-        <p role="alert">{say('reset.sent_why')}</p>
+        <p role="alert">{t('reset.sent_why')}</p>
       </LoginForm>
     )
   }
   return (
     <LoginForm
-      title={say('reset.title')}
+      title={t('reset.title')}
       fields={[
-        { name: 'site', label: say('in.site'), autocomplete: 'organization', value: site, hasFocus: !site },
-        { name: 'name', label: say('reset.name'), autocomplete: 'username', value: name, hasFocus: Boolean(site) },
+        { name: 'site', label: t('in.site'), autocomplete: 'organization', value: site, hasFocus: !site },
+        { name: 'name', label: t('reset.name'), autocomplete: 'username', value: name, hasFocus: Boolean(site) },
       ]}
-      submitLabel={say('reset.send')}
+      submitLabel={t('reset.send')}
       onSubmit={async ({ site = '', name = '' }) => {
-        await requestReset(nodes, { site: site.trim(), name: name.trim(), language: say.language })
+        await requestReset(nodes, { site: site.trim(), name: name.trim(), language: t.language })
         setSent(true)
       }}
       explain={error => {
         const status = error instanceof ApiError ? error.status : 0
         return {
-          text: say(status === 429 ? 'reset.many' : status >= 400 && status < 500 ? 'reset.unavailable' : 'in.nobody'),
+          text: t(status === 429 ? 'reset.many' : status >= 400 && status < 500 ? 'reset.unavailable' : 'in.nobody'),
         }
       }}
-      link={{ label: say('reset.back'), onClick: onBack }}
+      link={{ label: t('reset.back'), onClick: onBack }}
     />
   )
 }

@@ -17,7 +17,7 @@ interface ImageViewerProps {
 
 /** Shows a conversation's images one at a time, as large as the window allows. */
 export function ImageViewer({ images, first, onClose }: ImageViewerProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [at, setAt] = useState(first)
   const step = (by: number) => setAt((at + by + images.length) % images.length)
   const { href, name } = images[at] ?? { href: '', name: '' }
@@ -25,31 +25,31 @@ export function ImageViewer({ images, first, onClose }: ImageViewerProps) {
     // The page behind has shortcuts of its own, and the widget closes on Escape.
     event.stopPropagation()
     const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key]
-    if (by) step(say.direction === 'rtl' ? -by : by)
+    if (by) step(t.direction === 'rtl' ? -by : by)
   }
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it only handles events of the dialog inside
     <div class="viewer-root" onKeyDown={onKeyDown} onClick={event => event.stopPropagation()}>
-      <Modal class="viewer" label={say('file.image', { name })} onClose={onClose}>
+      <Modal class="viewer" label={t('file.image', { name })} onClose={onClose}>
         <div class="viewer-bar">
           <span class="cut" dir="auto" role="status">
             {name}
           </span>
           <a href={href} target="_blank" rel="noopener noreferrer">
-            {say('file.original')}
+            {t('file.original')}
           </a>
-          <button type="button" class="ib" data-first aria-label={say('close')} onClick={onClose}>
+          <button type="button" class="ib" data-first aria-label={t('close')} onClick={onClose}>
             <Icon path={close} />
           </button>
         </div>
-        <img key={href} src={href} alt={say('file.image', { name })} />
+        <img key={href} src={href} alt={t('file.image', { name })} />
         {images.length > 1 && (
           <div class="viewer-steps">
-            <button type="button" class="ib" aria-label={say('file.previous')} onClick={() => step(-1)}>
+            <button type="button" class="ib" aria-label={t('file.previous')} onClick={() => step(-1)}>
               <Icon path={back} flips />
             </button>
             <span class="num" dir="ltr">{`${at + 1} / ${images.length}`}</span>
-            <button type="button" class="ib" aria-label={say('file.next')} onClick={() => step(1)}>
+            <button type="button" class="ib" aria-label={t('file.next')} onClick={() => step(1)}>
               <Icon path={nextIcon} flips />
             </button>
           </div>

@@ -3,17 +3,17 @@ import { type ConsoleKey, useWords } from './console-words.ts'
 
 /** Shows the keyboard shortcuts of a picker. */
 export function KeyboardHints({ enter = 'find.do', children }: { enter?: ConsoleKey; children?: ComponentChildren }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <p class="keys-line" aria-hidden="true">
       <span>
         <kbd>↑</kbd>
         <kbd>↓</kbd>
-        {say('write.choose')}
+        {t('write.choose')}
       </span>
       <span>
         <kbd>↵</kbd>
-        {say(enter)}
+        {t(enter)}
       </span>
       {children}
     </p>

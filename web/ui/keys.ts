@@ -10,7 +10,7 @@ export const isSendKey = (event: KeyState & Pick<KeyboardEvent, 'key' | 'shiftKe
 export const hasCommandKey = (event: KeyboardEvent) => (isApple() ? event.metaKey : event.ctrlKey) && !event.altKey
 
 /** Converts a shortcut such as `g m` to the key labels to display. */
-export const keysOf = (key: string): string[] =>
+export const keyLabels = (key: string): string[] =>
   key
     .split(' ')
     .map(each => (each === 'ctrl' ? (isApple() ? '⌘' : 'Ctrl') : each === 'shift' ? '⇧' : each.toUpperCase()))

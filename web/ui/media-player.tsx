@@ -18,7 +18,7 @@ interface MediaPlayerProps {
 
 /** The browser's own player, with the file's name as a download link. */
 export function MediaPlayer({ type, href, name, onError }: MediaPlayerProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const Player = type.startsWith('video/') ? 'video' : 'audio'
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it only keeps the player's keys from the page's shortcuts
@@ -29,7 +29,7 @@ export function MediaPlayer({ type, href, name, onError }: MediaPlayerProps) {
         target="_blank"
         rel="noopener noreferrer"
         download={name}
-        aria-label={say('file.download', { name })}
+        aria-label={t('file.download', { name })}
       >
         <span class="cut" dir="auto">
           {name}

@@ -19,14 +19,14 @@ interface MessageLogProps {
 
 /** The scrolling frame around the messages of a conversation. */
 export function MessageLog({ scroll, isLoading, status, jumpLabel, children }: MessageLogProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   return (
     <div class="log-frame">
       <div
         ref={scroll.log}
         class="log"
         role="log"
-        aria-label={say('talk.log')}
+        aria-label={t('talk.log')}
         aria-live={isLoading ? 'off' : 'polite'}
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
         tabIndex={0}

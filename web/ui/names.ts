@@ -10,10 +10,10 @@ const NAME_CHARS_MAX = 80
 export function visitorName(
   line: { session: string; name: string | null } | undefined,
   session: string,
-  say: ConsoleTranslator,
+  t: ConsoleTranslator,
 ) {
   const name = truncate(sanitizeName(line?.name ?? ''), NAME_CHARS_MAX)
-  return name || say('con.visitor', { id: session.slice(0, 4).toUpperCase() })
+  return name || t('con.visitor', { id: session.slice(0, 4).toUpperCase() })
 }
 
 /** Returns the first word of a Latin name, or a Chinese name in full. */

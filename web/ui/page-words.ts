@@ -15,9 +15,9 @@ export function withWords<Key extends string, Base extends string = ConsoleKey>(
     const known = translators.get(base)
     if (known) return known
     const own = createTranslator(base.language === 'zh-CN' ? zhCN : en, base.language, base.locale)
-    const say = (key: Base | Key, params?: Readonly<Record<string, string | number>>) =>
+    const t = (key: Base | Key, params?: Readonly<Record<string, string | number>>) =>
       key in en ? own(key as Key, params) : base(key as ConsoleKey, params)
-    const translator = Object.assign(say, { language: base.language, locale: base.locale, direction: base.direction })
+    const translator = Object.assign(t, { language: base.language, locale: base.locale, direction: base.direction })
     translators.set(base, translator)
     return translator
   }

@@ -10,7 +10,7 @@ export interface Option {
   text: string
   /** The option shows either an icon or an avatar. */
   icon?: string
-  face?: ComponentChildren
+  avatar?: ComponentChildren
   hint?: ComponentChildren
   isDisabled?: boolean
   /** The dialog stays open after this option is picked. */
@@ -103,7 +103,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
                 onPointerDown={event => event.preventDefault()}
                 onClick={() => pick(option)}
               >
-                {option.face ?? <Icon path={option.icon ?? ''} size={16} />}
+                {option.avatar ?? <Icon path={option.icon ?? ''} size={16} />}
                 <span class="cut" dir="auto">
                   <Highlight text={option.text} query={query} />
                 </span>

@@ -8,17 +8,17 @@ interface SendFailureProps {
 
 /** The line below a message that could not be sent. The message stays visible, so its text can be copied. */
 export function SendFailure({ class: className, item, outbox }: SendFailureProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   return (
     <p class={`${className} is-bad`} role="alert">
-      {say(item.failure === 'too_long' || item.failure === 'forbidden' ? `talk.${item.failure}` : 'talk.failed')}
+      {t(item.failure === 'too_long' || item.failure === 'forbidden' ? `talk.${item.failure}` : 'talk.failed')}
       {item.failure !== 'too_long' && (
         <button type="button" onClick={() => outbox.retry(item.key)}>
-          {say('again')}
+          {t('again')}
         </button>
       )}
       <button type="button" onClick={() => outbox.discard(item.key)}>
-        {say('discard')}
+        {t('discard')}
       </button>
     </p>
   )

@@ -10,19 +10,19 @@ const HEAD = `<meta charset="utf-8"><meta name="viewport" content="width=device-
 
 const escapeHtml = (text: string) => text.replace(/[&<>"]/g, char => `&#${char.charCodeAt(0)};`)
 
-export function buildTranscript(title: string, lines: readonly Line[], say: Translator): Blob {
-  const time = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'short' })
+export function buildTranscript(title: string, lines: readonly Line[], t: Translator): Blob {
+  const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' })
   const rows = lines.map(line => {
-    const details = time.format(line.at) + (line.encryption ? '' : ` · ${say('e2e.plain')}`)
-    return `<b dir="auto">${escapeHtml(line.author)}</b> <small>${details}</small><p dir="auto">${escapeHtml(textOf(line, say))}</p>\n`
+    const details = time.format(line.at) + (line.encryption ? '' : ` · ${t('e2e.plain')}`)
+    return `<b dir="auto">${escapeHtml(line.author)}</b> <small>${details}</small><p dir="auto">${escapeHtml(textOf(line, t))}</p>\n`
   })
   const name = escapeHtml(title)
-  const top = `<!doctype html><html lang="${say.language}" dir="${say.direction}">${HEAD}<title>${name}</title><h1>${name}</h1>\n`
+  const top = `<!doctype html><html lang="${t.language}" dir="${t.direction}">${HEAD}<title>${name}</title><h1>${name}</h1>\n`
   return new Blob([top, ...rows], { type: 'text/html' })
 }
 
-function textOf({ text, files, isRecalled, encryption }: Line, say: Translator): string {
-  if (isRecalled) return say('talk.recalled')
-  if (encryption === 'unreadable') return say('e2e.unreadable')
-  return [text, ...files.map(({ name }) => `${say('talk.file')}: ${name}`)].filter(Boolean).join('\n')
+function textOf({ text, files, isRecalled, encryption }: Line, t: Translator): string {
+  if (isRecalled) return t('talk.recalled')
+  if (encryption === 'unreadable') return t('e2e.unreadable')
+  return [text, ...files.map(({ name }) => `${t('talk.file')}: ${name}`)].filter(Boolean).join('\n')
 }

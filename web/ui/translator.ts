@@ -3,8 +3,8 @@ import type { Translator } from './words.ts'
 let current: Translator | undefined
 
 /** Sets the language of the page. Render the page again afterwards. */
-export function setTranslator(say: Translator): void {
-  current = say
+export function setTranslator(t: Translator): void {
+  current = t
 }
 
 /** Returns the translator for the user's language. */

@@ -17,7 +17,7 @@ interface VoiceRecorderProps {
 
 /** A toolbar button that records a voice message. The result is attached, so that it can be removed before sending. */
 export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [phase, setPhase] = useState<'idle' | 'asking' | 'recording' | 'denied'>('idle')
   const [seconds, setSeconds] = useState(0)
   const recording = useRef<Promise<Recording> | null>(null)
@@ -33,7 +33,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
   }
   /** Also releases a microphone that is granted only later. */
   const stop = (onFile?: (file: File) => void) => {
-    recording.current?.then(started => started.stop(say('voice.name'))).then(onFile, () => {})
+    recording.current?.then(started => started.stop(t('voice.name'))).then(onFile, () => {})
     recording.current = null
     setPhase('idle')
   }
@@ -57,7 +57,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
         ref={button}
         type="button"
         class={`ib ${isRecording ? 'is-recording' : ''}`}
-        aria-label={say(isRecording ? 'voice.stop' : 'voice.record')}
+        aria-label={t(isRecording ? 'voice.stop' : 'voice.record')}
         onClick={() => (isRecording ? stop(onRecorded) : phase !== 'asking' && start())}
       >
         <Icon path={isRecording ? STOP : MICROPHONE} />
@@ -70,7 +70,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
           <button
             type="button"
             class="ib small"
-            aria-label={say('voice.discard')}
+            aria-label={t('voice.discard')}
             onClick={() => {
               stop()
               button.current?.focus()
@@ -82,7 +82,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
       )}
       {phase === 'denied' && (
         <span class="hint bad" role="alert">
-          {say('voice.denied')}
+          {t('voice.denied')}
         </span>
       )}
     </>

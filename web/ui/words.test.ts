@@ -44,9 +44,9 @@ it("picks the user's language, or else English", () => {
 
 describe('createTranslator', () => {
   it('inserts numbers and names without interpreting them', () => {
-    const say = createTranslator(en, 'en')
-    expect(say('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
-    expect(say('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
-    expect(say('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
+    const t = createTranslator(en, 'en')
+    expect(t('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
+    expect(t('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
+    expect(t('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
   })
 })

@@ -32,7 +32,7 @@ export function createTranslator<TextKey extends string>(
 ): Translator<TextKey> {
   const plural = createCache(() => new Intl.PluralRules(locale))
   const numberFormat = createCache(() => new Intl.NumberFormat(locale))
-  const say = (key: TextKey, params: Readonly<Record<string, string | number>> = {}) => {
+  const t = (key: TextKey, params: Readonly<Record<string, string | number>> = {}) => {
     const word = words[key]
     const text = typeof word === 'string' ? word : (word[plural().select(Number(params.n))] ?? word.other)
     return text.replace(/\{(\w+)\}/g, (placeholder, name) => {
@@ -40,7 +40,7 @@ export function createTranslator<TextKey extends string>(
       return typeof value === 'number' ? numberFormat().format(value) : (value ?? placeholder)
     })
   }
-  return Object.assign(say, { language, locale, direction: directionOf(language) })
+  return Object.assign(t, { language, locale, direction: directionOf(language) })
 }
 
 /** Returns the user's locale if it matches the language of the texts, or else that language. */

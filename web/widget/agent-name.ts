@@ -5,5 +5,5 @@ import type { Translator } from '../ui/words.ts'
 const NAME_MAX = 60
 
 /** Returns the name that the visitor sees for an agent. It falls back to the site's name. */
-export const agentName = (agent: Agent | null, site: ChatState['site'], say: Translator) =>
-  truncate(sanitizeName(agent?.name ?? site.appearance.name ?? ''), NAME_MAX) || say('talk.us')
+export const agentName = (agent: Agent | null, site: ChatState['site'], t: Translator) =>
+  truncate(sanitizeName(agent?.name ?? site.appearance.name ?? ''), NAME_MAX) || t('talk.us')

@@ -20,13 +20,13 @@ interface AlertsProps {
 
 /** Draws attention to what the visitor has not seen: a sound, and a card above the bubble. */
 export function Alerts({ state, chat, host, page }: AlertsProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [dismissed, setDismissed] = useState(preference('dismissed'))
   useEffect(() => {
     if (page.received && (page.view !== 'open' || document.hidden) && !preference('muted')) chime()
   }, [page.received])
 
-  const content = page.view === 'open' ? null : contentOf(state, say('talk.file'))
+  const content = page.view === 'open' ? null : contentOf(state, t('talk.file'))
   if (!content || content.id === dismissed) return null
   const dismiss = () => {
     // A closed preview leaves the answer unread.

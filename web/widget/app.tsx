@@ -33,13 +33,13 @@ interface AppOptions {
 export function App({ chat, host, first, words }: AppOptions) {
   const state = useStore(chat)
   const page = useStore(host)
-  const say = useLoadedTranslator(page.locale, words)
+  const t = useLoadedTranslator(page.locale, words)
   useColors(page.theme, state.site.appearance.color)
-  useLook(host, state, page, say)
-  if (!say) return null
-  setTranslator(say)
+  useLook(host, state, page, t)
+  if (!t) return null
+  setTranslator(t)
   return (
-    <Fragment key={say.language}>
+    <Fragment key={t.language}>
       {(state.items.length > 0 || state.card) && <Alerts state={state} chat={chat} host={host} page={page} />}
       <Panel state={state} chat={chat} host={host} page={page} first={first} isHidden={page.view === 'card'} />
     </Fragment>
@@ -47,23 +47,23 @@ export function App({ chat, host, first, words }: AppOptions) {
 }
 
 /** Sends the bubble its settings and texts, and sets the document's title. */
-function useLook(host: HostActions, { site, refused, unread }: ChatState, page: HostState, say: Translator | null) {
+function useLook(host: HostActions, { site, refused, unread }: ChatState, page: HostState, t: Translator | null) {
   const count = page.isStandalone ? unread : 0
   useEffect(() => {
-    if (!say) return undefined
+    if (!t) return undefined
     const { color, corner, offset_x: offsetX, offset_y: offsetY, label } = site.appearance
-    const title = say('talk.title', { name: agentName(null, site, say) })
-    const labels = [say('bubble.open'), say('bubble.close')] as const
+    const title = t('talk.title', { name: agentName(null, site, t) })
+    const labels = [t('bubble.open'), t('bubble.close')] as const
     document.title = count ? `(${count}) ${title}` : title
     const send = () =>
       host.setLook({ color, corner, offsetX, offsetY, label: localized(label, page.locale), labels, title })
     const timer = setTimeout(send, site.isLoaded || refused ? 0 : SETTINGS_TIMEOUT_MS)
     return () => clearTimeout(timer)
-  }, [say, site, refused, count])
+  }, [t, site, refused, count])
 }
 
 function useLoadedTranslator(locale: string, first: Translator | undefined): Translator | null {
-  const [say, setLoadedTranslator] = useState<Translator | null>(() => first ?? null)
+  const [t, setLoadedTranslator] = useState<Translator | null>(() => first ?? null)
   const [loaded, setLoaded] = useState(first ? locale : null)
   useEffect(() => {
     if (loaded === locale) return
@@ -78,11 +78,11 @@ function useLoadedTranslator(locale: string, first: Translator | undefined): Tra
     }
   }, [locale, loaded])
   useEffect(() => {
-    if (!say) return
-    document.documentElement.lang = say.language
-    document.documentElement.dir = say.direction
-  }, [say])
-  return say
+    if (!t) return
+    document.documentElement.lang = t.language
+    document.documentElement.dir = t.direction
+  }, [t])
+  return t
 }
 
 function useColors(theme: HostState['theme'], color: string | undefined) {

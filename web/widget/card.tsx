@@ -23,7 +23,7 @@ interface MessageCardProps {
 
 /** A message above the bubble, while the panel is closed. */
 export function MessageCard({ content: card, site, host, isSeen, onDismiss }: MessageCardProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const root = useRef<HTMLDivElement>(null)
   const name = card.name ?? card.agent?.name ?? site.appearance.name ?? null
 
@@ -43,7 +43,7 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
 
   return (
     <main ref={root} class="proactive">
-      <h1 class="sr">{say('talk.title', { name: agentName(null, site, say) })}</h1>
+      <h1 class="sr">{t('talk.title', { name: agentName(null, site, t) })}</h1>
       <button type="button" class="proactive-open" onClick={() => host.open()}>
         <Avatar name={name} picture={card.agent?.picture} id={card.agent?.agent} />
         <span class="proactive-said">
@@ -53,7 +53,7 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
           </span>
         </span>
       </button>
-      <button type="button" class="ib small" aria-label={say('close')} onClick={onDismiss}>
+      <button type="button" class="ib small" aria-label={t('close')} onClick={onDismiss}>
         <Icon path={close} size={14} />
       </button>
     </main>

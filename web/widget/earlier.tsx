@@ -18,8 +18,8 @@ interface EarlierProps {
 
 /** Lists all conversations, newest first. */
 export function EarlierConversations({ state, chat, onBack, onClose, onPick }: EarlierProps) {
-  const say = useTranslator()
-  const { ago } = timeFormats(say.locale)
+  const t = useTranslator()
+  const { ago } = timeFormats(t.locale)
   const isOnline = state.connection !== 'offline'
   const more = () => {
     if (state.hasEarlier && !state.isLoadingEarlier && isOnline) chat.loadEarlier().catch(() => {})
@@ -27,7 +27,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
   useEffect(more, [state.items.length === 0, isOnline])
   return (
     <main class="earlier">
-      <Header title={say('home.earlier')} onBack={onBack} onClose={onClose} takesFocus />
+      <Header title={t('home.earlier')} onBack={onBack} onClose={onClose} takesFocus />
       <ul>
         {[...state.conversations].reverse().map(({ key, agent, lastAt, lastText }) => (
           <li key={key}>
@@ -39,11 +39,11 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
               />
               <span class="last-said">
                 <span class="last-who">
-                  <b class="cut">{agentName(agent, state.site, say)}</b>
-                  <span class="quiet">{ago(lastAt, say('now'))}</span>
+                  <b class="cut">{agentName(agent, state.site, t)}</b>
+                  <span class="quiet">{ago(lastAt, t('now'))}</span>
                 </span>
                 <span class="cut" dir="auto">
-                  {lastText.slice(0, 200) || say('talk.file')}
+                  {lastText.slice(0, 200) || t('talk.file')}
                 </span>
               </span>
             </button>
@@ -52,7 +52,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
       </ul>
       {state.hasEarlier && (
         <button type="button" class="btn earlier-more" disabled={state.isLoadingEarlier || !isOnline} onClick={more}>
-          {say('talk.older')}
+          {t('talk.older')}
         </button>
       )}
     </main>

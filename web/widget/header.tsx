@@ -20,14 +20,14 @@ export interface HeaderProps {
 }
 
 export function Header(props: HeaderProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const title = useRef<HTMLHeadingElement>(null)
   useEffect(() => {
     if (props.takesFocus) title.current?.focus()
   }, [props.takesFocus])
   return (
     <header class="header">
-      <button type="button" class="ib" aria-label={say('back')} onClick={props.onBack}>
+      <button type="button" class="ib" aria-label={t('back')} onClick={props.onBack}>
         <Icon path={back} flips />
       </button>
       {props.faces}
@@ -38,7 +38,7 @@ export function Header(props: HeaderProps) {
         {props.below && <p class="header-below cut">{props.below}</p>}
       </div>
       {props.menu}
-      <button type="button" class="ib close" aria-label={say('close')} onClick={props.onClose}>
+      <button type="button" class="ib close" aria-label={t('close')} onClick={props.onClose}>
         <Icon path={close} />
       </button>
     </header>

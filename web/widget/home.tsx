@@ -29,7 +29,7 @@ interface HomeProps {
 }
 
 export function Home(props: HomeProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const title = useRef<HTMLHeadingElement>(null)
   const { site, conversation, conversations, hasEarlier, greeting } = props.state
   const { appearance } = site
@@ -45,13 +45,13 @@ export function Home(props: HomeProps) {
         <p class="hero-top">
           {appearance.logo && <img class="logo" src={appearance.logo} alt="" />}
           <span class="cut">{sanitizeName(appearance.name ?? '')}</span>
-          <button type="button" class="ib close" aria-label={say('close')} onClick={props.onClose}>
+          <button type="button" class="ib close" aria-label={t('close')} onClick={props.onClose}>
             <Icon path={close} />
           </button>
         </p>
         {site.isLoaded && (
           <h1 ref={title} tabIndex={-1} dir="auto" class={isPending ? 'is-pending' : ''}>
-            {localized({ ...appearance.greeting, ...greeting }, props.locale) || say('home.title')}
+            {localized({ ...appearance.greeting, ...greeting }, props.locale) || t('home.title')}
           </h1>
         )}
       </header>
@@ -60,13 +60,13 @@ export function Home(props: HomeProps) {
         {conversation && <LastConversation {...props} />}
         {(conversations.length > 1 || (conversation && hasEarlier)) && (
           <button type="button" class="card home-earlier" onClick={props.onEarlier}>
-            {say('home.earlier')}
+            {t('home.earlier')}
             <Icon path={next} size={16} flips />
           </button>
         )}
         {topics.length > 0 && !props.state.refused && (
           <section class="card topics">
-            <h2>{say('home.topics')}</h2>
+            <h2>{t('home.topics')}</h2>
             {topics.map(topic => (
               <button type="button" key={topic} onClick={() => props.onStart(topic)}>
                 <span dir="auto">{topic}</span>
@@ -87,9 +87,9 @@ export function Home(props: HomeProps) {
 }
 
 function Start({ state, onStart }: HomeProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const { site, refused } = state
-  if (refused) return <p class="card start">{say(REFUSALS[refused])}</p>
+  if (refused) return <p class="card start">{t(REFUSALS[refused])}</p>
   const minutes = replyMinutes(site)
   const away = isAway(site)
   return (
@@ -103,12 +103,12 @@ function Start({ state, onStart }: HomeProps) {
           </span>
         )}
         <div>
-          <h2>{away ? <Opening opens={site.opens} until={<span>{say('shut.now')}</span>} /> : say('home.here')}</h2>
-          {away ? <p>{say(awayPromise(site))}</p> : minutes && <p>{say('home.pace', { n: minutes })}</p>}
+          <h2>{away ? <Opening opens={site.opens} until={<span>{t('shut.now')}</span>} /> : t('home.here')}</h2>
+          {away ? <p>{t(awayPromise(site))}</p> : minutes && <p>{t('home.pace', { n: minutes })}</p>}
         </div>
       </div>
       <button type="button" class="btn main" onClick={() => onStart()}>
-        {say(site.isOpen || !away ? 'home.start' : 'shut.title')}
+        {t(site.isOpen || !away ? 'home.start' : 'shut.title')}
       </button>
     </section>
   )

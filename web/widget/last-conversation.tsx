@@ -6,10 +6,10 @@ import { agentName } from './agent-name.ts'
 
 /** Shows the newest conversation on the home screen. */
 export function LastConversation({ state, onContinue }: { state: ChatState; onContinue: () => void }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const { conversation, unread, site, isAgentOnline } = state
   if (!conversation) return null
-  const name = agentName(conversation.agent, site, say)
+  const name = agentName(conversation.agent, site, t)
   return (
     <button type="button" class="card last-conversation" onClick={onContinue}>
       <Avatar
@@ -21,16 +21,16 @@ export function LastConversation({ state, onContinue }: { state: ChatState; onCo
       <span class="last-said">
         <span class="last-who">
           <b class="cut">{name}</b>
-          <span class="quiet">{timeFormats(say.locale).ago(conversation.lastAt, say('now'))}</span>
+          <span class="quiet">{timeFormats(t.locale).ago(conversation.lastAt, t('now'))}</span>
         </span>
         <span class="cut" dir="auto">
-          {conversation.lastText.slice(0, 200) || say('talk.file')}
+          {conversation.lastText.slice(0, 200) || t('talk.file')}
         </span>
       </span>
       {unread > 0 && (
         <span class="count">
           <span aria-hidden="true">{unread > 9 ? '9+' : unread}</span>
-          <span class="sr">{say('home.unread', { n: unread })}</span>
+          <span class="sr">{t('home.unread', { n: unread })}</span>
         </span>
       )}
     </button>

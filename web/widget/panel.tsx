@@ -34,7 +34,7 @@ export interface PanelProps {
 }
 
 export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [screen, setScreen] = useState<Screen>(first ?? { name: 'home' })
   // Once the visitor has navigated, the panel no longer changes screens automatically.
   const hasNavigated = useRef(Boolean(first))
@@ -80,7 +80,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
   const onBack = () => navigate({ name: 'home' })
   const loading = (
     <LoadingScreen
-      title={agentName(state.conversation?.agent ?? null, state.site, say)}
+      title={agentName(state.conversation?.agent ?? null, state.site, t)}
       onBack={onBack}
       onClose={onClose}
     />
@@ -94,7 +94,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
       data-standalone={page.isStandalone || undefined}
       role="dialog"
       aria-modal={page.isFullScreen}
-      aria-label={say('talk.title', { name: agentName(null, state.site, say) })}
+      aria-label={t('talk.title', { name: agentName(null, state.site, t) })}
       onKeyDown={event => {
         if (event.key === 'Escape' && !isComposing(event)) onClose()
       }}

@@ -9,10 +9,10 @@ interface TeamChoiceProps {
 }
 
 export function TeamChoice({ teams, chosen, onChoose }: TeamChoiceProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   return (
     <fieldset class="field team-choice">
-      <legend class="label">{say('pre.about')}</legend>
+      <legend class="label">{t('pre.about')}</legend>
       <div class="picks">
         {teams.map(({ team, name }) => (
           <label key={team} class={team === chosen ? 'on' : ''}>

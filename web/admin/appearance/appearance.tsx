@@ -29,11 +29,11 @@ export function Appearance() {
 }
 
 function Editor({ published, etag }: { published: AppearanceSettings; etag: string | null }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [draft, setDraft] = useState<AppearanceSettings | null>(null)
   const [logo, setLogo] = useState<LogoChange | null>(null)
-  const [language, setLanguage] = useState(say.language)
+  const [language, setLanguage] = useState(t.language)
   const [screen, setScreen] = useState<PreviewScreen>('home')
   const teams = useResource<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
   const { act, problem, state, clear } = useAction()
@@ -77,7 +77,7 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
     <div class="edit">
       <div class="edit-form" ref={form}>
         <div class="edit-head">
-          <SectionTitle text={say('nav.appearance')}>
+          <SectionTitle text={t('nav.appearance')}>
             {!isChanged && <SaveIndicator state={state} />}
             <button
               type="button"
@@ -85,15 +85,15 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
               aria-disabled={!isChanged || state === 'busy'}
               onClick={() => isChanged && void publish()}
             >
-              {say('look.publish')}
+              {t('look.publish')}
             </button>
           </SectionTitle>
           <ErrorMessage problem={problem} onNewer={loadNewer} />
         </div>
         <section onFocusIn={() => (screen === 'bubble' || screen === 'form') && setScreen('home')}>
           <TextField
-            label={say('look.name')}
-            hint={say('look.name_why')}
+            label={t('look.name')}
+            hint={t('look.name_why')}
             maxBytes={128}
             value={settings.name ?? ''}
             onText={name => change({ name })}
@@ -102,41 +102,41 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
           <ColorField color={settings.color ?? ''} onPick={color => change({ color })} />
           <GreetingFields {...editor} onLanguage={setLanguage} />
           <Switch
-            label={say('look.suggestions')}
-            hint={say('look.suggestions_why')}
+            label={t('look.suggestions')}
+            hint={t('look.suggestions_why')}
             isOn={settings.suggestions === true}
             onSwitch={suggestions => change({ suggestions })}
           />
           <Switch
-            label={say('look.agents')}
+            label={t('look.agents')}
             isOn={!settings.hide_agents}
             onSwitch={isOn => change({ hide_agents: !isOn })}
           />
           <Switch
-            label={say('look.branding')}
+            label={t('look.branding')}
             isOn={!settings.hide_branding}
             onSwitch={isOn => change({ hide_branding: !isOn })}
           />
         </section>
         <section onFocusIn={() => setScreen('bubble')}>
-          <h2>{say('look.bubble')}</h2>
+          <h2>{t('look.bubble')}</h2>
           <BubbleFields {...editor} />
         </section>
         <section onFocusIn={() => setScreen('form')}>
-          <h2>{say('look.form_title')}</h2>
+          <h2>{t('look.form_title')}</h2>
           <FormFields {...editor} />
           {teams.length > 0 && (
             <CheckboxGroup
-              label={say('look.teams')}
-              hint={say('look.teams_why')}
+              label={t('look.teams')}
+              hint={t('look.teams_why')}
               options={teams.map(({ team, name }) => [team, name] as const)}
               chosen={settings.teams ?? []}
               onChange={chosen => change({ teams: chosen })}
             />
           )}
           <TextField
-            label={say('look.privacy')}
-            error={wasSubmitted && !hasValidPrivacyUrl(settings) ? say('look.bad_privacy') : undefined}
+            label={t('look.privacy')}
+            error={wasSubmitted && !hasValidPrivacyUrl(settings) ? t('look.bad_privacy') : undefined}
             type="url"
             maxBytes={1024}
             placeholder="https://"

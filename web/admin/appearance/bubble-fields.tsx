@@ -6,25 +6,25 @@ const OFFSET_MAX = 500
 
 /** The label and position of the button that opens the chat. */
 export function BubbleFields({ settings, language, change }: EditorProps) {
-  const say = useWords()
+  const t = useWords()
   return (
     <>
       <TextField
-        label={say('look.label', { language: languageName(language, say.locale) })}
-        hint={say('look.label_why')}
+        label={t('look.label', { language: languageName(language, t.locale) })}
+        hint={t('look.label_why')}
         maxBytes={100}
         lang={language}
         value={settings.label?.[language] ?? ''}
         onText={text => change({ label: { ...settings.label, [language]: text } })}
       />
       <div class="opt">
-        <span>{say('look.corner')}</span>
+        <span>{t('look.corner')}</span>
         <SegmentedControl
-          label={say('look.corner')}
+          label={t('look.corner')}
           value={settings.corner ?? 'right'}
           options={[
-            ['left', say('look.left')],
-            ['right', say('look.right')],
+            ['left', t('look.left')],
+            ['right', t('look.right')],
           ]}
           onPick={corner => change({ corner })}
         />
@@ -36,8 +36,8 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
           return (
             <TextField
               key={name}
-              label={say(`look.${name}`)}
-              error={isValid ? undefined : say('say.range', { min: 0, max: OFFSET_MAX })}
+              label={t(`look.${name}`)}
+              error={isValid ? undefined : t('say.range', { min: 0, max: OFFSET_MAX })}
               type="number"
               min={0}
               max={OFFSET_MAX}

@@ -23,7 +23,7 @@ const LOOPBACK = /^(localhost|127\..*|\[::1\])$/
 
 /** The link to the standalone chat page, and its QR code. */
 export function ChatLink() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [locale, setLocale] = useState('')
@@ -31,43 +31,43 @@ export function ChatLink() {
   const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team, fingerprint: useFingerprint() })
   return (
     <>
-      <SectionTitle text={say('tab.link')} />
-      <p class="about">{say('link.about')}</p>
+      <SectionTitle text={t('tab.link')} />
+      <p class="about">{t('link.about')}</p>
       <div class="plain-form two">
         <SelectField
-          label={say('look.language')}
+          label={t('look.language')}
           value={locale}
           options={[
-            ['', say('link.any_language')],
-            ...WIDGET_LANGUAGES.map(tag => [tag, languageName(tag, say.locale)] as const),
+            ['', t('link.any_language')],
+            ...WIDGET_LANGUAGES.map(tag => [tag, languageName(tag, t.locale)] as const),
           ]}
           onPick={setLocale}
         />
         {teams.length > 0 && (
           <SelectField
-            label={say('route.team')}
+            label={t('route.team')}
             value={team}
-            options={[['', say('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
+            options={[['', t('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
             onPick={setTeam}
           />
         )}
       </div>
-      <Code text={link} label={say('tab.link')} />
+      <Code text={link} label={t('tab.link')} />
       <p>
         <a class="btn small" href={link} target="_blank" rel="noopener noreferrer">
           <Icon path={external} size={14} />
-          {say('put.try')}
+          {t('put.try')}
         </a>
       </p>
-      {LOOPBACK.test(location.hostname) && <Warning>{say('link.local')}</Warning>}
-      <SectionTitle text={say('link.qr')} level={2} />
+      {LOOPBACK.test(location.hostname) && <Warning>{t('link.local')}</Warning>}
+      <SectionTitle text={t('link.qr')} level={2} />
       <QrCode text={link} fileName={`${site.account.site}-chat`} />
     </>
   )
 }
 
 function QrCode({ text, fileName }: { text: string; fileName: string }) {
-  const say = useWords()
+  const t = useWords()
   const canvas = useRef<HTMLCanvasElement>(null)
   const { size, data } = encode(text, QR_OPTIONS)
   useLayoutEffect(() => {
@@ -82,12 +82,12 @@ function QrCode({ text, fileName }: { text: string; fileName: string }) {
   const saveSvg = () => saveFile(`${fileName}.svg`, renderSVG(text, QR_OPTIONS), 'image/svg+xml')
   return (
     <div class="qr">
-      <canvas ref={canvas} width={size * MODULE_PX} height={size * MODULE_PX} role="img" aria-label={say('link.qr')} />
+      <canvas ref={canvas} width={size * MODULE_PX} height={size * MODULE_PX} role="img" aria-label={t('link.qr')} />
       <button type="button" class="btn small" onClick={savePng}>
-        {say('link.download', { format: 'PNG' })}
+        {t('link.download', { format: 'PNG' })}
       </button>
       <button type="button" class="btn small" onClick={saveSvg}>
-        {say('link.download', { format: 'SVG' })}
+        {t('link.download', { format: 'SVG' })}
       </button>
     </div>
   )

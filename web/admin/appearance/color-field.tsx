@@ -7,17 +7,17 @@ const isColor = (text: string) => /^#[0-9a-f]{6}$/i.test(text)
 
 /** The brand color. White or black text is always readable on it, and the hint shows which one and its contrast. */
 export function ColorField({ color, onPick }: { color: string; onPick: (color: string) => void }) {
-  const say = useWords()
+  const t = useWords()
   const hint = useId()
   const brightness = isColor(color) ? luminance(color) : null
   const white = brightness === null ? 0 : contrast(brightness, 1)
   const black = brightness === null ? 0 : contrast(brightness, 0)
   const isWhite = brightness !== null && white >= 4.5
   const contrastHint =
-    brightness === null ? '' : say(isWhite ? 'look.white' : 'look.black', { n: Math.floor(isWhite ? white : black) })
+    brightness === null ? '' : t(isWhite ? 'look.white' : 'look.black', { n: Math.floor(isWhite ? white : black) })
   return (
     <fieldset class="field">
-      <legend class="label">{say('look.color')}</legend>
+      <legend class="label">{t('look.color')}</legend>
       <div class="swatches">
         {PRESET_COLORS.map(each => (
           <button
@@ -32,7 +32,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
         ))}
         <input
           class="in"
-          aria-label={say('look.other_color')}
+          aria-label={t('look.other_color')}
           aria-describedby={hint}
           aria-invalid={color !== '' && brightness === null}
           placeholder="#0f6b4f"
@@ -44,7 +44,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
         />
       </div>
       <p class={`hint ${color && brightness === null ? 'bad' : ''}`} id={hint}>
-        {color && brightness === null ? say('look.bad_color') : contrastHint}
+        {color && brightness === null ? t('look.bad_color') : contrastHint}
       </p>
     </fieldset>
   )

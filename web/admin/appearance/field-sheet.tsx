@@ -21,7 +21,7 @@ interface Props {
 
 /** Edits a custom field of the pre-chat form. The change is saved when the appearance is published. */
 export function FieldSheet({ field, language, takenNames, onDone, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [initial] = useState(() => ({
     /** Null until the user enters one. */
     name: field?.name ?? null,
@@ -39,7 +39,7 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
   const isTaken = takenNames.includes(name.trim()) || RESERVED_NAME.test(name.trim())
   const values = [...new Set(draft.options.split('\n').map(line => line.trim()))].filter(Boolean)
   const hasValidOptions = values.length <= OPTIONS_MAX && values.every(value => byteLength(value) <= LABEL_BYTES_MAX)
-  const inLanguage = { language: languageName(language, say.locale) }
+  const inLanguage = { language: languageName(language, t.locale) }
   const save = async () => {
     const options = values.map(value => {
       const savedLabels = field?.options?.find(option => option.value === value)?.label
@@ -50,15 +50,15 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
   }
   return (
     <Sheet
-      title={say(field ? 'field.edit' : 'field.add')}
-      submitLabel={say('do.done')}
+      title={t(field ? 'field.edit' : 'field.add')}
+      submitLabel={t('do.done')}
       save={save}
       isChanged={draft !== initial}
       onClose={onClose}
     >
       <TextField
-        label={say('look.label', inLanguage)}
-        hint={say('field.label_why')}
+        label={t('look.label', inLanguage)}
+        hint={t('field.label_why')}
         required={!field}
         maxBytes={LABEL_BYTES_MAX}
         lang={language}
@@ -66,15 +66,15 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
         onText={text => change({ label: text })}
       />
       <SelectField
-        label={say('attr.type')}
+        label={t('attr.type')}
         value={type}
-        options={TYPES.map(each => [each, say(`field.type_${each}`)] as const)}
+        options={TYPES.map(each => [each, t(`field.type_${each}`)] as const)}
         onPick={next => change({ type: next })}
       />
       {type === 'select' && (
         <TextField
-          label={say('attr.options')}
-          error={hasValidOptions ? undefined : say('field.bad_options', { n: OPTIONS_MAX })}
+          label={t('attr.options')}
+          error={hasValidOptions ? undefined : t('field.bad_options', { n: OPTIONS_MAX })}
           isMultiline
           required
           value={draft.options}
@@ -82,17 +82,17 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
         />
       )}
       <TextField
-        label={say('fact.other_name')}
-        hint={say('field.name_why')}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('fact.other_name')}
+        hint={t('field.name_why')}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxBytes={64}
         value={name}
         onText={text => change({ name: text })}
       />
-      <Switch label={say('field.is_required')} isOn={required} onSwitch={isOn => change({ required: isOn })} />
+      <Switch label={t('field.is_required')} isOn={required} onSwitch={isOn => change({ required: isOn })} />
       {type === 'select' && hasValidOptions && values.length > 0 && (
-        <Foldout title={say('field.translate', inLanguage)}>
+        <Foldout title={t('field.translate', inLanguage)}>
           {values.map(value => (
             <TextField
               key={value}

@@ -18,7 +18,7 @@ const CUSTOM_MAX = FIELDS_MAX - BUILT_IN.length
 
 /** Edits the pre-chat form: name and email first, then the custom fields. */
 export function FormFields({ settings, language, change }: EditorProps) {
-  const say = useWords()
+  const t = useWords()
   const [editedIndex, edit] = useState<number | null>(null)
   const fields = settings.fields ?? []
   const builtIn = (name: string) => fields.filter(field => field.name === name)
@@ -35,7 +35,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
       {BUILT_IN.map(name => (
         <Switch
           key={name}
-          label={say(`look.ask_${name}`)}
+          label={t(`look.ask_${name}`)}
           isOn={builtIn(name).length > 0}
           onSwitch={isOn => setIncluded(name, isOn)}
         />
@@ -50,34 +50,34 @@ export function FormFields({ settings, language, change }: EditorProps) {
                 <div>
                   <b dir="auto">{name}</b>
                   <span class="cut">
-                    {say(`field.type_${field.type ?? 'text'}`)}
-                    {field.required && ` · ${say('field.is_required')}`}
+                    {t(`field.type_${field.type ?? 'text'}`)}
+                    {field.required && ` · ${t('field.is_required')}`}
                   </span>
                 </div>
                 <span class="acts">
                   <button
                     type="button"
                     class="ib small"
-                    aria-label={say('do.edit_one', { name })}
+                    aria-label={t('do.edit_one', { name })}
                     onClick={() => edit(index)}
                   >
                     <Icon path={pen} size={16} />
                   </button>
-                  <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
+                  <MenuButton icon={more} label={t('do.more_of', { name })} buttonClass="ib small">
                     {() => (
                       <>
                         {index > 0 && (
                           <MenuItem icon={arrowUp} onPick={() => move(index - 1)}>
-                            {say('do.up')}
+                            {t('do.up')}
                           </MenuItem>
                         )}
                         {index < custom.length - 1 && (
                           <MenuItem icon={arrowDown} onPick={() => move(index + 1)}>
-                            {say('do.down')}
+                            {t('do.down')}
                           </MenuItem>
                         )}
                         <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, index))}>
-                          {say('do.remove')}
+                          {t('do.remove')}
                         </MenuItem>
                       </>
                     )}
@@ -91,7 +91,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
       {custom.length < CUSTOM_MAX && (
         <button type="button" class="btn bare small start" onClick={() => edit(custom.length)}>
           <Icon path={plus} size={14} />
-          {say('field.add')}
+          {t('field.add')}
         </button>
       )}
       {editedIndex !== null && (

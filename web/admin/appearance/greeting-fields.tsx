@@ -13,7 +13,7 @@ const TOPIC_LENGTH_MAX = 160
 /** The greeting and the common questions in one language, and the choice of that language. */
 export function GreetingFields(props: EditorProps & { onLanguage: (language: string) => void }) {
   const { settings, language, change, onLanguage } = props
-  const say = useWords()
+  const t = useWords()
   const topics = settings.topics?.[language] ?? []
   const setTopics = (texts: readonly string[]) => change({ topics: { ...settings.topics, [language]: texts } })
   const languages = Object.keys({ ...settings.greeting, ...settings.topics })
@@ -21,14 +21,14 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
   return (
     <>
       <SelectField
-        label={say('look.language')}
-        hint={say('look.language_why')}
+        label={t('look.language')}
+        hint={t('look.language_why')}
         value={language}
-        options={languageOptions(languages.filter(hasTexts), language, say)}
+        options={languageOptions(languages.filter(hasTexts), language, t)}
         onPick={onLanguage}
       />
       <TextField
-        label={say('look.greeting')}
+        label={t('look.greeting')}
         isMultiline
         rows={2}
         maxBytes={500}
@@ -37,7 +37,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         onText={text => change({ greeting: { ...settings.greeting, [language]: text } })}
       />
       <fieldset class="topics">
-        <legend class="label">{say('look.topics')}</legend>
+        <legend class="label">{t('look.topics')}</legend>
         {topics.map((topic, index) => (
           <div key={index}>
             <input
@@ -45,14 +45,14 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
               lang={language}
               dir="auto"
               maxLength={TOPIC_LENGTH_MAX}
-              aria-label={say('look.topic', { n: index + 1 })}
+              aria-label={t('look.topic', { n: index + 1 })}
               value={topic}
               onInput={event => setTopics(replaceAt(topics, index, event.currentTarget.value))}
             />
             <button
               type="button"
               class="ib"
-              aria-label={say('do.remove_one', { name: topic || say('look.topic', { n: index + 1 }) })}
+              aria-label={t('do.remove_one', { name: topic || t('look.topic', { n: index + 1 }) })}
               onClick={() => setTopics(removeAt(topics, index))}
             >
               <Icon path={close} size={16} />
@@ -62,7 +62,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         {topics.length < TOPICS_MAX && (
           <button type="button" class="btn bare small" onClick={() => setTopics([...topics, ''])}>
             <Icon path={plus} size={14} />
-            {say('look.add_topic')}
+            {t('look.add_topic')}
           </button>
         )}
       </fieldset>

@@ -19,32 +19,32 @@ const PATH = 'appearance'
 
 /** Shows the install code, and detects when a page has loaded the widget. */
 export function Install() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [kind, setKind] = useState<keyof typeof SNIPPETS>('html')
   const resource = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
   const snippet = SNIPPETS[kind](node, site.account.site, useFingerprint())
-  const body = encodeURIComponent(`${say('put.why')}\n\n${snippet}`)
+  const body = encodeURIComponent(`${t('put.why')}\n\n${snippet}`)
   return (
     <>
-      <SectionTitle text={say('put.title')} />
-      <p class="about">{say('put.why')}</p>
+      <SectionTitle text={t('put.title')} />
+      <p class="about">{t('put.why')}</p>
       <SegmentedControl
-        label={say('put.kind')}
+        label={t('put.kind')}
         value={kind}
         options={[
           ['html', 'HTML'],
-          ['tag', say('put.tag')],
+          ['tag', t('put.tag')],
           ['npm', 'npm'],
         ]}
         onPick={setKind}
       />
-      <Code text={snippet} label={say('put.title')} />
+      <Code text={snippet} label={t('put.title')} />
       <p class="save-row">
-        <a class="btn small" href={`mailto:?subject=${encodeURIComponent(say('put.subject'))}&body=${body}`}>
+        <a class="btn small" href={`mailto:?subject=${encodeURIComponent(t('put.subject'))}&body=${body}`}>
           <Icon path={mail} size={14} />
-          {say('put.send')}
+          {t('put.send')}
         </a>
       </p>
       <LastSeenPage />
@@ -57,7 +57,7 @@ export function Install() {
 
 /** The page that loaded the widget last. */
 function LastSeenPage() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const path = `${PATH}/pages`
   const { value } = useResource<SiteResponse<'EmbeddingPagesView'>>(path)
@@ -70,11 +70,11 @@ function LastSeenPage() {
     <div class={`seen ${newest ? 'is-there' : ''}`} role="status">
       <Icon path={newest ? check : clock} />
       <span>
-        <b>{say(newest ? 'put.there' : 'put.waiting')}</b>
+        <b>{t(newest ? 'put.there' : 'put.waiting')}</b>
         <span class="cut" dir="auto">
           {newest
-            ? `${newest.url ?? say('put.unnamed')} · ${timeFormats(say.locale).ago(newest.at_ms, say('now'))}`
-            : say('put.waiting_why')}
+            ? `${newest.url ?? t('put.unnamed')} · ${timeFormats(t.locale).ago(newest.at_ms, t('now'))}`
+            : t('put.waiting_why')}
         </span>
       </span>
       <a
@@ -83,14 +83,14 @@ function LastSeenPage() {
         target="_blank"
         rel="noopener noreferrer"
       >
-        {say('put.try')}
+        {t('put.try')}
       </a>
     </div>
   )
 }
 
 function Origins({ settings, etag }: { settings: AppearanceSettings; etag: string | null }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const initial = (settings.origins ?? []).join('\n')
   const [text, setText] = useState(initial)
@@ -110,9 +110,9 @@ function Origins({ settings, etag }: { settings: AppearanceSettings; etag: strin
       }}
     >
       <TextField
-        label={say('put.origins')}
-        hint={say('put.origins_why')}
-        error={isInvalid ? say('put.bad_origin') : undefined}
+        label={t('put.origins')}
+        hint={t('put.origins_why')}
+        error={isInvalid ? t('put.bad_origin') : undefined}
         isMultiline
         placeholder="https://shop.example"
         value={text}
@@ -124,7 +124,7 @@ function Origins({ settings, etag }: { settings: AppearanceSettings; etag: strin
       <ErrorMessage problem={isInvalid ? null : problem} />
       <p class="save-row">
         <button type="submit" class="btn" aria-disabled={text === initial}>
-          {say('do.save')}
+          {t('do.save')}
         </button>
         {text === initial && <SaveIndicator state={state} />}
       </p>

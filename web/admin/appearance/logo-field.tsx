@@ -11,7 +11,7 @@ export interface LogoChange {
 }
 
 export function LogoField({ url, onChange }: { url: string | null; onChange: (logo: LogoChange) => void }) {
-  const say = useWords()
+  const t = useWords()
   const input = useRef<HTMLInputElement>(null)
   const [isRefused, setRefused] = useState(false)
   useEffect(() => () => void (url && URL.revokeObjectURL(url)), [url])
@@ -22,15 +22,15 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
   }
   return (
     <fieldset class="field">
-      <legend class="label">{say('look.logo')}</legend>
+      <legend class="label">{t('look.logo')}</legend>
       <div class="logo-field">
-        {url && <img src={url} alt={say('look.logo')} />}
+        {url && <img src={url} alt={t('look.logo')} />}
         <button type="button" class="btn small" onClick={() => input.current?.click()}>
-          {say(url ? 'look.logo_replace' : 'look.logo_upload')}
+          {t(url ? 'look.logo_replace' : 'look.logo_upload')}
         </button>
         {url && (
           <button type="button" class="btn bare small" onClick={() => onChange({ file: new Blob(), url: null })}>
-            {say('look.logo_remove')}
+            {t('look.logo_remove')}
           </button>
         )}
         <input
@@ -46,7 +46,7 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
         />
       </div>
       <p class={`hint ${isRefused ? 'bad' : ''}`} aria-live="polite">
-        {say(isRefused ? 'look.bad_logo' : 'look.logo_why', { n: LOGO_MIB_MAX })}
+        {t(isRefused ? 'look.bad_logo' : 'look.logo_why', { n: LOGO_MIB_MAX })}
       </p>
     </fieldset>
   )

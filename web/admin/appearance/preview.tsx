@@ -27,7 +27,7 @@ const AVATARS_MAX = 3
 
 /** Renders the real widget with the unpublished settings. */
 export function Preview({ settings, locale, screen, onScreen }: Props) {
-  const say = useWords()
+  const t = useWords()
   const frame = useRef<HTMLIFrameElement>(null)
   const [isReady, setReady] = useState(false)
   const [theme, setTheme] = useState<PreviewOptions['theme']>(currentTheme)
@@ -56,7 +56,7 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
     canChooseTeam: (settings.teams?.length ?? 0) > 1,
     teams: teams.filter(({ team }) => !settings.teams?.length || settings.teams.includes(team)),
     agents,
-    said: [say('look.visitor_says'), say('look.agent_says')],
+    said: [t('look.visitor_says'), t('look.agent_says')],
   }
   const text = JSON.stringify(options)
   useEffect(() => {
@@ -65,27 +65,27 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
   const label = localized(appearance.label, locale)
   const brand = brandOf(settings.color ?? '', theme)
   return (
-    <section class="see" aria-label={say('look.preview')}>
+    <section class="see" aria-label={t('look.preview')}>
       <div class="see-what">
         <SegmentedControl
-          label={say('look.screen')}
+          label={t('look.screen')}
           value={screen}
-          options={SCREENS.map(each => [each, say(`look.${each}`)] as const)}
+          options={SCREENS.map(each => [each, t(`look.${each}`)] as const)}
           onPick={onScreen}
         />
         <SegmentedControl
-          label={say('look.theme')}
+          label={t('look.theme')}
           value={theme}
           options={[
-            ['light', say('look.light')],
-            ['dark', say('look.dark')],
+            ['light', t('look.light')],
+            ['dark', t('look.dark')],
           ]}
           onPick={setTheme}
         />
       </div>
-      <iframe ref={frame} src="preview/" title={say('look.preview')} data-theme={theme} hidden={screen === 'bubble'} />
+      <iframe ref={frame} src="preview/" title={t('look.preview')} data-theme={theme} hidden={screen === 'bubble'} />
       {screen === 'bubble' && (
-        <div class="sample-page" data-theme={theme} role="img" aria-label={say('look.bubble')}>
+        <div class="sample-page" data-theme={theme} role="img" aria-label={t('look.bubble')}>
           <span
             class="sample-bubble"
             lang={locale}

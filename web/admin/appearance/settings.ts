@@ -47,10 +47,10 @@ export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean
 }
 
 /** The options of a language menu. Languages that already have texts are marked. */
-export const languageOptions = (customized: readonly string[], selected: string, say: AdminTranslator) =>
+export const languageOptions = (customized: readonly string[], selected: string, t: AdminTranslator) =>
   [...new Set([...WIDGET_LANGUAGES, ...customized, selected])].map(tag => {
-    const name = languageName(tag, say.locale)
-    return [tag, customized.includes(tag) ? say('look.customized', { name }) : name] as const
+    const name = languageName(tag, t.locale)
+    return [tag, customized.includes(tag) ? t('look.customized', { name }) : name] as const
   })
 
 /** The name of a language in the user's language, such as "German" or "Traditional Chinese". */

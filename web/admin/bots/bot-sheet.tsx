@@ -36,14 +36,14 @@ interface Props {
 
 /** The bot editor. A new bot works with the defaults, so most fields are folded away. */
 export function BotSheet({ bot, taken, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [initial] = useState(() =>
     draftOf(
       bot
         ? { ...settingsOf(bot), display_name: titleOf(bot) }
-        : { ...DEFAULT_SETTINGS, display_name: say('bots.default_name') },
+        : { ...DEFAULT_SETTINGS, display_name: t('bots.default_name') },
     ),
   )
   const [draft, setDraft] = useState(initial)
@@ -52,15 +52,15 @@ export function BotSheet({ bot, taken, onClose }: Props) {
   const name = bot?.name ?? typedName ?? suggestName(draft.display_name, taken)
   return (
     <Sheet
-      title={bot ? titleOf(bot) : say('bots.one')}
+      title={bot ? titleOf(bot) : t('bots.one')}
       isWide
       onClose={onClose}
       isChanged={draft !== initial || typedName !== null}
       save={() => site.write('PUT', botPath(name), settingsFrom(draft))}
     >
       <TextField
-        label={say('say.name')}
-        hint={say('bots.name_why')}
+        label={t('say.name')}
+        hint={t('bots.name_why')}
         required
         maxLength={64}
         value={draft.display_name}
@@ -68,36 +68,36 @@ export function BotSheet({ bot, taken, onClose }: Props) {
       />
       <div class="two">
         <SelectField
-          label={say('bots.hours')}
+          label={t('bots.hours')}
           value={draft.hours}
-          options={HOURS.map(hours => [hours, say(`bots.hours_${hours}`)] as const)}
+          options={HOURS.map(hours => [hours, t(`bots.hours_${hours}`)] as const)}
           onPick={hours => change({ hours })}
         />
         <SelectField
-          label={say('bots.team')}
+          label={t('bots.team')}
           value={draft.team ?? ''}
-          options={[['', say('bots.team_usual')], ...teams.map(each => [each.team, each.name] as const)]}
+          options={[['', t('bots.team_usual')], ...teams.map(each => [each.team, each.name] as const)]}
           onPick={team => change({ team: team || null })}
         />
       </div>
-      <ConditionsEditor rows={draft.when} hint={say('bots.when_why')} onChange={when => change({ when })} />
+      <ConditionsEditor rows={draft.when} hint={t('bots.when_why')} onChange={when => change({ when })} />
       <PluginFields draft={draft} change={change} />
-      <Switch label={say('bots.on')} hint={say('bots.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
-      <Foldout title={say('bots.answering')}>
+      <Switch label={t('bots.on')} hint={t('bots.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Foldout title={t('bots.answering')}>
         <AnswerFields draft={draft} change={change} />
       </Foldout>
-      <Foldout title={say('test.step_llm')} isOpen={initial.llm !== null}>
+      <Foldout title={t('test.step_llm')} isOpen={initial.llm !== null}>
         <LlmFields draft={draft} change={change} />
       </Foldout>
-      <Foldout title={say('bots.details')}>
+      <Foldout title={t('bots.details')}>
         <EntityFields draft={draft} change={change} />
       </Foldout>
-      <Foldout title={say('bots.advanced')}>
+      <Foldout title={t('bots.advanced')}>
         <AdvancedFields draft={draft} change={change} />
         <TextField
-          label={say('bots.api_name')}
-          hint={say('say.plain_name')}
-          error={!bot && typedName !== null && isTaken(name, taken) ? say('say.taken') : undefined}
+          label={t('bots.api_name')}
+          hint={t('say.plain_name')}
+          error={!bot && typedName !== null && isTaken(name, taken) ? t('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -111,11 +111,11 @@ export function BotSheet({ bot, taken, onClose }: Props) {
 }
 
 function StepSwitch({ step, draft, change }: DraftProps & { step: keyof BotDraft['steps'] }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <Switch
-      label={say(`bots.${step}`)}
-      hint={say(`bots.${step}_why`)}
+      label={t(`bots.${step}`)}
+      hint={t(`bots.${step}_why`)}
       isOn={draft.steps[step]}
       onSwitch={isOn => change({ steps: { ...draft.steps, [step]: isOn } })}
     />
@@ -123,13 +123,13 @@ function StepSwitch({ step, draft, change }: DraftProps & { step: keyof BotDraft
 }
 
 function AnswerFields({ draft, change }: DraftProps) {
-  const say = useWords()
+  const t = useWords()
   return (
     <>
       <StepSwitch step="knowledge" draft={draft} change={change} />
       <TextField
-        label={say('bots.threshold_percent')}
-        hint={say('bots.threshold_why')}
+        label={t('bots.threshold_percent')}
+        hint={t('bots.threshold_why')}
         type="number"
         required
         min={0}
@@ -145,7 +145,7 @@ function AnswerFields({ draft, change }: DraftProps) {
 }
 
 function EntityFields({ draft, change }: DraftProps) {
-  const say = useWords()
+  const t = useWords()
   const { patterns } = draft
   const edit = (index: number, part: Partial<BotDraft['patterns'][number]>) =>
     change({ patterns: patterns.map((pattern, each) => (each === index ? { ...pattern, ...part } : pattern)) })
@@ -153,7 +153,7 @@ function EntityFields({ draft, change }: DraftProps) {
     <>
       <StepSwitch step="entities" draft={draft} change={change} />
       <fieldset class="steps">
-        <legend class="label">{say('bots.patterns')}</legend>
+        <legend class="label">{t('bots.patterns')}</legend>
         {patterns.map((pattern, index) => (
           <div key={index}>
             {(['attribute', 'regex'] as const).map(field => (
@@ -162,8 +162,8 @@ function EntityFields({ draft, change }: DraftProps) {
                 class={`in pattern-${field}`}
                 required
                 spellcheck={false}
-                aria-label={say(`bots.pattern_${field}`)}
-                placeholder={say(`bots.pattern_${field}`)}
+                aria-label={t(`bots.pattern_${field}`)}
+                placeholder={t(`bots.pattern_${field}`)}
                 value={pattern[field]}
                 onInput={event => edit(index, { [field]: event.currentTarget.value })}
               />
@@ -171,7 +171,7 @@ function EntityFields({ draft, change }: DraftProps) {
             <button
               type="button"
               class="ib"
-              aria-label={say('do.remove_one', { name: pattern.attribute || say('bots.pattern_regex') })}
+              aria-label={t('do.remove_one', { name: pattern.attribute || t('bots.pattern_regex') })}
               onClick={() => change({ patterns: removeAt(patterns, index) })}
             >
               <Icon path={close} size={16} />
@@ -184,21 +184,21 @@ function EntityFields({ draft, change }: DraftProps) {
           onClick={() => change({ patterns: [...patterns, { attribute: '', regex: '' }] })}
         >
           <Icon path={plus} size={14} />
-          {say('bots.pattern_add')}
+          {t('bots.pattern_add')}
         </button>
-        <p class="hint">{say('bots.patterns_why', { regex: 'PM-\\d{6}' })}</p>
+        <p class="hint">{t('bots.patterns_why', { regex: 'PM-\\d{6}' })}</p>
       </fieldset>
     </>
   )
 }
 
 function AdvancedFields({ draft, change }: DraftProps) {
-  const say = useWords()
+  const t = useWords()
   const number = (field: 'answer_s' | 'idle_min' | 'cooldown_min' | 'priority') =>
     ({
       type: 'number',
-      label: say(`bots.${field}`),
-      hint: say(`bots.${field}_why`),
+      label: t(`bots.${field}`),
+      hint: t(`bots.${field}_why`),
       value: draft[field],
       onText: (text: string) => change({ [field]: text }),
     }) as const
@@ -213,8 +213,8 @@ function AdvancedFields({ draft, change }: DraftProps) {
         <TextField {...number('priority')} required min={0} max={255} />
       </div>
       <Switch
-        label={say('bots.custom')}
-        hint={say('bots.custom_why')}
+        label={t('bots.custom')}
+        hint={t('bots.custom_why')}
         isOn={draft.webhook}
         onSwitch={webhook => change({ webhook })}
       />

@@ -82,8 +82,8 @@ export interface DraftProps {
 /** Pages show confidence as a percentage. Rounding removes the noise of 32-bit floats, such as 0.30000001192. */
 export const percentOf = (confidence: number) => Math.round(Math.min(Math.max(confidence, 0), 1) * 1000) / 10
 
-export const formatConfidence = (confidence: number, say: AdminTranslator) =>
-  new Intl.NumberFormat(say.locale, { style: 'percent' }).format(percentOf(confidence) / 100)
+export const formatConfidence = (confidence: number, t: AdminTranslator) =>
+  new Intl.NumberFormat(t.locale, { style: 'percent' }).format(percentOf(confidence) / 100)
 
 const minutesOf = (seconds: number) => String(Math.round((seconds / 60) * 100) / 100)
 const secondsOf = (minutes: string) => Math.round(Number(minutes) * 60)

@@ -21,7 +21,7 @@ const POLL_MS = 2000
 
 /** The site's bots, from the highest priority to the lowest, and a box to try them. */
 export function Bots() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const bots = byPriority(useResource<BotList>('bots').value?.bots ?? [])
   const [opened, open] = useState<{ sheet: 'accuracy' | 'model'; name: string } | null>(null)
@@ -51,12 +51,12 @@ export function Bots() {
           !bot.webhook && (
             <>
               <button type="button" class="btn small" onClick={() => open({ sheet: 'accuracy', name: bot.name })}>
-                {say('accuracy.check')}
+                {t('accuracy.check')}
               </button>
-              <MenuButton icon={more} label={say('do.more_of', { name: titleOf(bot) })} buttonClass="ib small">
+              <MenuButton icon={more} label={t('do.more_of', { name: titleOf(bot) })} buttonClass="ib small">
                 {() => (
                   <MenuItem icon={file} onPick={() => open({ sheet: 'model', name: bot.name })}>
-                    {say('model.file')}
+                    {t('model.file')}
                   </MenuItem>
                 )}
               </MenuButton>
@@ -76,11 +76,11 @@ export function Bots() {
 const byPriority = (bots: readonly Bot[]) => [...bots].sort((a, b) => b.priority - a.priority)
 
 function BotRow({ bot }: { bot: Bot }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const { act, problem } = useAction()
   const setEnabled = (on: boolean) => act(() => site.write('PUT', botPath(bot.name), { on }))
-  const hours = say(`bots.when_${bot.hours}`)
+  const hours = t(`bots.when_${bot.hours}`)
   return (
     <div class="trigger">
       <RowSwitch label={titleOf(bot)} isOn={bot.on} onSwitch={on => void setEnabled(on)} />
@@ -92,7 +92,7 @@ function BotRow({ bot }: { bot: Bot }) {
           {bot.when.length > 0 ? (
             <Sentence textKey="bots.answers_if" values={{ hours, conditions: <Conditions when={bot.when} /> }} />
           ) : (
-            say('bots.answers_all', { hours })
+            t('bots.answers_all', { hours })
           )}
         </p>
         {bot.model.error && (
@@ -109,16 +109,16 @@ function BotRow({ bot }: { bot: Bot }) {
 const STATE_COLORS = { ready: 'ok', training: 'info', empty: 'warn', failed: 'danger' } as const
 
 function ModelState({ bot: { model, webhook } }: { bot: Bot }) {
-  const say = useWords()
-  if (webhook) return <span class="tag">{say('bots.custom')}</span>
+  const t = useWords()
+  if (webhook) return <span class="tag">{t('bots.custom')}</span>
   const details = [
-    model.entries > 0 && say('kb.count', { n: model.entries }),
-    model.source === 'file' && say('model.file'),
-    model.encoder && say('model.encoder'),
+    model.entries > 0 && t('kb.count', { n: model.entries }),
+    model.source === 'file' && t('model.file'),
+    model.encoder && t('model.encoder'),
   ]
   return (
     <>
-      <span class={`tag ${STATE_COLORS[model.state]}`}>{say(`model.${model.state}`)}</span>{' '}
+      <span class={`tag ${STATE_COLORS[model.state]}`}>{t(`model.${model.state}`)}</span>{' '}
       <span class="quiet num">{details.filter(Boolean).join(' · ')}</span>
     </>
   )

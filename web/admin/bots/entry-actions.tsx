@@ -20,12 +20,12 @@ export function EntryActions({
   rows: readonly ActionRow[]
   onChange: (rows: readonly ActionRow[]) => void
 }) {
-  const say = useWords()
+  const t = useWords()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   return (
     <fieldset class="steps">
-      <legend class="label">{say('kb.actions')}</legend>
+      <legend class="label">{t('kb.actions')}</legend>
       <datalist id="labels">
         {labels.map(({ label }) => (
           <option key={label} value={label} />
@@ -35,17 +35,17 @@ export function EntryActions({
         <div key={index}>
           <SelectField
             isBare
-            label={say('kb.action')}
+            label={t('kb.action')}
             value={kind}
-            options={ACTION_KINDS.map(each => [each, say(NAMES[each])] as const)}
+            options={ACTION_KINDS.map(each => [each, t(NAMES[each])] as const)}
             onPick={next => onChange(replaceAt(rows, index, { kind: next, text: '' }))}
           />
           {kind === 'handoff' ? (
             <SelectField
               isBare
-              label={say('bots.team')}
+              label={t('bots.team')}
               value={text}
-              options={[['', say('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
+              options={[['', t('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
               onPick={team => onChange(replaceAt(rows, index, { kind, text: team }))}
             />
           ) : (
@@ -55,8 +55,8 @@ export function EntryActions({
               dir="auto"
               {...(kind === 'label' && { list: 'labels' })}
               required={kind !== 'close'}
-              aria-label={say(FIELDS[kind])}
-              placeholder={say(FIELDS[kind])}
+              aria-label={t(FIELDS[kind])}
+              placeholder={t(FIELDS[kind])}
               value={text}
               onInput={event => onChange(replaceAt(rows, index, { kind, text: event.currentTarget.value }))}
             />
@@ -64,7 +64,7 @@ export function EntryActions({
           <button
             type="button"
             class="ib"
-            aria-label={say('do.remove_one', { name: say(NAMES[kind]) })}
+            aria-label={t('do.remove_one', { name: t(NAMES[kind]) })}
             onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
@@ -77,9 +77,9 @@ export function EntryActions({
         onClick={() => onChange([...rows, { kind: 'label', text: '' }])}
       >
         <Icon path={plus} size={14} />
-        {say('kb.action_add')}
+        {t('kb.action_add')}
       </button>
-      <p class="hint">{say('kb.actions_why')}</p>
+      <p class="hint">{t('kb.actions_why')}</p>
     </fieldset>
   )
 }

@@ -15,7 +15,7 @@ interface Props {
 }
 
 export function EntryPicker({ closest, onPick, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const { text, setText, resource } = useEntrySearch(OPTIONS_MAX)
   const first = closest === null || text.trim() ? [] : [closest]
   const found = (resource.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
@@ -24,11 +24,11 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
     names.map((name, index) => ({ key: `${group}-${index}`, text: name, icon: bubble, pick: () => onPick(name) }))
   return (
     <Picker
-      label={say('review.find')}
+      label={t('review.find')}
       icon={search}
       groups={[
-        { title: say('review.closest'), options: options(first, 'closest') },
-        { title: say('tab.knowledge'), options: options(found, 'found') },
+        { title: t('review.closest'), options: options(first, 'closest') },
+        { title: t('tab.knowledge'), options: options(found, 'found') },
       ]}
       query={text}
       onQuery={setText}
@@ -38,7 +38,7 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
       }}
       onClose={onClose}
     >
-      {resource.value && first.length + found.length === 0 && <p class="below-options quiet">{say('empty.found')}</p>}
+      {resource.value && first.length + found.length === 0 && <p class="below-options quiet">{t('empty.found')}</p>}
       <ErrorMessage problem={resource.problem} />
     </Picker>
   )

@@ -30,7 +30,7 @@ interface Props {
 
 /** The entry editor. */
 export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const [initial] = useState(() => ({
@@ -55,28 +55,22 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
   const botNames = [...new Set([...bots.map(bot => bot.name), ...entry.bots])]
   const botTitle = (botName: string) => bots.filter(bot => bot.name === botName).map(titleOf)[0] ?? botName
   return (
-    <Sheet
-      title={isNew ? say('kb.one') : entry.name}
-      isWide
-      onClose={onClose}
-      save={save}
-      isChanged={draft !== initial}
-    >
+    <Sheet title={isNew ? t('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       {note && <p class="notice">{note}</p>}
       <TextField
-        label={say('kb.title')}
-        hint={say('kb.title_why')}
-        error={titleError ? say(titleError) : undefined}
+        label={t('kb.title')}
+        hint={t('kb.title_why')}
+        error={titleError ? t(titleError) : undefined}
         required
         pattern=".*\S.*"
         value={draft.name}
         onText={next => change({ name: next })}
       />
       <TextField
-        label={say('kb.phrasings')}
-        hint={questions.length > 0 ? say('kb.phrasings_why', { n: questions.length }) : say('kb.phrasings_none')}
-        error={questions.length > PHRASINGS_MAX ? say('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
-        placeholder={say('kb.phrasings_example')}
+        label={t('kb.phrasings')}
+        hint={questions.length > 0 ? t('kb.phrasings_why', { n: questions.length }) : t('kb.phrasings_none')}
+        error={questions.length > PHRASINGS_MAX ? t('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
+        placeholder={t('kb.phrasings_example')}
         isMultiline
         rows={6}
         value={draft.questions}
@@ -84,9 +78,9 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
       />
       <div class="two answer-editor">
         <TextField
-          label={say('kb.answer')}
-          hint={say('kb.answer_why')}
-          error={isTooLarge({ name, ...body }) ? say('kb.too_large') : undefined}
+          label={t('kb.answer')}
+          hint={t('kb.answer_why')}
+          error={isTooLarge({ name, ...body }) ? t('kb.too_large') : undefined}
           isMultiline
           rows={6}
           required
@@ -94,23 +88,23 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
           onText={answer => change({ answer })}
         />
         <div class="field">
-          <span>{say('kb.preview')}</span>
+          <span>{t('kb.preview')}</span>
           {draft.answer.trim() ? (
             <div class="bot-answer">
               <Markdown text={draft.answer} />
             </div>
           ) : (
-            <p class="hint">{say('kb.preview_why')}</p>
+            <p class="hint">{t('kb.preview_why')}</p>
           )}
         </div>
       </div>
-      <Switch label={say('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
-      <Foldout title={say('kb.more')} isOpen={entry.actions.length + entry.bots.length > 0}>
+      <Switch label={t('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Foldout title={t('kb.more')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />
         {botNames.length > 0 && (
           <CheckboxGroup
-            label={say('kb.bots')}
-            hint={say('kb.bots_why')}
+            label={t('kb.bots')}
+            hint={t('kb.bots_why')}
             options={botNames.map(each => [each, botTitle(each)] as const)}
             chosen={draft.bots}
             onChange={chosen => change({ bots: chosen })}

@@ -11,29 +11,29 @@ const useEntryCount = () => useResource<EntryPage>(pagePath(1)).value?.total
 
 /** The two steps to a first bot. */
 export function FirstSteps({ onCreate }: { onCreate: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const entries = useEntryCount() ?? 0
   return (
-    <EmptyState title={say('first.title')}>
+    <EmptyState title={t('first.title')}>
       <ol class="first-steps">
         <li>
           <span class="av s24">{entries > 0 ? <Icon path={check} size={14} /> : 1}</span>
           <p>
-            <b>{say('first.entries')}</b>
-            {entries > 0 ? say('first.entries_done', { n: entries }) : say('first.entries_why')}
+            <b>{t('first.entries')}</b>
+            {entries > 0 ? t('first.entries_done', { n: entries }) : t('first.entries_why')}
           </p>
           <a class={`btn ${entries > 0 ? '' : 'main'}`} href={KNOWLEDGE_HASH}>
-            {say('first.entries_go')}
+            {t('first.entries_go')}
           </a>
         </li>
         <li>
           <span class="av s24">2</span>
           <p>
-            <b>{say('first.bot')}</b>
-            {say('first.bot_why')}
+            <b>{t('first.bot')}</b>
+            {t('first.bot_why')}
           </p>
           <button type="button" class={`btn ${entries > 0 ? 'main' : ''}`} onClick={onCreate}>
-            {say('bots.one')}
+            {t('bots.one')}
           </button>
         </li>
       </ol>
@@ -43,13 +43,13 @@ export function FirstSteps({ onCreate }: { onCreate: () => void }) {
 
 /** Reminds an admin who created the bot first to add entries. */
 export function MissingEntries() {
-  const say = useWords()
+  const t = useWords()
   if (useEntryCount() !== 0) return null
   return (
     <p class="next-step">
-      {say('first.no_entries')}
+      {t('first.no_entries')}
       <a class="btn small" href={KNOWLEDGE_HASH}>
-        {say('first.entries_go')}
+        {t('first.entries_go')}
       </a>
     </p>
   )

@@ -19,7 +19,7 @@ const FILE_TYPES = '.csv,.tsv,.txt,.xlsx,.json,.jsonl,.md,.markdown,.html,.htm'
 
 /** Imports a file. The server reads it twice: first as a dry run for the preview, then for real. */
 export function KnowledgeImport({ onClose }: { onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const [file, setFile] = useState<File | null>(null)
@@ -59,40 +59,40 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
     }
   }
   const status = () => {
-    if (stage === 'importing') return say('kb.importing')
-    if (!result) return file && !isTooLarge && !problem && say('kb.reading')
+    if (stage === 'importing') return t('kb.importing')
+    if (!result) return file && !isTooLarge && !problem && t('kb.reading')
     const { entries: n, added, changed } = result
-    return say(stage === 'done' ? 'kb.imported' : 'kb.found', { n, added, changed })
+    return t(stage === 'done' ? 'kb.imported' : 'kb.found', { n, added, changed })
   }
   return (
     <Sheet
-      title={say('kb.import')}
+      title={t('kb.import')}
       isWide
       onClose={onClose}
       isChanged={stage === 'importing'}
       staysOpen
       {...(file && result?.entries && stage !== 'done'
-        ? { save: () => run(file), submitLabel: say('kb.import_go', { n: result.entries }) }
+        ? { save: () => run(file), submitLabel: t('kb.import_go', { n: result.entries }) }
         : {})}
     >
       {stage === 'preview' && (
         <>
-          <p>{say('kb.import_why')}</p>
-          <FileDrop label={say('kb.choose')} accept={FILE_TYPES} onFile={setFile} />
+          <p>{t('kb.import_why')}</p>
+          <FileDrop label={t('kb.choose')} accept={FILE_TYPES} onFile={setFile} />
           {!result && (
             <button
               type="button"
               class="btn bare small start"
-              onClick={() => saveFile('knowledge-base.csv', `\uFEFF${say('kb.sample')}`, 'text/csv')}
+              onClick={() => saveFile('knowledge-base.csv', `\uFEFF${t('kb.sample')}`, 'text/csv')}
             >
-              {say('kb.sample_get')}
+              {t('kb.sample_get')}
             </button>
           )}
           {bots.length > 1 && (
             <SelectField
-              label={say('kb.bots')}
+              label={t('kb.bots')}
               value={bot}
-              options={[['', say('kb.all_bots')], ...bots.map(each => [each.name, titleOf(each)] as const)]}
+              options={[['', t('kb.all_bots')], ...bots.map(each => [each.name, titleOf(each)] as const)]}
               onPick={setBot}
             />
           )}
@@ -101,7 +101,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       <p role="status" class="label">
         {status()}
       </p>
-      <Alert text={isTooLarge ? say('kb.file_large', { n: FILE_MIB_MAX }) : null} />
+      <Alert text={isTooLarge ? t('kb.file_large', { n: FILE_MIB_MAX }) : null} />
       <ErrorMessage problem={problem} text="kb.unreadable" />
       {result && result.warnings.length > 0 && <Warnings warnings={result.warnings} />}
       {result && stage === 'preview' && <Preview result={result} />}
@@ -110,7 +110,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
 }
 
 function Warnings({ warnings }: { warnings: readonly string[] }) {
-  const say = useWords()
+  const t = useWords()
   const list = (some: readonly string[]) => (
     <ul class="import-warnings" lang="en">
       {some.map((warning, index) => (
@@ -123,7 +123,7 @@ function Warnings({ warnings }: { warnings: readonly string[] }) {
       {list(warnings.slice(0, SHOWN_MAX))}
       {warnings.length > SHOWN_MAX && (
         <details>
-          <summary>{say('kb.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
+          <summary>{t('kb.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
           {list(warnings.slice(SHOWN_MAX))}
         </details>
       )}
@@ -132,7 +132,7 @@ function Warnings({ warnings }: { warnings: readonly string[] }) {
 }
 
 function Preview({ result: { preview, entries } }: { result: ImportResult }) {
-  const say = useWords()
+  const t = useWords()
   if (preview.length === 0) return null
   return (
     <div class="sheet-part">
@@ -142,7 +142,7 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
             <dt dir="auto">
               {name}
               <small class="hint">
-                {questions.length > 0 ? say('kb.phrasings_count', { n: questions.length }) : say('kb.passage')}
+                {questions.length > 0 ? t('kb.phrasings_count', { n: questions.length }) : t('kb.passage')}
               </small>
             </dt>
             <dd class="cut" dir="auto">
@@ -151,7 +151,7 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
           </div>
         ))}
       </dl>
-      {entries > SHOWN_MAX && <p class="hint">{say('kb.preview_more', { n: entries - SHOWN_MAX })}</p>}
+      {entries > SHOWN_MAX && <p class="hint">{t('kb.preview_more', { n: entries - SHOWN_MAX })}</p>}
     </div>
   )
 }

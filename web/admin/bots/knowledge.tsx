@@ -22,7 +22,7 @@ const PAGE_SIZE = 50
 
 /** The questions and answers of the site's bots. */
 export function Knowledge() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const search = useEntrySearch(PAGE_SIZE)
   const hasNoBot = useResource<Bots>('bots').value?.bots.length === 0
@@ -45,10 +45,10 @@ export function Knowledge() {
   }, [])
   const remove = async ({ name }: Entry) => {
     const question = {
-      title: say('ask.remove', { name }),
-      text: say('kb.remove_why'),
-      confirmLabel: say('do.remove'),
-      cancelLabel: say('cancel'),
+      title: t('ask.remove', { name }),
+      text: t('kb.remove_why'),
+      confirmLabel: t('do.remove'),
+      cancelLabel: t('cancel'),
     }
     if ((await site.confirm(question)) && (await act(() => site.write('DELETE', entryPath(name))))) setSaved(null)
   }
@@ -57,11 +57,11 @@ export function Knowledge() {
   const isEmpty = shown?.page.total === 0 && !shown.query
   return (
     <>
-      <SectionTitle text={say('tab.knowledge')}>
+      <SectionTitle text={t('tab.knowledge')}>
         {!isEmpty && (
           <>
             <button type="button" class="btn small" onClick={() => setImporting(true)}>
-              {say('csv.import')}
+              {t('csv.import')}
             </button>
             <button
               type="button"
@@ -69,50 +69,50 @@ export function Knowledge() {
               aria-disabled={download.state === 'busy'}
               onClick={() => void download.act(save)}
             >
-              {say('kb.export')}
+              {t('kb.export')}
             </button>
             <button type="button" class="btn main small" onClick={() => open(NEW_ENTRY)}>
               <Icon path={plus} size={14} />
-              {say('kb.one')}
+              {t('kb.one')}
             </button>
           </>
         )}
       </SectionTitle>
-      <p class="about">{say('kb.about')}</p>
+      <p class="about">{t('kb.about')}</p>
       <ErrorMessage problem={problem ?? download.problem} />
       <SimilarEntries saved={saved} />
       {hasNoBot && shown && !isEmpty && (
         <p class="next-step">
-          {say('kb.no_bot')}
+          {t('kb.no_bot')}
           <a class="btn small" href="#bots">
-            {say('first.bot')}
+            {t('first.bot')}
           </a>
         </p>
       )}
       <AsyncContent path={search.path} resource={search.resource}>
         {({ page, offset }) =>
           isEmpty ? (
-            <EmptyState title={say('kb.none')} text={say('kb.none_why')}>
+            <EmptyState title={t('kb.none')} text={t('kb.none_why')}>
               <p class="button-row">
                 <button type="button" class="btn main" onClick={() => setImporting(true)}>
-                  {say('csv.import')}
+                  {t('csv.import')}
                 </button>
                 <button type="button" class="btn" onClick={() => open(NEW_ENTRY)}>
-                  {say('kb.one')}
+                  {t('kb.one')}
                 </button>
               </p>
             </EmptyState>
           ) : (
             <>
               <TextField
-                label={say('do.search')}
+                label={t('do.search')}
                 type="search"
                 maxLength={100}
                 value={search.text}
                 onText={search.setText}
               />
               {page.entries.length === 0 ? (
-                <EmptyState title={say('empty.found')} />
+                <EmptyState title={t('empty.found')} />
               ) : (
                 <>
                   <Pager page={page} offset={offset} previous={search.previous} next={search.next} />
@@ -154,22 +154,22 @@ interface PagerProps {
 }
 
 function Pager({ page, offset, previous, next }: PagerProps) {
-  const say = useWords()
+  const t = useWords()
   const hasPages = offset > 0 || page.next !== null
   return (
     <p class="pager">
       <span class="quiet num gap" role="status">
         {hasPages
-          ? say('kb.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
-          : say('kb.count', { n: page.entries.length })}
+          ? t('kb.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
+          : t('kb.count', { n: page.entries.length })}
       </span>
       {hasPages && (
         <>
           <button type="button" class="btn small" aria-disabled={!previous} onClick={() => previous?.()}>
-            {say('kb.previous')}
+            {t('kb.previous')}
           </button>
           <button type="button" class="btn small" aria-disabled={!next} onClick={() => next?.()}>
-            {say('kb.next')}
+            {t('kb.next')}
           </button>
         </>
       )}
@@ -186,27 +186,27 @@ function EntryRow({
   onEdit: () => void
   onRemove: () => void
 }) {
-  const say = useWords()
+  const t = useWords()
   const { name, questions, answer, answered, handed_off } = entry
   return (
     <li>
       <div class="entry-row">
-        <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{say('kb.off')}</span>}{' '}
+        <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('kb.off')}</span>}{' '}
         <span class="tag num">
-          {questions.length > 0 ? say('kb.phrasings_count', { n: questions.length }) : say('kb.passage')}
+          {questions.length > 0 ? t('kb.phrasings_count', { n: questions.length }) : t('kb.passage')}
         </span>
         <span class="cut" dir="auto">
           {plainText(answer)}
         </span>
       </div>
       {answered + handed_off > 0 && (
-        <span class="quiet num entry-counts">{say('kb.counts', { n: answered, handed_off })}</span>
+        <span class="quiet num entry-counts">{t('kb.counts', { n: answered, handed_off })}</span>
       )}
       <span class="acts">
-        <button type="button" class="ib small" aria-label={say('do.edit_one', { name })} onClick={onEdit}>
+        <button type="button" class="ib small" aria-label={t('do.edit_one', { name })} onClick={onEdit}>
           <Icon path={pen} size={16} />
         </button>
-        <button type="button" class="ib small" aria-label={say('do.remove_one', { name })} onClick={onRemove}>
+        <button type="button" class="ib small" aria-label={t('do.remove_one', { name })} onClick={onRemove}>
           <Icon path={close} size={16} />
         </button>
       </span>

@@ -22,7 +22,7 @@ export function LlmSheet({
   taken: readonly string[]
   onClose: () => void
 }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [initial] = useState(() => connectorDraftOf(llm))
   const [draft, setDraft] = useState(initial)
@@ -30,7 +30,7 @@ export function LlmSheet({
   const keepsKey = llm?.has_key && !draft.removesKey
   return (
     <Sheet
-      title={llm?.name ?? say('llm.one')}
+      title={llm?.name ?? t('llm.one')}
       isWide
       onClose={onClose}
       isChanged={draft !== initial}
@@ -38,9 +38,9 @@ export function LlmSheet({
     >
       <div class="two">
         <TextField
-          label={say('say.name')}
-          hint={say('say.plain_name')}
-          error={!llm && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          label={t('say.name')}
+          hint={t('say.plain_name')}
+          error={!llm && isTaken(draft.name, taken) ? t('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -49,16 +49,16 @@ export function LlmSheet({
           onText={name => change({ name })}
         />
         <SelectField
-          label={say('llm.format')}
-          hint={say('llm.format_why')}
+          label={t('llm.format')}
+          hint={t('llm.format_why')}
           value={draft.format}
-          options={FORMATS.map(format => [format, say(`llm.${format}`)] as const)}
+          options={FORMATS.map(format => [format, t(`llm.${format}`)] as const)}
           onPick={format => change({ format })}
         />
       </div>
       <TextField
-        label={say('llm.url')}
-        hint={say('llm.url_why')}
+        label={t('llm.url')}
+        hint={t('llm.url_why')}
         type="url"
         required
         placeholder={EXAMPLE_URLS[draft.format]}
@@ -67,15 +67,15 @@ export function LlmSheet({
       />
       {draft.format !== 'dify' && (
         <TextField
-          label={say(draft.format === 'coze' ? 'llm.bot_id' : 'llm.model')}
+          label={t(draft.format === 'coze' ? 'llm.bot_id' : 'llm.model')}
           required
           value={draft.model}
           onText={model => change({ model })}
         />
       )}
       <TextField
-        label={say('llm.key')}
-        hint={say(keepsKey ? 'llm.key_kept' : 'llm.key_why')}
+        label={t('llm.key')}
+        hint={t(keepsKey ? 'llm.key_kept' : 'llm.key_why')}
         type="password"
         // Keeps browsers from filling in the admin's own password.
         autocomplete="new-password"
@@ -84,24 +84,24 @@ export function LlmSheet({
       />
       {keepsKey && (
         <button type="button" class="btn bare small start" onClick={() => change({ removesKey: true })}>
-          {say('llm.key_remove')}
+          {t('llm.key_remove')}
         </button>
       )}
       <TextField
-        label={say('llm.budget')}
-        hint={say('llm.budget_why')}
+        label={t('llm.budget')}
+        hint={t('llm.budget_why')}
         type="number"
         min={0}
         value={draft.dailyTokens}
         onText={dailyTokens => change({ dailyTokens })}
       />
       <Switch
-        label={say('llm.assist')}
-        hint={say('llm.assist_why')}
+        label={t('llm.assist')}
+        hint={t('llm.assist_why')}
         isOn={draft.assist}
         onSwitch={assist => change({ assist })}
       />
-      <Switch label={say('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Switch label={t('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
     </Sheet>
   )
 }

@@ -14,7 +14,7 @@ import type { Bots, ConnectionTest, Connector, Connectors } from './types.ts'
 
 /** The LLM endpoints that bots and agent assist can use. */
 export function Llms() {
-  const say = useWords()
+  const t = useWords()
   return (
     <EditableList<Connectors, Connector>
       title="tab.llms"
@@ -26,9 +26,9 @@ export function Llms() {
       pathOf={({ name }) => connectorPath(name)}
       removeWarning="llm.remove_why"
       empty={add => (
-        <EmptyState title={say('llm.none')} text={say('llm.none_why')}>
+        <EmptyState title={t('llm.none')} text={t('llm.none_why')}>
           <button type="button" class="btn main" onClick={add}>
-            {say('llm.one')}
+            {t('llm.one')}
           </button>
         </EmptyState>
       )}
@@ -39,7 +39,7 @@ export function Llms() {
 }
 
 function LlmRow({ llm }: { llm: Connector }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const bots = useResource<Bots>('bots').value?.bots
   const [result, setResult] = useState<ConnectionTest | null>(null)
@@ -53,33 +53,33 @@ function LlmRow({ llm }: { llm: Connector }) {
   const { tokens_today: n, daily_tokens: budget } = llm
   const users = [
     ...(bots ?? []).filter(bot => bot.llm === llm.name).map(titleOf),
-    ...(llm.assist ? [say('llm.assist')] : []),
+    ...(llm.assist ? [t('llm.assist')] : []),
   ]
   return (
     <div class="llm-row">
       <p>
-        <b>{llm.name}</b> {!llm.on && <span class="tag warn">{say('kb.off')}</span>}{' '}
-        {budget > 0 && n >= budget && <span class="tag danger">{say('llm.spent')}</span>}{' '}
-        <span class="quiet num">{budget > 0 ? say('llm.tokens_of', { n, budget }) : say('llm.tokens', { n })}</span>
+        <b>{llm.name}</b> {!llm.on && <span class="tag warn">{t('kb.off')}</span>}{' '}
+        {budget > 0 && n >= budget && <span class="tag danger">{t('llm.spent')}</span>}{' '}
+        <span class="quiet num">{budget > 0 ? t('llm.tokens_of', { n, budget }) : t('llm.tokens', { n })}</span>
       </p>
-      <span class="cut">{[say(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
+      <span class="cut">{[t(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
       {bots && (
         <p class="quiet">
           {users.length > 0
-            ? say('llm.used_by', { names: new Intl.ListFormat(say.locale).format(users) })
-            : say('llm.unused')}
+            ? t('llm.used_by', { names: new Intl.ListFormat(t.locale).format(users) })
+            : t('llm.unused')}
         </p>
       )}
       <p class="button-row">
         <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
-          {say('llm.test')}
+          {t('llm.test')}
         </button>
         <span role="status">
-          {state === 'busy' && say('llm.testing')}
-          {result?.ok && <span class="tag ok">{say('llm.works', { n: result.ms })}</span>}
+          {state === 'busy' && t('llm.testing')}
+          {result?.ok && <span class="tag ok">{t('llm.works', { n: result.ms })}</span>}
         </span>
       </p>
-      <Alert text={result && !result.ok ? say('llm.failed') : null} detail={result?.error ?? undefined} />
+      <Alert text={result && !result.ok ? t('llm.failed') : null} detail={result?.error ?? undefined} />
       <ErrorMessage problem={problem} text="llm.failed" />
     </div>
   )

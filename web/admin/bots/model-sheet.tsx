@@ -13,7 +13,7 @@ const MODEL_MIB_MAX = 48
 
 /** Uploads or removes a model file, which a bot uses instead of training itself. */
 export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [isTooLarge, setTooLarge] = useState(false)
   const upload = useAction()
@@ -27,27 +27,27 @@ export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) 
   }
   const remove = async () => {
     const question = {
-      title: say('model.remove'),
-      text: say('model.remove_why'),
-      confirmLabel: say('do.remove'),
-      cancelLabel: say('cancel'),
+      title: t('model.remove'),
+      text: t('model.remove_why'),
+      confirmLabel: t('do.remove'),
+      cancelLabel: t('cancel'),
     }
     if (await site.confirm(question)) await removal.act(() => site.write('DELETE', path))
   }
   const hasFile = bot.model.source === 'file'
   return (
-    <Sheet title={say('model.file')} onClose={onClose}>
-      <p>{say('model.about')}</p>
-      <FileDrop label={say('model.choose')} onFile={choose} />
+    <Sheet title={t('model.file')} onClose={onClose}>
+      <p>{t('model.about')}</p>
+      <FileDrop label={t('model.choose')} onFile={choose} />
       <p role="status">
-        {say(upload.state === 'busy' ? 'model.uploading' : hasFile ? 'model.uses_file' : 'model.trains')}
+        {t(upload.state === 'busy' ? 'model.uploading' : hasFile ? 'model.uses_file' : 'model.trains')}
       </p>
-      <Alert text={isTooLarge ? say('kb.file_large', { n: MODEL_MIB_MAX }) : null} />
+      <Alert text={isTooLarge ? t('kb.file_large', { n: MODEL_MIB_MAX }) : null} />
       <ErrorMessage problem={upload.problem} text="model.rejected" />
       <ErrorMessage problem={removal.problem} />
       {hasFile && (
         <button type="button" class="btn danger start-btn" onClick={() => void remove()}>
-          {say('model.remove')}
+          {t('model.remove')}
         </button>
       )}
     </Sheet>

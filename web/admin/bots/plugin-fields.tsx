@@ -9,7 +9,7 @@ const PLUGINS_MAX = 4
 
 /** Selects the plug-ins that a bot runs. Renders nothing at a site without plug-ins. */
 export function PluginFields({ draft, change }: DraftProps) {
-  const say = useWords()
+  const t = useWords()
   const installed = useResource<PluginList>('plugins').value?.plugins ?? []
   // A plug-in that was removed stays in the list, so that it can be deselected.
   const [saved] = useState(draft.plugins)
@@ -17,8 +17,8 @@ export function PluginFields({ draft, change }: DraftProps) {
   if (names.length === 0) return null
   return (
     <CheckboxGroup
-      label={say('tab.plugins')}
-      hint={say('bots.plugins_why', { n: PLUGINS_MAX })}
+      label={t('tab.plugins')}
+      hint={t('bots.plugins_why', { n: PLUGINS_MAX })}
       options={names.map(name => [name, name] as const)}
       chosen={draft.plugins}
       onChange={plugins => change({ plugins: plugins.slice(0, PLUGINS_MAX) })}

@@ -17,19 +17,19 @@ const PHRASINGS_SHOWN_MAX = 4
 
 /** Questions that bots could not answer, with the agents' replies. Bots learn only what an admin saves here. */
 export function Review() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<Reviews>('reviews')
   const [saved, setSaved] = useState<SavedEntry | null>(null)
   const [limit, setLimit] = useState(GROUPS_PER_PAGE)
   return (
     <>
-      <SectionTitle text={say('tab.review')} />
-      <p class="about">{say('review.about')}</p>
+      <SectionTitle text={t('tab.review')} />
+      <p class="about">{t('review.about')}</p>
       <SimilarEntries saved={saved} />
       <AsyncContent path="reviews" resource={resource}>
         {({ groups }) =>
           groups.length === 0 ? (
-            <EmptyState title={say('review.none')} text={say('review.none_why')} />
+            <EmptyState title={t('review.none')} text={t('review.none_why')} />
           ) : (
             <>
               <ul class="reviews">
@@ -39,7 +39,7 @@ export function Review() {
               </ul>
               {groups.length > limit && (
                 <button type="button" class="btn start-btn" onClick={() => setLimit(limit + GROUPS_PER_PAGE)}>
-                  {say('review.more')}
+                  {t('review.more')}
                 </button>
               )}
             </>
@@ -51,7 +51,7 @@ export function Review() {
 }
 
 function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: SavedEntry) => void }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [isPicking, setPicking] = useState(false)
   const [edited, edit] = useState<{ entry: Entry; isNew: boolean } | null>(null)
@@ -65,23 +65,23 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
     <li>
       <header>
         <h2 dir="auto">{first}</h2>
-        <span class="tag num">{say('review.asked', { n: group.count })}</span>
+        <span class="tag num">{t('review.asked', { n: group.count })}</span>
       </header>
       <dl>
-        {others.length > 0 && <dt>{say('review.others')}</dt>}
+        {others.length > 0 && <dt>{t('review.others')}</dt>}
         {others.slice(0, PHRASINGS_SHOWN_MAX).map(phrasing => (
           <dd key={phrasing} dir="auto">
             {phrasing}
           </dd>
         ))}
         {others.length > PHRASINGS_SHOWN_MAX && (
-          <dd class="quiet">{say('kb.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
+          <dd class="quiet">{t('kb.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
         )}
         {replied && (
           <>
             <dt>
-              {say('review.reply')} ·{' '}
-              <a href={`../console/#all/${encodeURIComponent(replied.session)}`}>{say('review.open')}</a>
+              {t('review.reply')} ·{' '}
+              <a href={`../console/#all/${encodeURIComponent(replied.session)}`}>{t('review.open')}</a>
             </dt>
             <dd class="text" dir="auto">
               {replied.reply}
@@ -90,7 +90,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
         )}
         {group.entry !== null && (
           <>
-            <dt>{say('review.closest')}</dt>
+            <dt>{t('review.closest')}</dt>
             <dd>
               <EntryLink name={group.entry} />
             </dd>
@@ -99,13 +99,13 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
       </dl>
       <p class="button-row">
         <button type="button" class="btn small" onClick={() => edit({ entry: newEntryFrom(group), isNew: true })}>
-          {say('review.create')}
+          {t('review.create')}
         </button>
         <button type="button" class="btn small" onClick={() => setPicking(true)}>
-          {say('review.add')}
+          {t('review.add')}
         </button>
         <button type="button" class="btn bare small" onClick={() => void dismiss()}>
-          {say('review.dismiss')}
+          {t('review.dismiss')}
         </button>
       </p>
       <ErrorMessage problem={problem} />
@@ -115,7 +115,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
       {edited && (
         <EntrySheet
           {...edited}
-          note={say(edited.isNew ? 'review.check_new' : 'review.check_added')}
+          note={t(edited.isNew ? 'review.check_new' : 'review.check_added')}
           onSaved={entry => {
             onSaved(entry)
             void dismiss()

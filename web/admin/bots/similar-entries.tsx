@@ -5,14 +5,14 @@ import type { SavedEntry } from './types.ts'
 
 /** Warns if the entry that was just saved has nearly the same phrasings as other entries. */
 export function SimilarEntries({ saved }: { saved: SavedEntry | null }) {
-  const say = useWords()
+  const t = useWords()
   const notice = useRef<HTMLDivElement>(null)
   useEffect(() => void notice.current?.scrollIntoView({ block: 'nearest' }), [saved])
   return (
     <div role="alert">
       {saved && saved.similar.length > 0 && (
         <div class="notice" ref={notice}>
-          <p>{say('kb.similar', { name: saved.name })}</p>
+          <p>{t('kb.similar', { name: saved.name })}</p>
           <ul>
             {saved.similar.map(({ entry, question }) => (
               <li key={`${entry}/${question}`}>

@@ -14,7 +14,7 @@ const MATCHES_SHOWN_MAX = 3
 
 /** Shows how a bot would respond to a question, and why. */
 export function TestBox({ bots }: { bots: readonly Bot[] }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [name, setName] = useState('')
   const [text, setText] = useState('')
@@ -28,8 +28,8 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
   }
   return (
     <section class="bot-test">
-      <SectionTitle text={say('test.title')} level={2} />
-      <p class="about">{say('test.about')}</p>
+      <SectionTitle text={t('test.title')} level={2} />
+      <p class="about">{t('test.about')}</p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -38,22 +38,22 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
       >
         {bots.length > 1 && (
           <SelectField
-            label={say('test.bot')}
+            label={t('test.bot')}
             value={bot.name}
             options={bots.map(each => [each.name, titleOf(each)] as const)}
             onPick={setName}
           />
         )}
         <TextField
-          label={say('test.question')}
-          placeholder={say('test.example')}
+          label={t('test.question')}
+          placeholder={t('test.example')}
           required
           maxLength={2000}
           value={text}
           onText={setText}
         />
         <button type="submit" class="btn" aria-disabled={state === 'busy'}>
-          {say('try.go')}
+          {t('try.go')}
         </button>
       </form>
       <ErrorMessage problem={problem} text="test.failed" />
@@ -63,7 +63,7 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
 }
 
 function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
-  const say = useWords()
+  const t = useWords()
   const { step, answer, choices, handoff, confidence, matches, entities } = result
   const box = useRef<HTMLDivElement>(null)
   useEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [])
@@ -84,29 +84,29 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
             ))}
           </ul>
         )}
-        {handoff && <p class="notice">{say('test.hands_off', { reason: say(`test.reason_${handoff}`) })}</p>}
+        {handoff && <p class="notice">{t('test.hands_off', { reason: t(`test.reason_${handoff}`) })}</p>}
       </div>
       <dl>
-        <dt>{say('test.step')}</dt>
-        <dd>{say(`test.step_${step}`)}</dd>
+        <dt>{t('test.step')}</dt>
+        <dd>{t(`test.step_${step}`)}</dd>
         {confidence !== null && (
           <>
-            <dt>{say('test.confidence')}</dt>
+            <dt>{t('test.confidence')}</dt>
             <dd class="num">
-              {say('test.of_threshold', {
-                score: formatConfidence(confidence, say),
-                threshold: formatConfidence(bot.threshold, say),
+              {t('test.of_threshold', {
+                score: formatConfidence(confidence, t),
+                threshold: formatConfidence(bot.threshold, t),
               })}
             </dd>
           </>
         )}
-        {matches.length > 0 && <dt>{say('test.matches')}</dt>}
+        {matches.length > 0 && <dt>{t('test.matches')}</dt>}
         {matches.slice(0, MATCHES_SHOWN_MAX).map(({ entry }) => (
           <dd key={entry}>
             <EntryLink name={entry} />
           </dd>
         ))}
-        {entities.length > 0 && <dt>{say('test.entities')}</dt>}
+        {entities.length > 0 && <dt>{t('test.entities')}</dt>}
         {entities.map(({ attribute, value }) => (
           <dd key={`${attribute} ${value}`}>
             <span class="quiet">{attribute}</span> <bdi>{value}</bdi>

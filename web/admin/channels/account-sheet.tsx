@@ -24,8 +24,8 @@ const POLL_MS = 2000
 
 /** Sets up one account. It stays open after saving, because the later steps need a saved account. */
 export function AccountSheet({ account, onClose }: { account: Account | null; onClose: () => void }) {
-  const say = useChannelWords()
-  const sayAdmin = useWords()
+  const t = useChannelWords()
+  const tAdmin = useWords()
   const site = useSite()
   const list = useResource<Accounts>(ACCOUNTS).value
   const [stored, setStored] = useState(account)
@@ -50,7 +50,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
   }, [site])
   return (
     <Sheet
-      title={saved ? `${saved.name} · ${say(`channel.${saved.platform}`)}` : sayAdmin('channels.one')}
+      title={saved ? `${saved.name} · ${t(`channel.${saved.platform}`)}` : tAdmin('channels.one')}
       isWide
       staysOpen
       isChanged={isChanged}
@@ -58,19 +58,19 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
       {...((isChanged || !saved) && { save })}
     >
       {saved ? (
-        <Switch label={say('account.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+        <Switch label={t('account.on')} isOn={draft.on} onSwitch={on => change({ on })} />
       ) : (
         <div class="two">
           <SelectField
-            label={say('account.platform')}
+            label={t('account.platform')}
             value={draft.platform}
-            options={PLATFORMS.map(platform => [platform, say(`channel.${platform}`)] as const)}
+            options={PLATFORMS.map(platform => [platform, t(`channel.${platform}`)] as const)}
             onPick={platform => setDraft(newDraft(platform))}
           />
           <TextField
-            label={say('account.name')}
-            hint={say('account.name_why')}
-            error={isTaken ? say('account.taken') : undefined}
+            label={t('account.name')}
+            hint={t('account.name_why')}
+            error={isTaken ? t('account.taken') : undefined}
             required
             maxLength={64}
             pattern="[A-Za-z0-9._\-]+"
@@ -92,15 +92,15 @@ interface DraftProps {
 }
 
 function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Account | null; isChanged: boolean }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const site = useSite()
   const { platform, fields } = draft
-  const saveFirst = <p class="quiet">{say('account.save_first')}</p>
+  const saveFirst = <p class="quiet">{t('account.save_first')}</p>
   return (
     <ol class="channel-steps">
       <li>
-        <h3>{say('account.credentials')}</h3>
-        <p>{say(`find.${platform}`)}</p>
+        <h3>{t('account.credentials')}</h3>
+        <p>{t(`find.${platform}`)}</p>
         <div class="two">
           {FIELDS[platform].map(field => (
             <CredentialField
@@ -115,22 +115,22 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
         </div>
       </li>
       <li>
-        <h3>{say('account.connect')}</h3>
-        {saved ? <p>{say(`connect.${platform}`)}</p> : saveFirst}
+        <h3>{t('account.connect')}</h3>
+        {saved ? <p>{t(`connect.${platform}`)}</p> : saveFirst}
         {saved && platform !== 'email' && (
           <>
-            <p class="label">{say('account.callback')}</p>
-            <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={say('account.callback')} />
+            <p class="label">{t('account.callback')}</p>
+            <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={t('account.callback')} />
           </>
         )}
       </li>
       <li>
-        <h3>{say('account.check')}</h3>
+        <h3>{t('account.check')}</h3>
         {saved && (isChanged ? saveFirst : <ConnectionTest account={saved} />)}
       </li>
       <li>
-        <h3>{say('account.first')}</h3>
-        {saved && !saved.received_ms && <p>{say('account.first_why')}</p>}
+        <h3>{t('account.first')}</h3>
+        {saved && !saved.received_ms && <p>{t('account.first_why')}</p>}
         <div role="status">{saved && <LastMessage account={saved} />}</div>
       </li>
     </ol>
@@ -138,16 +138,16 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
 }
 
 function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const hasApi = draft.platform !== 'email' && draft.platform !== 'api'
   return (
     <>
-      <Foldout title={say('account.texts')}>
+      <Foldout title={t('account.texts')}>
         {(['handoff', 'away'] as const).map(kind => (
           <TextField
             key={kind}
-            label={say(`account.${kind}`)}
-            hint={say(`account.${kind}_why`)}
+            label={t(`account.${kind}`)}
+            hint={t(`account.${kind}_why`)}
             isMultiline
             rows={2}
             maxBytes={1024}
@@ -157,10 +157,10 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
         ))}
       </Foldout>
       {hasApi && (
-        <Foldout title={say('account.advanced')}>
+        <Foldout title={t('account.advanced')}>
           <TextField
-            label={say('account.base_url')}
-            hint={say('account.base_url_why')}
+            label={t('account.base_url')}
+            hint={t('account.base_url_why')}
             type="url"
             maxBytes={1024}
             value={draft.base_url}
@@ -168,8 +168,8 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
           />
           {(hasProxy || draft.use_proxy) && (
             <Switch
-              label={say('account.proxy')}
-              hint={say('account.proxy_why')}
+              label={t('account.proxy')}
+              hint={t('account.proxy_why')}
               isOn={draft.use_proxy}
               onSwitch={use_proxy => change({ use_proxy })}
             />

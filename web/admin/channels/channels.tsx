@@ -27,17 +27,17 @@ export function Channels() {
 }
 
 function AccountRow({ account }: { account: Account }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const { name, platform, on, error, failures } = account
   const isFailing = !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (account.received_ms ?? 0) < error.at_ms)
   return (
     <div class="channel-row">
       <p>
-        <b>{name}</b> <span class="tag">{say(`channel.${platform}`)}</span>{' '}
-        {!on && <span class="tag warn">{say('account.off')}</span>}
-        {on && isFailing && <span class="tag danger">{say('account.failing')}</span>}
-        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{say('account.active')}</span>}{' '}
-        {failures.length > 0 && <span class="tag danger">{say('account.failed_count', { n: failures.length })}</span>}
+        <b>{name}</b> <span class="tag">{t(`channel.${platform}`)}</span>{' '}
+        {!on && <span class="tag warn">{t('account.off')}</span>}
+        {on && isFailing && <span class="tag danger">{t('account.failing')}</span>}
+        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('account.active')}</span>}{' '}
+        {failures.length > 0 && <span class="tag danger">{t('account.failed_count', { n: failures.length })}</span>}
       </p>
       {on && <LastMessage account={account} />}
       <LastError account={account} />

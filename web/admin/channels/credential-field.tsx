@@ -14,9 +14,9 @@ interface CredentialFieldProps {
 }
 
 export function CredentialField({ field, value, isStored, isOutdated, onChange }: CredentialFieldProps) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const { isSecret, isOptional, generate } = field
-  const name = say(`credential.${field.name}`)
+  const name = t(`credential.${field.name}`)
   const isKept = isStored && value === undefined
   const kept = isOutdated ? 'account.again' : 'account.kept'
   const hint = isKept ? kept : generate && value ? 'account.copy_now' : isOptional && 'account.optional'
@@ -24,7 +24,7 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
     <div class="credential">
       <TextField
         label={name}
-        hint={hint && say(hint)}
+        hint={hint && t(hint)}
         type={isSecret && !generate ? 'password' : 'text'}
         // Keeps browsers from filling in the admin's own password.
         {...(isSecret && { autocomplete: 'new-password' })}
@@ -34,15 +34,15 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
         onText={text => onChange(isSecret ? text || undefined : text)}
       />
       <p class="channel-buttons">
-        {generate && value && <CopyButton text={value} label={say('account.copy', { name })} />}
+        {generate && value && <CopyButton text={value} label={t('account.copy', { name })} />}
         {generate && (
           <button type="button" class="btn bare small" onClick={() => onChange(generate())}>
-            {say('account.generate', { name })}
+            {t('account.generate', { name })}
           </button>
         )}
         {isKept && isOptional && (
           <button type="button" class="btn bare small" onClick={() => onChange('')}>
-            {say('account.clear', { name })}
+            {t('account.clear', { name })}
           </button>
         )}
       </p>

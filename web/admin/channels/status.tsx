@@ -9,24 +9,24 @@ import { ACCOUNTS, type Account, accountPath } from './platforms.ts'
 import { useChannelWords } from './words.ts'
 
 export function LastMessage({ account: { received_ms } }: { account: Account }) {
-  const say = useChannelWords()
-  const time = received_ms && timeFormats(say.locale).ago(received_ms, say('now'))
-  return <p class="quiet">{time ? say('account.received', { time }) : say('account.waiting')}</p>
+  const t = useChannelWords()
+  const time = received_ms && timeFormats(t.locale).ago(received_ms, t('now'))
+  return <p class="quiet">{time ? t('account.received', { time }) : t('account.waiting')}</p>
 }
 
 export function LastError({ account: { error } }: { account: Account }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   if (!error) return null
   return (
     <p class="hint bad">
-      {say('account.error', { time: timeFormats(say.locale).ago(error.at_ms, say('now')) })}{' '}
+      {t('account.error', { time: timeFormats(t.locale).ago(error.at_ms, t('now')) })}{' '}
       <span lang="en">{error.detail}</span>
     </p>
   )
 }
 
 export function ConnectionTest({ account }: { account: Account }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const site = useSite()
   const [result, setResult] = useState<SiteSchema<'ChannelTest'> | null>(null)
   const { act, problem, state } = useAction()
@@ -40,13 +40,13 @@ export function ConnectionTest({ account }: { account: Account }) {
     <>
       <p class="channel-buttons">
         <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
-          {say('account.test')}
+          {t('account.test')}
         </button>
         <span role="status">
-          {state === 'busy' ? say('account.testing') : result?.ok && <span class="tag ok">{say('account.works')}</span>}
+          {state === 'busy' ? t('account.testing') : result?.ok && <span class="tag ok">{t('account.works')}</span>}
         </span>
       </p>
-      <Alert text={hasFailed ? say('account.test_failed') : null} detail={result?.error ?? undefined} />
+      <Alert text={hasFailed ? t('account.test_failed') : null} detail={result?.error ?? undefined} />
       {!hasFailed && <LastError account={account} />}
       <ErrorMessage problem={problem} />
     </>
@@ -54,7 +54,7 @@ export function ConnectionTest({ account }: { account: Account }) {
 }
 
 export function Failures({ account: { failures } }: { account: Account }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const site = useSite()
   const { act, problem } = useAction()
   const resend = (session: string, seq: number) =>
@@ -62,21 +62,21 @@ export function Failures({ account: { failures } }: { account: Account }) {
   if (failures.length === 0) return null
   return (
     <div class="channel-failures">
-      <h3>{say('account.failures')}</h3>
+      <h3>{t('account.failures')}</h3>
       <ErrorMessage problem={problem} />
       <ul class="rows">
         {failures.map(({ session, seq, at_ms, detail }) => (
           <li key={`${session} ${seq}`}>
             <div>
               <p lang="en">{detail}</p>
-              <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+              <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
             </div>
             <span class="channel-buttons">
               <a class="btn bare small" href={`../console/#all/${session}/${seq}`} target="_blank" rel="noopener">
-                {say('account.open')}
+                {t('account.open')}
               </a>
               <button type="button" class="btn small" onClick={() => void resend(session, seq)}>
-                {say('account.resend')}
+                {t('account.resend')}
               </button>
             </span>
           </li>

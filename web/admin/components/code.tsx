@@ -9,7 +9,7 @@ const CONFIRMATION_MS = 3000
 
 /** A button that copies text and briefly shows a confirmation. */
 export function CopyButton({ text, label }: { text: string; label?: string }) {
-  const say = useWords()
+  const t = useWords()
   const [isCopied, setCopied] = useState(false)
   useEffect(() => {
     if (!isCopied) return
@@ -19,7 +19,7 @@ export function CopyButton({ text, label }: { text: string; label?: string }) {
   return (
     <button type="button" class="btn small" onClick={() => void copyText(text).then(() => setCopied(true))}>
       <Icon path={isCopied ? check : copy} size={14} />
-      <span aria-live="polite">{isCopied ? say('do.copied') : (label ?? say('do.copy'))}</span>
+      <span aria-live="polite">{isCopied ? t('do.copied') : (label ?? t('do.copy'))}</span>
     </button>
   )
 }

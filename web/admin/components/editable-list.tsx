@@ -60,19 +60,19 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
     empty,
     children,
   } = props
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const resource = useResource<Value>(path)
   const [opened, open] = useState<{ row: Row | null } | null>(null)
   const [query, setQuery] = useState('')
   const { act, problem } = useAction()
   const remove = async (row: Row) => {
-    const title = say('ask.remove', { name: nameOf(row) })
+    const title = t('ask.remove', { name: nameOf(row) })
     const question = {
       title,
-      ...(removeWarning && { text: say(removeWarning) }),
-      confirmLabel: say('do.remove'),
-      cancelLabel: say('cancel'),
+      ...(removeWarning && { text: t(removeWarning) }),
+      confirmLabel: t('do.remove'),
+      cancelLabel: t('cancel'),
     }
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
   }
@@ -81,16 +81,16 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const isMatch = (row: Row) => matchesQuery(`${nameOf(row)} ${searchTextOf?.(row) ?? ''}`, query)
   return (
     <>
-      <SectionTitle text={say(title)}>
+      <SectionTitle text={t(title)}>
         {children}
         {!isIntroShown && !props.isReadOnly && (
           <button type="button" class="btn main small" onClick={() => open({ row: null })}>
             <Icon path={plus} size={14} />
-            {say(addLabel)}
+            {t(addLabel)}
           </button>
         )}
       </SectionTitle>
-      <p class="about">{say(about)}</p>
+      <p class="about">{t(about)}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>
         {value => {
@@ -99,8 +99,8 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
           const found = all.filter(isMatch)
           return (
             <>
-              {all.length >= SEARCH_ROWS_MIN && <TextField label={say('do.search')} value={query} onText={setQuery} />}
-              {found.length === 0 && <EmptyState title={say(all.length ? 'empty.found' : 'say.nothing')} />}
+              {all.length >= SEARCH_ROWS_MIN && <TextField label={t('do.search')} value={query} onText={setQuery} />}
+              {found.length === 0 && <EmptyState title={t(all.length ? 'empty.found' : 'say.nothing')} />}
               <ul class="rows">
                 {found.map(row => (
                   <li key={nameOf(row)}>
@@ -111,7 +111,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                         <button
                           type="button"
                           class="ib small"
-                          aria-label={say('do.edit_one', { name: nameOf(row) })}
+                          aria-label={t('do.edit_one', { name: nameOf(row) })}
                           onClick={() => open({ row })}
                         >
                           <Icon path={pen} size={16} />
@@ -121,7 +121,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                         <button
                           type="button"
                           class="ib small"
-                          aria-label={say('do.remove_one', { name: nameOf(row) })}
+                          aria-label={t('do.remove_one', { name: nameOf(row) })}
                           onClick={() => void remove(row)}
                         >
                           <Icon path={close} size={16} />

@@ -11,13 +11,13 @@ interface ErrorMessageProps {
 
 /** Shows an error, the suggested next step and the server's detail message. */
 export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
-  const say = useWords()
+  const t = useWords()
   const isRejected = problem?.text === 'bad.wrong' || problem?.text === 'bad.taken'
   return (
-    <Alert text={problem && say(text && isRejected ? text : problem.text)} detail={problem?.detail}>
+    <Alert text={problem && t(text && isRejected ? text : problem.text)} detail={problem?.detail}>
       {problem?.status === 412 && onNewer && (
         <button type="button" class="btn small" onClick={onNewer}>
-          {say('bad.newer')}
+          {t('bad.newer')}
         </button>
       )}
     </Alert>
@@ -26,12 +26,12 @@ export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
 
 /** Replaces the whole page when it fails to load. */
 export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () => void }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <main class="not-yours">
       <ErrorMessage problem={problem} />
       <button type="button" class="btn main" onClick={onRetry}>
-        {say('again')}
+        {t('again')}
       </button>
     </main>
   )
@@ -39,10 +39,10 @@ export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () 
 
 /** Shows whether a change is being saved or has been saved. */
 export function SaveIndicator({ state }: { state: 'idle' | 'busy' | 'done' }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <span class="quiet saved-mark" role="status">
-      {state !== 'idle' && say(state === 'busy' ? 'do.saving' : 'do.saved')}
+      {state !== 'idle' && t(state === 'busy' ? 'do.saving' : 'do.saved')}
     </span>
   )
 }

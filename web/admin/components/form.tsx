@@ -43,8 +43,8 @@ type TextProps = FieldProps & {
 /** A text input with a label, and a hint or an error below it. */
 export function TextField(props: TextProps) {
   const { label, hint, error: ownError, value, onText, isMultiline, rows = 3, maxBytes, ...attributes } = props
-  const say = useWords()
-  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? say('say.too_long') : undefined)
+  const t = useWords()
+  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? t('say.too_long') : undefined)
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
   const hintId = error || hint ? `${id}-hint` : undefined

@@ -7,7 +7,7 @@ type Draft = Pick<ReturnType<typeof useDraft>, 'isChanged' | 'problem' | 'state'
 
 /** An inline form with a save button and the result of saving. */
 export function SaveForm({ draft, children }: { draft: Draft; children: ComponentChildren }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <form
       class="plain-form"
@@ -20,7 +20,7 @@ export function SaveForm({ draft, children }: { draft: Draft; children: Componen
       <ErrorMessage problem={draft.problem} />
       <p class="save-row">
         <button type="submit" class="btn main" aria-disabled={!draft.isChanged || draft.state === 'busy'}>
-          {say('do.save')}
+          {t('do.save')}
         </button>
         <SaveIndicator state={draft.state} />
       </p>

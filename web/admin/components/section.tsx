@@ -32,7 +32,7 @@ interface AsyncContentProps<Value> {
 
 /** Renders a resource, with a skeleton while it loads and a retry button if loading fails. */
 export function AsyncContent<Value>({ path, resource, children }: AsyncContentProps<Value>) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   return (
     <>
@@ -40,7 +40,7 @@ export function AsyncContent<Value>({ path, resource, children }: AsyncContentPr
         <div class="retry">
           <ErrorMessage problem={resource.problem} />
           <button type="button" class="btn" onClick={() => void site.load(path)}>
-            {say('again')}
+            {t('again')}
           </button>
         </div>
       )}

@@ -11,10 +11,10 @@ export function Sentence({
   textKey: AdminKey
   values: Readonly<Record<string, ComponentChildren>>
 }) {
-  const say = useWords()
+  const t = useWords()
   const marked = Object.fromEntries(Object.keys(values).map(name => [name, `${MARK}${name}${MARK}`]))
   // Every second part is the name of a placeholder.
-  return say(textKey, marked)
+  return t(textKey, marked)
     .split(MARK)
     .map((part, index) => (index % 2 ? values[part] : part))
 }

@@ -32,7 +32,7 @@ export function Sheet({
   isWide,
   children,
 }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
   const form = useRef<HTMLFormElement>(null)
@@ -41,10 +41,10 @@ export function Sheet({
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, select, textarea, .btn')?.focus(), [])
   const requestClose = async () => {
     const question = {
-      title: say('ask.leave'),
-      text: say('ask.leave_why'),
-      confirmLabel: say('ask.drop'),
-      cancelLabel: say('ask.stay'),
+      title: t('ask.leave'),
+      text: t('ask.leave_why'),
+      confirmLabel: t('ask.drop'),
+      cancelLabel: t('ask.stay'),
     }
     if (!isChanged || (await site.confirm(question))) onClose()
   }
@@ -53,7 +53,7 @@ export function Sheet({
       <header class="bar">
         <h2>{title}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={() => void requestClose()}>
+        <button type="button" class="ib" aria-label={t('close')} onClick={() => void requestClose()}>
           <Icon path={close} />
         </button>
       </header>
@@ -71,11 +71,11 @@ export function Sheet({
         <p class="form-do">
           {save && (
             <button type="button" class="btn" onClick={() => void requestClose()}>
-              {say('cancel')}
+              {t('cancel')}
             </button>
           )}
           <button type="submit" class="btn main" aria-disabled={state === 'busy'}>
-            {submitLabel ?? say(save ? 'do.save' : 'do.done')}
+            {submitLabel ?? t(save ? 'do.save' : 'do.done')}
           </button>
         </p>
       </form>

@@ -41,7 +41,7 @@ function keyOf(target: string): AdminKey | undefined {
 
 /** The audit log of the site's administrators. */
 export function Audit() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const people = useNames()
   const { act, problem } = useAction()
@@ -51,12 +51,12 @@ export function Audit() {
   }
   const aboutOf = (target: string) => {
     const key = keyOf(target)
-    return key ? say(key) : null
+    return key ? t(key) : null
   }
   return (
     <>
-      <SectionTitle text={say('tab.audit')} />
-      <p class="about">{say('audit.about')}</p>
+      <SectionTitle text={t('tab.audit')} />
+      <p class="about">{t('audit.about')}</p>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />
     </>

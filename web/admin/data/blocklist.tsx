@@ -14,7 +14,7 @@ const pathOf = ({ name }: Pick<BlocklistEntry, 'name'>) => `blocklist/${encodeUR
 
 /** The site's blocked networks and words. */
 export function Blocklist() {
-  const say = useWords()
+  const t = useWords()
   return (
     <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
       title="tab.blocklist"
@@ -27,7 +27,7 @@ export function Blocklist() {
       pathOf={pathOf}
       renderRow={({ name, network, word }) => (
         <>
-          <b dir="auto">{network ?? word}</b> <span class="tag">{say(network ? 'block.network' : 'block.word')}</span>
+          <b dir="auto">{network ?? word}</b> <span class="tag">{t(network ? 'block.network' : 'block.word')}</span>
           <span class="cut" dir="auto">
             {name}
           </span>
@@ -45,7 +45,7 @@ interface SheetProps {
 }
 
 function BlockSheet({ blocked, others, onClose }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const initialKind = blocked?.network ? 'network' : 'word'
   const [kind, setKind] = useState<'word' | 'network'>(initialKind)
@@ -56,30 +56,30 @@ function BlockSheet({ blocked, others, onClose }: SheetProps) {
   const name = draft.name.trim() || text.replaceAll('/', ' ')
   return (
     <Sheet
-      title={say('block.one')}
+      title={t('block.one')}
       onClose={onClose}
       save={() => site.write('PUT', pathOf({ name }), { [kind]: text })}
       isChanged={kind !== initialKind || draft.text !== initial.text || draft.name !== initial.name}
     >
       <SelectField
-        label={say('attr.type')}
+        label={t('attr.type')}
         value={kind}
         options={[
-          ['word', say('block.word')],
-          ['network', say('block.network')],
+          ['word', t('block.word')],
+          ['network', t('block.network')],
         ]}
         onPick={setKind}
       />
       <TextField
-        label={say(kind === 'word' ? 'block.word' : 'block.network')}
-        hint={say(kind === 'word' ? 'block.word_why' : 'block.network_why')}
+        label={t(kind === 'word' ? 'block.word' : 'block.network')}
+        hint={t(kind === 'word' ? 'block.word_why' : 'block.network_why')}
         required
         value={draft.text}
         onText={next => setDraft({ ...draft, text: next })}
       />
       <TextField
-        label={say('block.reason')}
-        error={others.some(each => each.name === name) ? say('say.taken') : undefined}
+        label={t('block.reason')}
+        error={others.some(each => each.name === name) ? t('say.taken') : undefined}
         maxLength={100}
         disabled={blocked !== null}
         value={draft.name}

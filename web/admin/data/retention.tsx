@@ -23,11 +23,11 @@ const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
 
 /** The retention periods of conversations and logins. */
 export function Retention() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<Settings>('settings')
   return (
     <>
-      <SectionTitle text={say('tab.retention')} />
+      <SectionTitle text={t('tab.retention')} />
       <StorageUse />
       <AsyncContent path="settings" resource={resource}>
         {settings => <Form settings={settings} />}
@@ -37,16 +37,16 @@ export function Retention() {
 }
 
 function Form({ settings }: { settings: Settings }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const save = async (value: Settings) => {
     const isShorter =
       value.retention_days > 0 && !(settings.retention_days <= value.retention_days && settings.retention_days > 0)
     const question = {
-      title: say('keep.ask', { n: value.retention_days }),
-      text: say('keep.ask_why'),
-      confirmLabel: say('do.save'),
-      cancelLabel: say('cancel'),
+      title: t('keep.ask', { n: value.retention_days }),
+      text: t('keep.ask_why'),
+      confirmLabel: t('do.save'),
+      cancelLabel: t('cancel'),
     }
     if (isShorter && !(await site.confirm(question))) return false
     const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value
@@ -65,8 +65,8 @@ function Form({ settings }: { settings: Settings }) {
       {FIELDS.map(([name, label, hint]) => (
         <TextField
           key={name}
-          label={say(label)}
-          hint={say(hint)}
+          label={t(label)}
+          hint={t(hint)}
           type="number"
           required
           min={0}
@@ -76,8 +76,8 @@ function Form({ settings }: { settings: Settings }) {
         />
       ))}
       <TextField
-        label={say('keep.files')}
-        hint={say('keep.files_why')}
+        label={t('keep.files')}
+        hint={t('keep.files_why')}
         type="number"
         min={0}
         max={876_000}

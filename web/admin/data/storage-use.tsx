@@ -8,13 +8,13 @@ const MIB = 1 << 20
 
 /** Shows how much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
 export function StorageUse() {
-  const say = useWords()
+  const t = useWords()
   const { used_bytes: used = null, quota_bytes: quota } = useResource<Storage>('storage').value ?? {}
   if (!quota || used === null) return null
   const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
   return (
     <p class="about">
-      {say('keep.storage', sizes)} {used >= quota && <b class="hint bad">{say('keep.storage_full')}</b>}
+      {t('keep.storage', sizes)} {used >= quota && <b class="hint bad">{t('keep.storage_full')}</b>}
     </p>
   )
 }

@@ -29,7 +29,7 @@ async function fetchExport(site: Site, visitor: string): Promise<string> {
 
 /** Exports or erases a visitor's data. */
 export function Visitors() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [query, setQuery] = useState('')
   const [found, setFound] = useState<readonly LineView[] | null>(null)
@@ -44,12 +44,12 @@ export function Visitors() {
     setFound(lines)
   }
   const erase = async (line: LineView) => {
-    const name = visitorName(line, line.session, say)
+    const name = visitorName(line, line.session, t)
     const question = {
-      title: say('erase.ask', { name }),
-      text: say('erase.why'),
-      confirmLabel: say('erase.go'),
-      cancelLabel: say('cancel'),
+      title: t('erase.ask', { name }),
+      text: t('erase.why'),
+      confirmLabel: t('erase.go'),
+      cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
     const isErased = await act(() => site.write('DELETE', `visitors/${line.visitor}`))
@@ -59,8 +59,8 @@ export function Visitors() {
     act(async () => saveFile(`visitor-${line.visitor}.json`, await fetchExport(site, line.visitor), 'application/json'))
   return (
     <>
-      <SectionTitle text={say('tab.visitors')} />
-      <p class="about">{say('erase.about')}</p>
+      <SectionTitle text={t('tab.visitors')} />
+      <p class="about">{t('erase.about')}</p>
       <form
         class="plain-form"
         onSubmit={event => {
@@ -68,31 +68,31 @@ export function Visitors() {
           void act(search)
         }}
       >
-        <TextField label={say('erase.who')} hint={say('erase.who_why')} required value={query} onText={setQuery} />
+        <TextField label={t('erase.who')} hint={t('erase.who_why')} required value={query} onText={setQuery} />
         <p class="save-row">
           <button type="submit" class="btn main">
-            {say('do.search')}
+            {t('do.search')}
           </button>
         </p>
       </form>
       <ErrorMessage problem={problem} />
-      {found?.length === 0 && <EmptyState title={say('empty.found')} />}
+      {found?.length === 0 && <EmptyState title={t('empty.found')} />}
       <ul class="rows">
         {(found ?? []).map(line => (
           <li key={line.session}>
             <div>
-              <b dir="auto">{visitorName(line, line.session, say)}</b>{' '}
-              <span class="quiet">{timeFormats(say.locale).ago(line.at_ms, say('now'))}</span>
+              <b dir="auto">{visitorName(line, line.session, t)}</b>{' '}
+              <span class="quiet">{timeFormats(t.locale).ago(line.at_ms, t('now'))}</span>
               <span class="cut" dir="auto">
                 {line.email ?? line.text}
               </span>
             </div>
             <span class="acts">
               <button type="button" class="btn small" onClick={() => void save(line)}>
-                {say('erase.export')}
+                {t('erase.export')}
               </button>
               <button type="button" class="btn small danger" onClick={() => void erase(line)}>
-                {say('erase.go')}
+                {t('erase.go')}
               </button>
             </span>
           </li>

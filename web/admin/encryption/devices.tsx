@@ -17,26 +17,26 @@ export function useDeviceLabel(): (device: CheckedDevice) => string {
 }
 
 export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKeys }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const labelOf = useDeviceLabel()
   const { act, problem } = useAction()
   const [approving, setApproving] = useState<CheckedDevice | null>(null)
   const remove = async (device: CheckedDevice) => {
-    const question = { title: say('ask.remove', { name: labelOf(device) }), text: say('crypt.remove_why') }
-    if (await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))
+    const question = { title: t('ask.remove', { name: labelOf(device) }), text: t('crypt.remove_why') }
+    if (await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `${PATH}/devices/${device.device}`))
   }
   return (
     <>
-      <SectionTitle text={say('crypt.devices')} level={2}>
+      <SectionTitle text={t('crypt.devices')} level={2}>
         {owner && !devices.some(({ isOwn, isApproved }) => isOwn && isApproved) && (
           <button type="button" class="btn small" onClick={() => void act(() => approveThisBrowser(site, owner))}>
-            {say('crypt.add_this')}
+            {t('crypt.add_this')}
           </button>
         )}
       </SectionTitle>
-      <p class="about">{say('crypt.devices_why')}</p>
+      <p class="about">{t('crypt.devices_why')}</p>
       <ErrorMessage problem={problem} />
       <ul class="rows">
         {devices.map(device => (
@@ -44,28 +44,28 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
             <div>
               <b dir="auto">{labelOf(device)}</b>{' '}
               <span class={`tag ${device.isApproved ? '' : 'warn'}`}>
-                {say(device.isApproved ? 'crypt.approved' : 'crypt.waiting')}
+                {t(device.isApproved ? 'crypt.approved' : 'crypt.waiting')}
               </span>{' '}
-              {device.isOwn && <span class="tag">{say('crypt.this')}</span>}
+              {device.isOwn && <span class="tag">{t('crypt.this')}</span>}
               {device.isApproved && <span class="cut num">{groupHex(device.fingerprint)}</span>}
             </div>
             {owner && !device.isApproved && !device.isOwn && (
               <button
                 type="button"
                 class="btn main small"
-                aria-label={say('crypt.approve_one', { name: labelOf(device) })}
+                aria-label={t('crypt.approve_one', { name: labelOf(device) })}
                 onClick={() => setApproving(device)}
               >
-                {say('crypt.approve')}
+                {t('crypt.approve')}
               </button>
             )}
             <button
               type="button"
               class="btn small"
-              aria-label={say('do.remove_one', { name: labelOf(device) })}
+              aria-label={t('do.remove_one', { name: labelOf(device) })}
               onClick={() => void remove(device)}
             >
-              {say('do.remove')}
+              {t('do.remove')}
             </button>
           </li>
         ))}
@@ -91,7 +91,7 @@ interface ApprovalSheetProps {
 
 /** The expected fingerprint is not shown, so the owner has to get it from the agent. */
 function ApprovalSheet({ name, fingerprint, approve, onClose }: ApprovalSheetProps) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const [typed, setTyped] = useState('')
   const [rejected, setRejected] = useState<string | null>(null)
   const save = async () => {
@@ -100,11 +100,11 @@ function ApprovalSheet({ name, fingerprint, approve, onClose }: ApprovalSheetPro
     return false
   }
   return (
-    <Sheet title={say('crypt.approve_one', { name })} submitLabel={say('crypt.approve')} save={save} onClose={onClose}>
-      <p>{say('crypt.approve_why')}</p>
+    <Sheet title={t('crypt.approve_one', { name })} submitLabel={t('crypt.approve')} save={save} onClose={onClose}>
+      <p>{t('crypt.approve_why')}</p>
       <TextField
-        label={say('crypt.device_fingerprint')}
-        error={typed === rejected ? say('crypt.mismatch') : undefined}
+        label={t('crypt.device_fingerprint')}
+        error={typed === rejected ? t('crypt.mismatch') : undefined}
         required
         spellcheck={false}
         value={typed}

@@ -20,7 +20,7 @@ const POLL_MS = 5000
 
 /** End-to-end encryption: its keys, the agents' devices, and its limits. */
 export function Encryption() {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const resource = useResource<EndToEndView>(PATH)
   useEffect(() => {
@@ -29,25 +29,25 @@ export function Encryption() {
   }, [site])
   return (
     <>
-      <SectionTitle text={say('crypt.title')} />
-      <p class="about">{say('crypt.about')}</p>
+      <SectionTitle text={t('crypt.title')} />
+      <p class="about">{t('crypt.about')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {view => {
-          if (site.role !== 'owner') return <p class="about">{say('crypt.only_owners')}</p>
-          if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{say('crypt.unsupported')}</Warning>
+          if (site.role !== 'owner') return <p class="about">{t('crypt.only_owners')}</p>
+          if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{t('crypt.unsupported')}</Warning>
           return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
         }}
       </AsyncContent>
-      <SectionTitle text={say('crypt.stops')} level={2} />
+      <SectionTitle text={t('crypt.stops')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5, 6] as const).map(n => (
-          <li key={n}>{say(`crypt.stops_${n}`)}</li>
+          <li key={n}>{t(`crypt.stops_${n}`)}</li>
         ))}
       </ul>
-      <SectionTitle text={say('crypt.risks')} level={2} />
+      <SectionTitle text={t('crypt.risks')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5] as const).map(n => (
-          <li key={n}>{say(`crypt.risks_${n}`)}</li>
+          <li key={n}>{t(`crypt.risks_${n}`)}</li>
         ))}
       </ul>
     </>
@@ -55,7 +55,7 @@ export function Encryption() {
 }
 
 function Settings({ view }: { view: EndToEndView }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const fingerprint = useFingerprint()
   const { act, problem } = useAction()
@@ -69,31 +69,31 @@ function Settings({ view }: { view: EndToEndView }) {
   }, [site, view])
   const setEnabled = async (enabled: boolean) => {
     const question = {
-      title: say('crypt.off_ask'),
-      text: say('crypt.off_why'),
-      confirmLabel: say('crypt.off'),
-      cancelLabel: say('cancel'),
+      title: t('crypt.off_ask'),
+      text: t('crypt.off_why'),
+      confirmLabel: t('crypt.off'),
+      cancelLabel: t('cancel'),
     }
     if (enabled || (await site.confirm(question))) await act(() => site.write('PUT', PATH, { enabled }))
   }
   if (!keys) return null
   return (
     <>
-      {keys.hasChanged && <Warning>{say('crypt.changed')}</Warning>}
+      {keys.hasChanged && <Warning>{t('crypt.changed')}</Warning>}
       <div class="plain-form">
         <Switch
-          label={say('crypt.on')}
-          hint={say('crypt.on_why')}
+          label={t('crypt.on')}
+          hint={t('crypt.on_why')}
           isOn={view.enabled}
           onSwitch={isOn => void setEnabled(isOn)}
         />
         {fingerprint && (
           <div class="field">
-            <span>{say('crypt.fingerprint')}</span>
-            <Code label={say('crypt.fingerprint')} text={fingerprint} />
-            <p class="hint">{say('crypt.fingerprint_why')}</p>
+            <span>{t('crypt.fingerprint')}</span>
+            <Code label={t('crypt.fingerprint')} text={fingerprint} />
+            <p class="hint">{t('crypt.fingerprint_why')}</p>
             <a class="btn small start-btn" href="#install">
-              {say('crypt.install')}
+              {t('crypt.install')}
             </a>
           </div>
         )}

@@ -12,7 +12,7 @@ import { useEncryptionWords } from './words.ts'
 
 /** Generates the signing key. The node gets nothing until the owner has saved the recovery code. */
 export function SetUp({ view }: { view: EndToEndView }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const [generated, setGenerated] = useState<{ owner: OwnerKey; recoveryCode: string } | null>(null)
   const create = async (owner: OwnerKey) => {
@@ -24,18 +24,18 @@ export function SetUp({ view }: { view: EndToEndView }) {
     <>
       <p>
         <button type="button" class="btn main" onClick={() => void generateOwnerKey().then(setGenerated)}>
-          {say('crypt.set_up')}
+          {t('crypt.set_up')}
         </button>
       </p>
       {generated && (
         <Sheet
-          title={say('crypt.code')}
-          submitLabel={say('crypt.create')}
+          title={t('crypt.code')}
+          submitLabel={t('crypt.create')}
           save={() => create(generated.owner)}
           onClose={() => setGenerated(null)}
         >
-          <p>{say('crypt.code_why')}</p>
-          <Code label={say('crypt.code')} text={generated.recoveryCode} />
+          <p>{t('crypt.code_why')}</p>
+          <Code label={t('crypt.code')} text={generated.recoveryCode} />
           <p>
             <button
               type="button"
@@ -44,13 +44,13 @@ export function SetUp({ view }: { view: EndToEndView }) {
                 saveFile(`everdesk-${site.account.site}-recovery-code.txt`, `${generated.recoveryCode}\n`, 'text/plain')
               }
             >
-              {say('crypt.download')}
+              {t('crypt.download')}
             </button>
           </p>
-          <Warning>{say('crypt.code_lost')}</Warning>
+          <Warning>{t('crypt.code_lost')}</Warning>
           <label class="save-row">
             <input type="checkbox" required />
-            {say('crypt.code_saved')}
+            {t('crypt.code_saved')}
           </label>
         </Sheet>
       )}
@@ -60,7 +60,7 @@ export function SetUp({ view }: { view: EndToEndView }) {
 
 /** Restores the signing key in this browser. */
 export function Unlock({ signingKey }: { signingKey: string }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const [code, setCode] = useState<string | null>(null)
   const [wrongCode, setWrongCode] = useState<string | null>(null)
@@ -72,22 +72,17 @@ export function Unlock({ signingKey }: { signingKey: string }) {
   }
   return (
     <>
-      <p class="about">{say('crypt.locked')}</p>
+      <p class="about">{t('crypt.locked')}</p>
       <p>
         <button type="button" class="btn main" onClick={() => setCode('')}>
-          {say('crypt.unlock')}
+          {t('crypt.unlock')}
         </button>
       </p>
       {code !== null && (
-        <Sheet
-          title={say('crypt.unlock')}
-          submitLabel={say('crypt.unlock_go')}
-          save={unlock}
-          onClose={() => setCode(null)}
-        >
+        <Sheet title={t('crypt.unlock')} submitLabel={t('crypt.unlock_go')} save={unlock} onClose={() => setCode(null)}>
           <TextField
-            label={say('crypt.code')}
-            error={code === wrongCode ? say('crypt.code_wrong') : undefined}
+            label={t('crypt.code')}
+            error={code === wrongCode ? t('crypt.code_wrong') : undefined}
             required
             spellcheck={false}
             value={code}

@@ -14,19 +14,19 @@ import { useEncryptionWords } from './words.ts'
 /** Replaces the site key, removes the signing key from this browser, or deletes all keys. */
 export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   const { view, owner } = keys
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const { act, problem } = useAction()
   // A snapshot, so that the devices cannot change while the owner reviews them.
   const [rotating, setRotating] = useState<CheckedKeys | null>(null)
   const forget = async (action: 'lock' | 'reset') => {
-    const title = say(`crypt.${action}`)
+    const title = t(`crypt.${action}`)
     if (
       !(await site.confirm({
         title,
-        text: say(`crypt.${action}_why`),
+        text: t(`crypt.${action}_why`),
         confirmLabel: title,
-        cancelLabel: say('cancel'),
+        cancelLabel: t('cancel'),
       }))
     )
       return
@@ -35,23 +35,23 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   }
   return (
     <>
-      <SectionTitle text={say('crypt.key', { n: view.keys.length })} level={2} />
-      {view.rotation_needed && <Warning>{say('crypt.rotate_needed')}</Warning>}
-      <p class="about">{say('crypt.key_why')}</p>
+      <SectionTitle text={t('crypt.key', { n: view.keys.length })} level={2} />
+      {view.rotation_needed && <Warning>{t('crypt.rotate_needed')}</Warning>}
+      <p class="about">{t('crypt.key_why')}</p>
       <p class="save-row">
         {owner && (
           <>
             <button type="button" class="btn small" onClick={() => setRotating(keys)}>
-              {say('crypt.rotate')}
+              {t('crypt.rotate')}
             </button>
             <button type="button" class="btn small" onClick={() => void act(() => forget('lock'))}>
-              {say('crypt.lock')}
+              {t('crypt.lock')}
             </button>
           </>
         )}
         {!view.enabled && (
           <button type="button" class="btn small" onClick={() => void act(() => forget('reset'))}>
-            {say('crypt.reset')}
+            {t('crypt.reset')}
           </button>
         )}
       </p>
@@ -62,7 +62,7 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
 }
 
 function RotationSheet({ keys, owner, onClose }: { keys: CheckedKeys; owner: OwnerKey; onClose: () => void }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const site = useSite()
   const labelOf = useDeviceLabel()
   const approved = keys.devices.filter(({ isApproved }) => isApproved)
@@ -73,10 +73,10 @@ function RotationSheet({ keys, owner, onClose }: { keys: CheckedKeys; owner: Own
     await site.load(PATH)
   }
   return (
-    <Sheet title={say('crypt.rotate')} submitLabel={say('do.create')} save={save} onClose={onClose}>
+    <Sheet title={t('crypt.rotate')} submitLabel={t('do.create')} save={save} onClose={onClose}>
       <CheckboxGroup
-        label={say('crypt.rotate_why')}
-        hint={say('crypt.rotate_hint')}
+        label={t('crypt.rotate_why')}
+        hint={t('crypt.rotate_hint')}
         options={approved.map(
           device => [device.fingerprint, `${labelOf(device)} · ${groupHex(device.fingerprint.slice(0, 8))}`] as const,
         )}

@@ -20,11 +20,11 @@ interface Props {
 }
 
 export function ExperimentSheet({ experiment, others, onClose }: Props) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const site = useSite()
   const [initial] = useState(() => draftOf(experiment))
   const [draft, setDraft] = useState(initial)
-  const [language, setLanguage] = useState(say.language)
+  const [language, setLanguage] = useState(t.language)
   const [taken] = useState(others.map(({ name }) => name))
   const change = (part: Partial<ExperimentDraft>) => setDraft({ ...draft, ...part })
   const { variants } = draft
@@ -34,7 +34,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
   const save = () => site.write('PUT', path, bodyOf(draft), { changes: ['experiments', `${path}/report`] })
   return (
     <Sheet
-      title={experiment?.name ?? say('experiments.one')}
+      title={experiment?.name ?? t('experiments.one')}
       isWide
       onClose={onClose}
       save={save}
@@ -42,9 +42,9 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
     >
       <div class="two">
         <TextField
-          label={say('say.name')}
-          hint={say('experiment.name_why')}
-          error={isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          label={t('say.name')}
+          hint={t('experiment.name_why')}
+          error={isTaken(draft.name, taken) ? t('say.taken') : undefined}
           required
           maxLength={62}
           pattern="[\p{L}\p{N}._\-]+"
@@ -53,18 +53,18 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
           onText={name => change({ name })}
         />
         <TextField
-          label={say('experiment.goal')}
-          hint={say('experiment.goal_why')}
+          label={t('experiment.goal')}
+          hint={t('experiment.goal_why')}
           maxBytes={64}
           value={draft.goal}
           onText={goal => change({ goal })}
         />
       </div>
       <SelectField
-        label={say('experiment.language')}
-        hint={say('experiment.language_why')}
+        label={t('experiment.language')}
+        hint={t('experiment.language_why')}
         value={language}
-        options={languageOptions(translated, language, say)}
+        options={languageOptions(translated, language, t)}
         onPick={setLanguage}
       />
       {variants.map((variant, index) => (
@@ -83,13 +83,13 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
           onClick={() => change({ variants: [...variants, newVariant(suggestName('new', names))] })}
         >
           <Icon path={plus} size={14} />
-          {say('experiment.add')}
+          {t('experiment.add')}
         </button>
       )}
-      <ConditionsEditor rows={draft.when} hint={say('experiment.when_why')} onChange={when => change({ when })} />
+      <ConditionsEditor rows={draft.when} hint={t('experiment.when_why')} onChange={when => change({ when })} />
       <Switch
-        label={say('experiment.on')}
-        hint={say('experiment.on_why')}
+        label={t('experiment.on')}
+        hint={t('experiment.on_why')}
         isOn={draft.on}
         onSwitch={on => change({ on })}
       />

@@ -14,7 +14,7 @@ import { useExperimentWords } from './words.ts'
 
 /** The site's experiments, and the report of one of them. Only admins can change them. */
 export function Experiments() {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const isReadOnly = !ADMINS.includes(useSite().role)
   const all = useResource<ExperimentList>('experiments').value?.experiments ?? []
   const [selected, select] = useState('')
@@ -38,11 +38,11 @@ export function Experiments() {
       />
       {shown && (
         <section class="experiment-report">
-          <SectionTitle text={say('experiment.report_title', { name: shown.name })} level={2}>
+          <SectionTitle text={t('experiment.report_title', { name: shown.name })} level={2}>
             {all.length > 1 && (
               <SelectField
                 isBare
-                label={say('experiment.report')}
+                label={t('experiment.report')}
                 value={shown.name}
                 options={all.map(({ name }) => [name, name] as const)}
                 onPick={select}
@@ -60,7 +60,7 @@ export function Experiments() {
 }
 
 function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isReadOnly: boolean }) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const site = useSite()
   const { act, problem } = useAction()
   const { name, on, variants } = experiment
@@ -70,10 +70,10 @@ function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isR
       {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void setEnabled(on)} />}
       <div class="experiment-row">
         <p>
-          <b>{name}</b> <span class={`tag ${on ? 'ok' : ''}`}>{say(on ? 'experiment.on' : 'experiment.off')}</span>
+          <b>{name}</b> <span class={`tag ${on ? 'ok' : ''}`}>{t(on ? 'experiment.on' : 'experiment.off')}</span>
         </p>
         <p class="quiet num">
-          {variants.map(each => `${each.name} ${formatPercent(each.percent / 100, say)}`).join(' · ')}
+          {variants.map(each => `${each.name} ${formatPercent(each.percent / 100, t)}`).join(' · ')}
         </p>
         <ErrorMessage problem={problem} />
       </div>

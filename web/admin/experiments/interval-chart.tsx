@@ -5,16 +5,16 @@ import { useExperimentWords } from './words.ts'
 
 /** One metric's confidence intervals on a shared scale. The control's interval is shaded in every row. */
 export function IntervalChart({ metric, variants }: { metric: MetricName; variants: Report['variants'] }) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const estimates = variants.flatMap(({ metrics }) => metrics[metric] ?? [])
   const min = Math.min(...estimates.map(({ low }) => low))
   const span = Math.max(...estimates.map(({ high }) => high)) - min
   const x = (value: number) => `${span > 0 ? (100 * (value - min)) / span : 50}%`
-  const format = (value: number) => formatMetric(metric, value, say)
+  const format = (value: number) => formatMetric(metric, value, t)
   const control = variants[0]?.metrics[metric]
   return (
-    <section class="intervals" aria-label={say(`experiment.${metric}`)}>
-      <h3>{say(`experiment.${metric}`)}</h3>
+    <section class="intervals" aria-label={t(`experiment.${metric}`)}>
+      <h3>{t(`experiment.${metric}`)}</h3>
       <ul>
         {variants.map(({ name, metrics: { [metric]: estimate } }, index) => (
           <li key={name} class={index === 0 ? 'is-control' : ''}>
@@ -23,7 +23,7 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
               <>
                 <span class="num">
                   <b>{format(estimate.value)}</b>{' '}
-                  {estimate.difference && <span class="tag info">{say(`experiment.${estimate.difference}`)}</span>}
+                  {estimate.difference && <span class="tag info">{t(`experiment.${estimate.difference}`)}</span>}
                 </span>
                 <svg aria-hidden="true">
                   {control && <line class="band" x1={x(control.low)} x2={x(control.high)} y1="50%" y2="50%" />}
@@ -31,13 +31,13 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
                   <circle cx={x(estimate.value)} cy="50%" r="6" />
                 </svg>
                 <small class="quiet num">
-                  {say('experiment.interval', { low: format(estimate.low), high: format(estimate.high) })}
+                  {t('experiment.interval', { low: format(estimate.low), high: format(estimate.high) })}
                   {' · '}
-                  {say('experiment.visitors', { n: estimate.count })}
+                  {t('experiment.visitors', { n: estimate.count })}
                 </small>
               </>
             ) : (
-              <span class="quiet">{say('experiment.no_data')}</span>
+              <span class="quiet">{t('experiment.no_data')}</span>
             )}
           </li>
         ))}
@@ -46,7 +46,7 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
   )
 }
 
-function formatMetric(metric: MetricName, value: number, say: AdminTranslator): string {
-  if (metric === 'rating') return new Intl.NumberFormat(say.locale, { maximumFractionDigits: 2 }).format(value)
-  return metric.endsWith('_ms') ? formatDuration(value, say) : formatPercent(value, say, { maximumFractionDigits: 1 })
+function formatMetric(metric: MetricName, value: number, t: AdminTranslator): string {
+  if (metric === 'rating') return new Intl.NumberFormat(t.locale, { maximumFractionDigits: 2 }).format(value)
+  return metric.endsWith('_ms') ? formatDuration(value, t) : formatPercent(value, t, { maximumFractionDigits: 1 })
 }

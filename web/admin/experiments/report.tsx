@@ -16,7 +16,7 @@ const METRICS: readonly MetricName[] = [
 
 /** The verdict, and a chart for each metric that has data. The node decides which differences are clear. */
 export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreeting: boolean }) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const path = `${experimentPath(name)}/report`
   const resource = useResource<Report>(path)
   return (
@@ -26,19 +26,19 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
         return (
           <>
             <div class="verdict">
-              <h3>{say(`experiment.${verdict}`)}</h3>
-              <p>{say(`experiment.${verdict}_why`)}</p>
+              <h3>{t(`experiment.${verdict}`)}</h3>
+              <p>{t(`experiment.${verdict}_why`)}</p>
               <ul>
                 {variants.map(({ name, visitors }) => (
                   <li key={name}>
-                    <b>{name}</b> {say('experiment.visitors', { n: visitors })}
+                    <b>{name}</b> {t('experiment.visitors', { n: visitors })}
                   </li>
                 ))}
               </ul>
             </div>
-            {partial && <p class="hint">{say('rep.partial')}</p>}
-            {measured.length > 0 && <p class="hint">{say('experiment.legend')}</p>}
-            {measured.length > 0 && hasGreeting && <p class="hint">{say('experiment.greeting_why')}</p>}
+            {partial && <p class="hint">{t('rep.partial')}</p>}
+            {measured.length > 0 && <p class="hint">{t('experiment.legend')}</p>}
+            {measured.length > 0 && hasGreeting && <p class="hint">{t('experiment.greeting_why')}</p>}
             {measured.map(metric => (
               <IntervalChart key={metric} metric={metric} variants={variants} />
             ))}

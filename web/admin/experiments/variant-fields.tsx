@@ -20,7 +20,7 @@ interface Props {
 }
 
 export function VariantFields({ draft: { name, variants }, variant, language, onChange }: Props) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const index = variants.indexOf(variant)
   const isControl = index === 0
   const change = (part: Partial<VariantDraft>) => onChange(replaceAt(variants, index, { ...variant, ...part }))
@@ -28,11 +28,11 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
   const rest = controlPercent(variants)
   return (
     <fieldset class="variant">
-      <legend class="label">{isControl ? say('experiment.control') : say('experiment.variant', { n: index })}</legend>
+      <legend class="label">{isControl ? t('experiment.control') : t('experiment.variant', { n: index })}</legend>
       <div class="two">
         <TextField
-          label={say('say.name')}
-          error={isTaken(variant.name, taken) ? say('say.taken') : undefined}
+          label={t('say.name')}
+          error={isTaken(variant.name, taken) ? t('say.taken') : undefined}
           required
           maxBytes={LABEL_BYTES_MAX - `${name}:`.length}
           disabled={variant.isSaved}
@@ -40,9 +40,9 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
           onText={name => change({ name })}
         />
         <TextField
-          label={say('experiment.percent')}
-          hint={isControl && say('experiment.rest')}
-          error={!isControl && rest < 0 ? say('experiment.too_many') : undefined}
+          label={t('experiment.percent')}
+          hint={isControl && t('experiment.rest')}
+          error={!isControl && rest < 0 ? t('experiment.too_many') : undefined}
           type="number"
           required
           min={0}
@@ -54,8 +54,8 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
       </div>
       <RoutingFields variant={variant} change={change} />
       <TextField
-        label={say('look.greeting')}
-        placeholder={say('experiment.usual')}
+        label={t('look.greeting')}
+        placeholder={t('experiment.usual')}
         maxBytes={500}
         lang={language}
         value={variant.greeting[language] ?? ''}
@@ -63,7 +63,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
       />
       {!isControl && variants.length > 2 && (
         <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, index))}>
-          {say('do.remove_one', { name: variant.name })}
+          {t('do.remove_one', { name: variant.name })}
         </button>
       )}
     </fieldset>
@@ -71,20 +71,20 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
 }
 
 function RoutingFields({ variant, change }: { variant: VariantDraft; change: (part: Partial<VariantDraft>) => void }) {
-  const say = useExperimentWords()
+  const t = useExperimentWords()
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const teams = useResource<Desk>('desk').value?.teams ?? []
-  const usual = ['', say('experiment.usual')] as const
+  const usual = ['', t('experiment.usual')] as const
   return (
     <div class="two">
       <SelectField
-        label={say('test.bot')}
+        label={t('test.bot')}
         value={variant.skip_bots ? NO_BOT : (variant.bot ?? '')}
-        options={[usual, [NO_BOT, say('experiment.no_bot')], ...bots.map(bot => [bot.name, titleOf(bot)] as const)]}
+        options={[usual, [NO_BOT, t('experiment.no_bot')], ...bots.map(bot => [bot.name, titleOf(bot)] as const)]}
         onPick={bot => change({ skip_bots: bot === NO_BOT, bot: bot && bot !== NO_BOT ? bot : null })}
       />
       <SelectField
-        label={say('rep.team')}
+        label={t('rep.team')}
         value={variant.team ?? ''}
         options={[usual, ...teams.map(({ team, name }) => [team, name] as const)]}
         onPick={team => change({ team: team || null })}

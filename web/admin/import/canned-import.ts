@@ -15,7 +15,7 @@ export interface CannedRow {
 export const CANNED_COLUMNS: readonly Column<'shortcut' | 'text' | 'team'>[] = [
   {
     key: 'shortcut',
-    isNeeded: true,
+    isRequired: true,
     names: [
       ...['shortcut', 'short', 'shortcode', 'keyword', 'key', 'command', 'code', 'name', 'title'],
       ...['快捷词', '快捷键', '快捷方式', '快捷短语', '快捷码', '关键词', '代码', '名称', '标题'],
@@ -24,7 +24,7 @@ export const CANNED_COLUMNS: readonly Column<'shortcut' | 'text' | 'team'>[] = [
   },
   {
     key: 'text',
-    isNeeded: true,
+    isRequired: true,
     names: [
       ...['text', 'reply', 'content', 'message', 'body', 'answer', 'response'],
       ...['内容', '回复内容', '回复', '文本', '正文', '话术', '消息'],

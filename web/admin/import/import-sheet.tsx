@@ -46,7 +46,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   onClose: () => void
 }) {
   const { importer, teams, onClose } = props
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [bytes, setBytes] = useState<Uint8Array | null>(null)
   const [encoding, setEncoding] = useState<Encoding>('utf-8')
@@ -82,7 +82,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         if (link) setLinks(all => [...all, `${importer.preview(row)[0]}: ${passwordLinkUrl(site, link)}`])
       } catch (error) {
         const { text, detail } = await toProblem(error)
-        setRejected(all => [...all, { row: row.row, text: [say(text), detail].filter(Boolean).join(' ') }])
+        setRejected(all => [...all, { row: row.row, text: [t(text), detail].filter(Boolean).join(' ') }])
       }
       setDone(index + 1)
     }
@@ -92,28 +92,28 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const isRunning = done !== null && done < rows.length
   const isDone = done !== null && !isRunning
   const errors: RowError[] = [
-    ...(parsed?.errors ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: say(text, places) })),
+    ...(parsed?.errors ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: t(text, places) })),
     ...rejected,
   ]
   const canStart = rows.length > 0 && done === null
   return (
     <Sheet
-      title={say(importer.title)}
+      title={t(importer.title)}
       isWide
       onClose={onClose}
       isChanged={isRunning || links.length > 0}
       staysOpen
-      {...((canStart || isRunning) && { save: run, submitLabel: say('csv.go', { n: rows.length }) })}
+      {...((canStart || isRunning) && { save: run, submitLabel: t('csv.go', { n: rows.length }) })}
     >
-      <p>{say(importer.about)}</p>
+      <p>{t(importer.about)}</p>
       {done === null && (
-        <FileDrop label={say('csv.choose')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
+        <FileDrop label={t('csv.choose')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
       )}
       {bytes && parsed && done === null && (
         <>
           <SelectField
-            label={say('csv.letters')}
-            hint={say('csv.letters_why')}
+            label={t('csv.letters')}
+            hint={t('csv.letters_why')}
             value={encoding}
             options={ENCODINGS.map(each => [each, each.toUpperCase()] as const)}
             onPick={setEncoding}
@@ -135,27 +135,27 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         </>
       )}
       <p role="status">
-        {parsed && done === null && rows.length > 0 && say('csv.found', { n: rows.length })}
-        {isRunning && say('csv.progress', { n: done, all: rows.length })}
-        {isDone && say('csv.done', { n: rows.length - rejected.length })}
+        {parsed && done === null && rows.length > 0 && t('csv.found', { n: rows.length })}
+        {isRunning && t('csv.progress', { n: done, all: rows.length })}
+        {isDone && t('csv.done', { n: rows.length - rejected.length })}
       </p>
       <div role="alert">
         {errors.length > 0 && (
           <ul class="faults">
             {errors.slice(0, ERRORS_MAX).map(({ row, text }) => (
               <li key={`${row} ${text}`}>
-                {row > 0 && <b>{say('csv.row', { n: row })}</b>} {text}
+                {row > 0 && <b>{t('csv.row', { n: row })}</b>} {text}
               </li>
             ))}
-            {errors.length > ERRORS_MAX && <li>{say('csv.faults', { n: errors.length })}</li>}
+            {errors.length > ERRORS_MAX && <li>{t('csv.faults', { n: errors.length })}</li>}
           </ul>
         )}
       </div>
       {isDone && links.length > 0 && (
         <>
-          <h3>{say('csv.links')}</h3>
-          <p class="hint">{say('csv.links_why')}</p>
-          <Code text={links.join('\n')} label={say('csv.links')} />
+          <h3>{t('csv.links')}</h3>
+          <p class="hint">{t('csv.links_why')}</p>
+          <Code text={links.join('\n')} label={t('csv.links')} />
         </>
       )}
     </Sheet>

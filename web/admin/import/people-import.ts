@@ -24,7 +24,7 @@ export const PEOPLE_COLUMNS: readonly Column<
 >[] = [
   {
     key: 'name',
-    isNeeded: true,
+    isRequired: true,
     names: [
       ...['login', 'loginname', 'username', 'user', 'account', 'email', 'emailaddress', 'mail'],
       ...['登录名', '用户名', '账号', '帐号', '账户', '邮箱', '电子邮箱', '邮件', 'name'],

@@ -29,52 +29,52 @@ const DAY = 86_400
 
 /** The keys that other systems use to call the API. */
 export function ApiKeys() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const resource = useResource<SiteResponse<'Keys'>>('keys')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
   const { act, problem } = useAction()
-  const date = (time_ms: number) => new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium' }).format(time_ms)
+  const date = (time_ms: number) => new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium' }).format(time_ms)
   const revoke = async (name: string) => {
-    const question = { title: say('key.revoke_ask', { name }), text: say('key.revoke_why') }
-    if (await site.confirm({ ...question, confirmLabel: say('key.revoke'), cancelLabel: say('cancel') }))
+    const question = { title: t('key.revoke_ask', { name }), text: t('key.revoke_why') }
+    if (await site.confirm({ ...question, confirmLabel: t('key.revoke'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `keys/${name}`))
   }
   return (
     <>
-      <SectionTitle text={say('tab.api_keys')}>
+      <SectionTitle text={t('tab.api_keys')}>
         <button type="button" class="btn main small" onClick={() => open('new')}>
           <Icon path={plus} size={14} />
-          {say('key.one')}
+          {t('key.one')}
         </button>
       </SectionTitle>
-      <p class="about">{say('key.about')}</p>
+      <p class="about">{t('key.about')}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path="keys" resource={resource}>
         {({ keys }) => (
           <>
-            {keys.length === 0 && <EmptyState title={say('say.nothing')} />}
+            {keys.length === 0 && <EmptyState title={t('say.nothing')} />}
             <ul class="rows">
               {keys.map(({ name, scopes, created_ms, expires_ms, expired, can_set_passwords }) => (
                 <li key={name}>
                   <div>
-                    <b>{name}</b> {expired && <span class="tag warn">{say('key.expired')}</span>}{' '}
-                    {can_set_passwords && <span class="tag warn">{say('key.passwords')}</span>}{' '}
+                    <b>{name}</b> {expired && <span class="tag warn">{t('key.expired')}</span>}{' '}
+                    {can_set_passwords && <span class="tag warn">{t('key.passwords')}</span>}{' '}
                     <span class="quiet">
                       {expires_ms
-                        ? say('key.until', { day: date(expires_ms) })
-                        : say('key.since', { day: date(created_ms) })}
+                        ? t('key.until', { day: date(expires_ms) })
+                        : t('key.since', { day: date(created_ms) })}
                     </span>
                     <span class="cut">{scopes.join(', ')}</span>
-                    {can_set_passwords && <p class="hint bad">{say('key.passwords_why')}</p>}
+                    {can_set_passwords && <p class="hint bad">{t('key.passwords_why')}</p>}
                   </div>
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={say('key.revoke_one', { name })}
+                    aria-label={t('key.revoke_one', { name })}
                     onClick={() => void revoke(name)}
                   >
-                    {say('key.revoke')}
+                    {t('key.revoke')}
                   </button>
                 </li>
               ))}
@@ -91,7 +91,7 @@ export function ApiKeys() {
 }
 
 function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) => void }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [name, setName] = useState('')
   const [scopes, setScopes] = useState<readonly string[]>([])
@@ -102,18 +102,18 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
     setTimeout(() => onKey(key))
   }
   const formatDays = (count: number) =>
-    new Intl.NumberFormat(say.locale, { style: 'unit', unit: 'day', unitDisplay: 'long' }).format(count)
+    new Intl.NumberFormat(t.locale, { style: 'unit', unit: 'day', unitDisplay: 'long' }).format(count)
   return (
     <Sheet
-      title={say('key.new')}
-      submitLabel={say('do.create')}
+      title={t('key.new')}
+      submitLabel={t('do.create')}
       onClose={onClose}
       save={save}
       isChanged={name !== '' || scopes.length > 0}
     >
       <TextField
-        label={say('say.name')}
-        hint={say('say.plain_name')}
+        label={t('say.name')}
+        hint={t('say.plain_name')}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._@\-]+"
@@ -121,19 +121,16 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
         onText={setName}
       />
       <CheckboxGroup
-        label={say('key.scopes')}
-        hint={say('key.scopes_why')}
+        label={t('key.scopes')}
+        hint={t('key.scopes_why')}
         options={SCOPES.map(scope => [scope, scope] as const)}
         chosen={scopes}
         onChange={setScopes}
       />
       <SelectField
-        label={say('key.lasts')}
+        label={t('key.lasts')}
         value={days}
-        options={[
-          ['', say('key.for_ever')],
-          ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const),
-        ]}
+        options={[['', t('key.for_ever')], ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const)]}
         onPick={setDays}
       />
     </Sheet>

@@ -9,7 +9,7 @@ const PATH = 'openapi.json'
 
 /** The interactive reference of the site API. */
 export function Api() {
-  const say = useWords()
+  const t = useWords()
   const { api } = useSite()
   const resource = useResource<Document>(PATH)
   const base = (api.nodes[0] ?? '').replace(/\/$/, '')
@@ -18,7 +18,7 @@ export function Api() {
     fetch(base + address, { ...init, headers: { ...init.headers, Authorization: `Bearer ${api.token}` } })
   return (
     <>
-      <SectionTitle text={say('api.title')} />
+      <SectionTitle text={t('api.title')} />
       <AsyncContent path={PATH} resource={resource}>
         {document => <ApiReference document={document} base={base} source={`${base}/v1/${PATH}`} send={send} />}
       </AsyncContent>

@@ -8,7 +8,7 @@ import { useWords } from '../words.ts'
 
 /** The undelivered events of a webhook or a plug-in. `owner` is its API path. */
 export function DeadLetters({ name, owner, onClose }: { name: string; owner: string; onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const path = `${owner}/dead`
   const resource = useResource<SiteResponse<'DeadLetters'>>(path)
@@ -18,33 +18,33 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
     act(() => site.write('POST', `${owner}/replay`, letter ? { letter } : {}, { changes }))
   const drop = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
   return (
-    <Sheet title={say('hook.dead_title', { name })} isWide onClose={onClose}>
+    <Sheet title={t('hook.dead_title', { name })} isWide onClose={onClose}>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>
         {({ letters }) =>
           letters.length === 0 ? (
-            <EmptyState title={say('hook.none_dead')} />
+            <EmptyState title={t('hook.none_dead')} />
           ) : (
             <>
               <button type="button" class="btn start-btn" onClick={() => void replay()}>
-                {say('hook.replay_all')}
+                {t('hook.replay_all')}
               </button>
               <ul class="rows">
                 {letters.map(({ letter, why, at_ms, replays }) => (
                   <li key={letter}>
                     <div>
-                      <b>{letter}</b> <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                      <b>{letter}</b> <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                       <span class="cut" lang="en">
-                        {replays ? say('hook.replays') : why}
+                        {replays ? t('hook.replays') : why}
                       </span>
                     </div>
                     {!replays && (
                       <span class="acts">
                         <button type="button" class="btn small" onClick={() => void replay(letter)}>
-                          {say('hook.replay')}
+                          {t('hook.replay')}
                         </button>
                         <button type="button" class="btn bare small" onClick={() => void drop(letter)}>
-                          {say('do.remove')}
+                          {t('do.remove')}
                         </button>
                       </span>
                     )}

@@ -8,24 +8,24 @@ import { pathOf } from './webhooks.tsx'
 
 /** A webhook's recent deliveries and their results. */
 export function DeliveryLog({ name, onClose }: { name: string; onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const path = `${pathOf(name)}/deliveries`
   const resource = useResource<SiteResponse<'Deliveries'>>(path)
   return (
-    <Sheet title={say('hook.log_title', { name })} isWide onClose={onClose}>
+    <Sheet title={t('hook.log_title', { name })} isWide onClose={onClose}>
       <AsyncContent path={path} resource={resource}>
         {({ deliveries }) =>
           deliveries.length === 0 ? (
-            <EmptyState title={say('hook.none_sent')} />
+            <EmptyState title={t('hook.none_sent')} />
           ) : (
             <ul class="rows">
               {deliveries.map(({ event, kind, at_ms, took_ms, why }) => (
                 <li key={`${event} ${at_ms}`}>
                   <div>
-                    <b>{kind}</b> {why !== null && <span class="tag danger">{say('hook.failed')}</span>}{' '}
-                    <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                    <b>{kind}</b> {why !== null && <span class="tag danger">{t('hook.failed')}</span>}{' '}
+                    <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                     {why === null ? (
-                      <span class="cut">{say('hook.took', { n: took_ms })}</span>
+                      <span class="cut">{t('hook.took', { n: took_ms })}</span>
                     ) : (
                       <span class="cut" lang="en">
                         {why}

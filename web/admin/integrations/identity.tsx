@@ -20,7 +20,7 @@ const TITLES: Record<Server, string> = { node: 'Node.js', python: 'Python', php:
 
 /** The keys that a site's own server uses to sign the identity of its visitors. */
 export function Identity() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const resource = useResource<Settings>('settings')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
@@ -28,8 +28,8 @@ export function Identity() {
   const { act, problem } = useAction()
   const set = (part: Partial<Settings>) => void act(() => site.write('PUT', 'settings', part))
   const remove = async (name: string) => {
-    const question = { title: say('ask.remove', { name }), text: say('id.remove_why') }
-    if (await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))
+    const question = { title: t('ask.remove', { name }), text: t('id.remove_why') }
+    if (await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `identity-keys/${name}`, undefined, { changes: ['settings'] }))
   }
   return (
@@ -38,17 +38,17 @@ export function Identity() {
         const keys = settings.identity_keys
         return (
           <>
-            <SectionTitle text={say('tab.identity')}>
+            <SectionTitle text={t('tab.identity')}>
               {keys.length < KEYS_MAX && (
                 <button type="button" class="btn main small" onClick={() => open('new')}>
                   <Icon path={plus} size={14} />
-                  {say('key.one')}
+                  {t('key.one')}
                 </button>
               )}
             </SectionTitle>
-            <p class="about">{say('id.about')}</p>
+            <p class="about">{t('id.about')}</p>
             <ErrorMessage problem={problem} />
-            {keys.length === 0 && <EmptyState title={say('id.none')} text={say('id.none_why')} />}
+            {keys.length === 0 && <EmptyState title={t('id.none')} text={t('id.none_why')} />}
             <ul class="rows">
               {keys.map(name => (
                 <li key={name}>
@@ -58,36 +58,36 @@ export function Identity() {
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={say('do.remove_one', { name })}
+                    aria-label={t('do.remove_one', { name })}
                     onClick={() => void remove(name)}
                   >
-                    {say('do.remove')}
+                    {t('do.remove')}
                   </button>
                 </li>
               ))}
             </ul>
             <Switch
-              label={say('id.required')}
-              hint={say('id.required_why')}
+              label={t('id.required')}
+              hint={t('id.required_why')}
               isOn={settings.identity === 'required'}
               onSwitch={isOn => set({ identity: isOn ? 'required' : 'optional' })}
             />
             <Switch
-              label={say('id.keep')}
+              label={t('id.keep')}
               isOn={settings.keep_logins_of_removed_keys}
               onSwitch={isOn => set({ keep_logins_of_removed_keys: isOn })}
             />
-            <SectionTitle text={say('id.server')} level={2}>
+            <SectionTitle text={t('id.server')} level={2}>
               <SegmentedControl
-                label={say('id.server')}
+                label={t('id.server')}
                 value={server}
                 options={SERVERS.map(each => [each, TITLES[each]] as const)}
                 onPick={setServer}
               />
             </SectionTitle>
-            <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={say('id.server')} />
-            <SectionTitle text={say('id.page')} level={2} />
-            <Code text={PAGE_CODE} label={say('id.page')} />
+            <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={t('id.server')} />
+            <SectionTitle text={t('id.page')} level={2} />
+            <Code text={PAGE_CODE} label={t('id.page')} />
             {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
             {opened && opened !== 'new' && (
               <Secret title="id.made" about="id.made_why" secret={opened.secret} onClose={() => open(null)} />
@@ -107,7 +107,7 @@ interface NewKeyProps {
 }
 
 function NewKey({ taken, onClose, onKey }: NewKeyProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [name, setName] = useState(taken.length ? `key-${new Date().getFullYear()}` : 'main')
   const isTaken = taken.includes(name)
@@ -119,11 +119,11 @@ function NewKey({ taken, onClose, onKey }: NewKeyProps) {
     setTimeout(() => onKey(secret))
   }
   return (
-    <Sheet title={say('id.new')} submitLabel={say('do.create')} onClose={onClose} save={save}>
+    <Sheet title={t('id.new')} submitLabel={t('do.create')} onClose={onClose} save={save}>
       <TextField
-        label={say('say.name')}
-        hint={say('say.plain_name')}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('say.name')}
+        hint={t('say.plain_name')}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"

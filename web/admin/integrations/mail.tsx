@@ -24,12 +24,12 @@ const QUEUE = 'mail/queue'
 
 /** The site's email settings, a form to send a test email, and the queue of pending and failed emails. */
 export function Mail() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<MailSettings>(PATH)
   return (
     <>
-      <SectionTitle text={say('nav.mail')} />
-      <p class="about">{say('mail.about')}</p>
+      <SectionTitle text={t('nav.mail')} />
+      <p class="about">{t('mail.about')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {settings => <Settings settings={settings} etag={resource.etag} />}
       </AsyncContent>
@@ -40,21 +40,21 @@ export function Mail() {
 }
 
 function Settings({ settings, etag }: { settings: MailSettings; etag: string | null }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const draft = useDraft(settings, ({ can_send, ...body }) => site.write('PUT', PATH, body, { etag, changes: [PATH] }))
   const { value, change } = draft
   return (
     <SaveForm draft={draft}>
-      {!settings.can_send && <Warning>{say('mail.no_server')}</Warning>}
+      {!settings.can_send && <Warning>{t('mail.no_server')}</Warning>}
       <Switch
-        label={say('mail.on')}
+        label={t('mail.on')}
         isOn={value.on}
         onSwitch={on => change({ on, ...(!value.base_url && { base_url: site.api.nodes[0] ?? '' }) })}
       />
       <TextField
-        label={say('mail.base_url')}
-        hint={say('mail.base_url_why')}
+        label={t('mail.base_url')}
+        hint={t('mail.base_url_why')}
         type="url"
         placeholder="https://chat.example.com"
         value={value.base_url}
@@ -62,14 +62,14 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
       />
       <div class="two">
         <TextField
-          label={say('mail.sender')}
-          hint={say('mail.sender_why')}
+          label={t('mail.sender')}
+          hint={t('mail.sender_why')}
           maxLength={120}
           value={value.sender}
           onText={sender => change({ sender })}
         />
         <SelectField
-          label={say('look.language')}
+          label={t('look.language')}
           value={value.language}
           options={[
             ['en', 'English'],
@@ -79,8 +79,8 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
         />
       </div>
       <TextField
-        label={say('mail.missed')}
-        hint={say('mail.missed_why')}
+        label={t('mail.missed')}
+        hint={t('mail.missed_why')}
         type="number"
         min={0}
         max={10080}
@@ -88,8 +88,8 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
         onText={minutes => change({ missed_after_s: Number(minutes) * MINUTE })}
       />
       <TextField
-        label={say('mail.forms_to')}
-        hint={say('mail.forms_to_why')}
+        label={t('mail.forms_to')}
+        hint={t('mail.forms_to_why')}
         type="email"
         value={value.forms_to}
         onText={forms_to => change({ forms_to })}
@@ -99,7 +99,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
 }
 
 function Test() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [to, setTo] = useState('')
   const [result, setResult] = useState<{ sent: boolean; why?: string | null } | null>(null)
@@ -110,7 +110,7 @@ function Test() {
   }
   return (
     <>
-      <SectionTitle text={say('mail.test')} level={2} />
+      <SectionTitle text={t('mail.test')} level={2} />
       <form
         class="plain-form"
         onSubmit={event => {
@@ -118,14 +118,14 @@ function Test() {
           void send()
         }}
       >
-        <TextField label={say('mail.test_to')} type="email" required value={to} onText={setTo} />
+        <TextField label={t('mail.test_to')} type="email" required value={to} onText={setTo} />
         <ErrorMessage problem={problem} />
         <p class="save-row">
           <button type="submit" class="btn" aria-disabled={state === 'busy'}>
-            {say('write.send')}
+            {t('write.send')}
           </button>
           <span role="status" class={result && !result.sent ? 'hint bad' : 'hint'}>
-            {result && (result.sent ? say('mail.sent') : `${say('mail.not_sent')} ${result.why ?? ''}`)}
+            {result && (result.sent ? t('mail.sent') : `${t('mail.not_sent')} ${result.why ?? ''}`)}
           </span>
         </p>
       </form>
@@ -134,7 +134,7 @@ function Test() {
 }
 
 function Queue() {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const resource = useResource<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
   const { act, problem } = useAction()
@@ -142,23 +142,21 @@ function Queue() {
   const changes = [QUEUE]
   return (
     <>
-      <SectionTitle text={say('mail.queue')} level={2} />
+      <SectionTitle text={t('mail.queue')} level={2} />
       <ErrorMessage problem={problem} />
       <AsyncContent path={QUEUE} resource={resource}>
         {({ emails }) => (
           <>
-            {emails.length === 0 && <p class="quiet">{say('mail.queue_empty')}</p>}
+            {emails.length === 0 && <p class="quiet">{t('mail.queue_empty')}</p>}
             <ul class="rows">
               {emails.map(email => (
                 <li key={pathOf(email)}>
                   <div>
-                    <b>{say(`mail.kind_${email.kind}`)}</b>{' '}
+                    <b>{t(`mail.kind_${email.kind}`)}</b>{' '}
                     {email.state === 'dead' ? (
-                      <span class="tag danger">{say('mail.dead')}</span>
+                      <span class="tag danger">{t('mail.dead')}</span>
                     ) : (
-                      <span class="quiet">
-                        {say('mail.due', { time: timeFormats(say.locale).clock(email.due_ms) })}
-                      </span>
+                      <span class="quiet">{t('mail.due', { time: timeFormats(t.locale).clock(email.due_ms) })}</span>
                     )}
                     <span class="cut" lang="en">
                       {email.why}
@@ -173,14 +171,14 @@ function Queue() {
                           void act(() => site.write('POST', `${pathOf(email)}/retry`, undefined, { changes }))
                         }
                       >
-                        {say('again')}
+                        {t('again')}
                       </button>
                       <button
                         type="button"
                         class="btn bare small"
                         onClick={() => void act(() => site.write('DELETE', pathOf(email), undefined, { changes }))}
                       >
-                        {say('do.remove')}
+                        {t('do.remove')}
                       </button>
                     </span>
                   )}

@@ -11,12 +11,12 @@ interface Props {
 
 /** Displays a secret that is shown only once. */
 export function Secret({ title, about, secret, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   return (
-    <Sheet title={say(title)} onClose={onClose}>
-      <p>{say(about)}</p>
-      <Code text={secret} label={say(title)} />
-      <p class="hint">{say('say.shown_once')}</p>
+    <Sheet title={t(title)} onClose={onClose}>
+      <p>{t(about)}</p>
+      <Code text={secret} label={t(title)} />
+      <p class="hint">{t('say.shown_once')}</p>
     </Sheet>
   )
 }

@@ -56,24 +56,24 @@ export function Webhooks() {
 }
 
 function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 'log') => void }) {
-  const say = useWords()
+  const t = useWords()
   const status = useResource<WebhookStatus>(pathOf(hook.name)).value
   const why = status?.lags[0]?.why
   return (
     <>
-      <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{say('hook.paused')}</span>}{' '}
+      <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{t('hook.paused')}</span>}{' '}
       {status !== null && status.dead > 0 && (
         <button type="button" class="tag danger" onClick={() => onOpen('dead')}>
-          {say('hook.dead', { n: status.dead })}
+          {t('hook.dead', { n: status.dead })}
         </button>
       )}
       <span class="cut">{hook.url}</span>
       <button type="button" class="btn bare small" onClick={() => onOpen('log')}>
-        {say('hook.log')}
+        {t('hook.log')}
       </button>
       {status !== null && status.behind > 0 && (
         <span class="quiet">
-          {say('hook.behind', { n: status.behind })}
+          {t('hook.behind', { n: status.behind })}
           {why && ` · ${why}`}
         </span>
       )}
@@ -89,7 +89,7 @@ interface SheetProps {
 }
 
 function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [initial] = useState<Webhook>(() => hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true })
   const [draft, setDraft] = useState(initial)
@@ -105,10 +105,10 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   }
   const rotateSecret = async () => {
     const question = {
-      title: say('hook.renew'),
-      text: say('hook.renew_why'),
-      confirmLabel: say('hook.renew'),
-      cancelLabel: say('cancel'),
+      title: t('hook.renew'),
+      text: t('hook.renew_why'),
+      confirmLabel: t('hook.renew'),
+      cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
     const { secret } = await site.write<SiteResponse<'WebhookSecret'>>('POST', `${path}/secret`, undefined, { changes })
@@ -116,12 +116,12 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
     onSecret(secret)
   }
   return (
-    <Sheet title={hook?.name ?? say('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet title={hook?.name ?? t('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       <div class="two">
         <TextField
-          label={say('say.name')}
-          hint={say('say.plain_name')}
-          error={others.some(({ name }) => name === draft.name.trim()) ? say('say.taken') : undefined}
+          label={t('say.name')}
+          hint={t('say.plain_name')}
+          error={others.some(({ name }) => name === draft.name.trim()) ? t('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -130,7 +130,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
           onText={name => change({ name })}
         />
         <TextField
-          label={say('hook.give_up')}
+          label={t('hook.give_up')}
           type="number"
           min={1}
           max={168}
@@ -139,8 +139,8 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         />
       </div>
       <TextField
-        label={say('hook.url')}
-        hint={say('hook.url_why')}
+        label={t('hook.url')}
+        hint={t('hook.url_why')}
         type="url"
         required
         placeholder="https://"
@@ -148,16 +148,16 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         onText={url => change({ url })}
       />
       <CheckboxGroup
-        label={say('hook.kinds')}
-        hint={say('hook.kinds_why')}
+        label={t('hook.kinds')}
+        hint={t('hook.kinds_why')}
         options={EVENT_KINDS.map(kind => [kind, kind] as const)}
         chosen={draft.kinds}
         onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
       />
-      <Switch label={say('hook.on')} hint={say('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Switch label={t('hook.on')} hint={t('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
       {hook && (
         <button type="button" class="btn bare start" onClick={() => void rotateSecret()}>
-          {say('hook.renew')}
+          {t('hook.renew')}
         </button>
       )}
     </Sheet>

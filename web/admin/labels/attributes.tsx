@@ -12,7 +12,7 @@ const pathOf = ({ whose, name }: AttributeView) => `attributes/${whose}/${encode
 
 /** The custom attributes that a site stores for visitors and conversations. */
 export function Attributes() {
-  const say = useWords()
+  const t = useWords()
   return (
     <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
       title="tab.attributes"
@@ -20,14 +20,14 @@ export function Attributes() {
       addLabel="attr.one"
       path="attributes"
       rows={({ attributes }) => attributes}
-      nameOf={({ name, title, whose }) => `${title || name} (${say(`attr.${whose}`)})`}
+      nameOf={({ name, title, whose }) => `${title || name} (${t(`attr.${whose}`)})`}
       pathOf={pathOf}
       removeWarning="attr.remove_why"
       renderRow={({ name, title, whose, type, options = [] }) => (
         <>
-          <b dir="auto">{title || name}</b> <span class="tag">{say(`attr.${whose}`)}</span>
+          <b dir="auto">{title || name}</b> <span class="tag">{t(`attr.${whose}`)}</span>
           <span class="cut" dir="auto">
-            {[say(`attr.${type}`), ...options].join(' · ')}
+            {[t(`attr.${type}`), ...options].join(' · ')}
           </span>
         </>
       )}
@@ -43,7 +43,7 @@ interface SheetProps {
 }
 
 function AttributeSheet({ attribute, others, onClose }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [initial] = useState<AttributeView>(
     () => attribute ?? { whose: 'visitor', name: '', type: 'text', title: '', options: [] },
@@ -58,27 +58,27 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={attribute ? attribute.title || attribute.name : say('attr.one')}
+      title={attribute ? attribute.title || attribute.name : t('attr.one')}
       onClose={onClose}
       save={save}
       isChanged={draft !== initial || options !== initialOptions}
     >
       {!attribute && (
         <SelectField
-          label={say('attr.whose')}
-          hint={say(draft.whose === 'visitor' ? 'attr.visitor_why' : 'attr.conversation_why')}
+          label={t('attr.whose')}
+          hint={t(draft.whose === 'visitor' ? 'attr.visitor_why' : 'attr.conversation_why')}
           value={draft.whose}
           options={[
-            ['visitor', say('attr.visitor')],
-            ['conversation', say('attr.conversation')],
+            ['visitor', t('attr.visitor')],
+            ['conversation', t('attr.conversation')],
           ]}
           onPick={whose => setDraft({ ...draft, whose })}
         />
       )}
       <TextField
-        label={say('say.name')}
-        hint={say('attr.name_why')}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('say.name')}
+        hint={t('attr.name_why')}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"
@@ -87,20 +87,20 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
         onText={name => setDraft({ ...draft, name })}
       />
       <TextField
-        label={say('attr.title')}
-        hint={say('attr.title_why')}
+        label={t('attr.title')}
+        hint={t('attr.title_why')}
         maxLength={80}
         value={draft.title ?? ''}
         onText={title => setDraft({ ...draft, title })}
       />
       <SelectField
-        label={say('attr.type')}
+        label={t('attr.type')}
         value={draft.type}
-        options={TYPES.map(type => [type, say(`attr.${type}`)] as const)}
+        options={TYPES.map(type => [type, t(`attr.${type}`)] as const)}
         onPick={type => setDraft({ ...draft, type })}
       />
       {draft.type === 'choice' && (
-        <TextField label={say('attr.options')} isMultiline required value={options} onText={setOptions} />
+        <TextField label={t('attr.options')} isMultiline required value={options} onText={setOptions} />
       )}
     </Sheet>
   )

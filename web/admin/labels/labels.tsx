@@ -42,7 +42,7 @@ interface SheetProps {
 }
 
 function LabelSheet({ label, others, onClose }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [initial] = useState(() => label ?? { label: '', color: '#3d6fb5', about: '' })
   const [draft, setDraft] = useState(initial)
@@ -52,11 +52,11 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
     return site.write('PUT', pathOf({ ...draft, label: draft.label.trim() }), { color: color.toLowerCase(), about })
   }
   return (
-    <Sheet title={label?.label ?? say('labels.one')} onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet title={label?.label ?? t('labels.one')} onClose={onClose} save={save} isChanged={draft !== initial}>
       <TextField
-        label={say('say.name')}
-        hint={label ? say('labels.name_stays') : undefined}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('say.name')}
+        hint={label ? t('labels.name_stays') : undefined}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxLength={64}
         disabled={label !== null}
@@ -64,7 +64,7 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
         onText={name => setDraft({ ...draft, label: name })}
       />
       <label class="field">
-        <span>{say('look.color')}</span>
+        <span>{t('look.color')}</span>
         <input
           type="color"
           class="in color-in"
@@ -73,8 +73,8 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
         />
       </label>
       <TextField
-        label={say('labels.meaning')}
-        hint={say('labels.meaning_why')}
+        label={t('labels.meaning')}
+        hint={t('labels.meaning_why')}
         maxLength={200}
         value={draft.about}
         onText={about => setDraft({ ...draft, about })}

@@ -17,7 +17,7 @@ const DEFAULT_SEAT: SeatDraft = { role: 'agent', capacity: '6', teams: [], skill
 
 /** Adds a teammate, who then chooses a password through a link. */
 export function Invite({ onClose, onLink, onSent }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
@@ -44,22 +44,22 @@ export function Invite({ onClose, onLink, onSent }: Props) {
       await site.write('PUT', `seats/${agent}`, seatBody(seat), { changes: ['desk'] })
     }
     if (hasEmail) await saveEmail(site, agent, email)
-    if (isEmailed) return onSent(await emailLink(site, agent, say.language))
+    if (isEmailed) return onSent(await emailLink(site, agent, t.language))
     const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
     // Waits until this sheet has closed.
     setTimeout(() => onLink(link, name.trim()))
   }
   return (
     <Sheet
-      title={say('who.invite')}
-      submitLabel={say(isEmailed ? 'who.send_invite' : 'who.make_link')}
+      title={t('who.invite')}
+      submitLabel={t(isEmailed ? 'who.send_invite' : 'who.make_link')}
       onClose={onClose}
       save={invite}
       isChanged={name !== ''}
     >
       <TextField
-        label={say('who.login')}
-        hint={say('who.login_why')}
+        label={t('who.login')}
+        hint={t('who.login_why')}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._@\-]+"
@@ -67,23 +67,23 @@ export function Invite({ onClose, onLink, onSent }: Props) {
         onText={setName}
       />
       <TextField
-        label={say('you.name')}
-        hint={say('who.shown_why')}
+        label={t('you.name')}
+        hint={t('who.shown_why')}
         maxLength={60}
         value={displayName}
         onText={setDisplayName}
       />
       {canSetEmail(site, draft.role) && (
         <TextField
-          label={say('who.email')}
-          hint={say(canSend ? 'who.email_why' : 'who.email_off')}
+          label={t('who.email')}
+          hint={t(canSend ? 'who.email_why' : 'who.email_off')}
           type="email"
           maxLength={254}
           value={email}
           onText={setEmail}
         />
       )}
-      {hasEmail && canSend && <Switch label={say('who.by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />}
+      {hasEmail && canSend && <Switch label={t('who.by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />}
       <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
     </Sheet>
   )

@@ -31,8 +31,8 @@ const SEARCH_ROWS_MIN = 12
 export const nameOf = ({ display_name, name }: AgentView) => display_name || name
 
 export function People() {
-  const say = useWords()
-  const sayAuth = useAuthWords()
+  const t = useWords()
+  const tAuth = useAuthWords()
   const site = useSite()
   const resource = useResource<SiteResponse<'Agents'>>('agents')
   const desk = useResource<Desk>('desk').value
@@ -50,37 +50,37 @@ export function People() {
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
   const capacityOf = ({ agent, role }: AgentView) => {
     const { capacity } = seatOf(desk, agent)
-    return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? say('who.no_limit') : capacity
+    return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? t('who.no_limit') : capacity
   }
   return (
     <>
-      <SectionTitle text={say('tab.people')}>
+      <SectionTitle text={t('tab.people')}>
         <button type="button" class="btn small" onClick={() => open({ sheet: 'import' })}>
-          {say('csv.import')}
+          {t('csv.import')}
         </button>
         <button type="button" class="btn main small" onClick={() => open({ sheet: 'invite' })}>
           <Icon path={plus} size={14} />
-          {say('who.invite')}
+          {t('who.invite')}
         </button>
       </SectionTitle>
       <ErrorMessage problem={problem} />
       <p class="confirmation" role="status">
-        {sentTo && !problem && say('who.sent', { address: sentTo })}
+        {sentTo && !problem && t('who.sent', { address: sentTo })}
       </p>
       <AsyncContent path="agents" resource={resource}>
         {({ agents }) => (
           <>
-            {agents.length >= SEARCH_ROWS_MIN && <TextField label={say('do.search')} value={query} onText={setQuery} />}
+            {agents.length >= SEARCH_ROWS_MIN && <TextField label={t('do.search')} value={query} onText={setQuery} />}
             <div class="table">
               <table>
                 <thead>
                   <tr>
-                    <th>{say('say.name')}</th>
-                    <th>{say('who.role')}</th>
-                    <th class="not-on-phone">{say('con.teams')}</th>
-                    <th class="r not-on-phone">{say('who.at_once')}</th>
+                    <th>{t('say.name')}</th>
+                    <th>{t('who.role')}</th>
+                    <th class="not-on-phone">{t('con.teams')}</th>
+                    <th class="r not-on-phone">{t('who.at_once')}</th>
                     <th>
-                      <span class="sr">{say('more')}</span>
+                      <span class="sr">{t('more')}</span>
                     </th>
                   </tr>
                 </thead>
@@ -102,10 +102,10 @@ export function People() {
                         </span>
                       </td>
                       <td>
-                        <span class="no-wrap">{say(`role.${person.role}`)}</span>
-                        {person.suspended && <span class="tag warn">{say('who.suspended')}</span>}
-                        {hasFactor(person) && <span class="tag">{sayAuth('who.has_factor')}</span>}
-                        {signIn?.with_sso.includes(person.agent) && <span class="tag">{sayAuth('who.has_sso')}</span>}
+                        <span class="no-wrap">{t(`role.${person.role}`)}</span>
+                        {person.suspended && <span class="tag warn">{t('who.suspended')}</span>}
+                        {hasFactor(person) && <span class="tag">{tAuth('who.has_factor')}</span>}
+                        {signIn?.with_sso.includes(person.agent) && <span class="tag">{tAuth('who.has_sso')}</span>}
                       </td>
                       <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
                       <td class="r num not-on-phone">{capacityOf(person)}</td>
@@ -115,7 +115,7 @@ export function People() {
                             <button
                               type="button"
                               class="ib small"
-                              aria-label={say('do.edit_one', { name: nameOf(person) })}
+                              aria-label={t('do.edit_one', { name: nameOf(person) })}
                               onClick={() => open({ sheet: 'edit', person })}
                             >
                               <Icon path={pen} size={16} />

@@ -24,8 +24,8 @@ interface Props {
 
 /** The menu of actions for a teammate's account. */
 export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }: Props) {
-  const say = useWords()
-  const sayAuth = useAuthWords()
+  const t = useWords()
+  const tAuth = useAuthWords()
   const site = useSite()
   const name = nameOf(person)
   const path = `agents/${person.agent}`
@@ -39,55 +39,55 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
   }
   /** These actions interrupt the teammate's work, so they need confirmation. */
   const confirmAndRun = async (title: string, text: string, confirmLabel: string, work: () => Promise<unknown>) => {
-    if (await site.confirm({ title, text, confirmLabel, cancelLabel: say('cancel') })) await act(work)
+    if (await site.confirm({ title, text, confirmLabel, cancelLabel: t('cancel') })) await act(work)
   }
   const suspend = () =>
-    confirmAndRun(say('who.suspend_ask', { name }), say('who.suspend_why'), say('who.suspend'), () =>
+    confirmAndRun(t('who.suspend_ask', { name }), t('who.suspend_why'), t('who.suspend'), () =>
       site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk'] }),
     )
   const remove = () =>
-    confirmAndRun(say('ask.remove', { name }), say('who.remove_why'), say('do.remove'), () =>
+    confirmAndRun(t('ask.remove', { name }), t('who.remove_why'), t('do.remove'), () =>
       site.write('DELETE', path, undefined, { changes: ['agents', 'desk'] }),
     )
   const endLogins = () =>
-    confirmAndRun(say('who.logout_ask', { name }), say('who.logout_why'), say('in.out'), () =>
+    confirmAndRun(t('who.logout_ask', { name }), t('who.logout_why'), t('in.out'), () =>
       site.write('DELETE', `${path}/logins`),
     )
   const resetFactors = () =>
     confirmAndRun(
-      sayAuth('who.reset_factors_ask', { name }),
-      sayAuth('who.reset_factors_why'),
-      sayAuth('who.reset_factors'),
+      tAuth('who.reset_factors_ask', { name }),
+      tAuth('who.reset_factors_why'),
+      tAuth('who.reset_factors'),
       () => site.write('DELETE', `${path}/second-factors`, undefined, { changes: ['sign-in'] }),
     )
   return (
-    <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
+    <MenuButton icon={more} label={t('do.more_of', { name })} buttonClass="ib small">
       {() => (
         <>
           {canCreateLink && canEmail && (
             <MenuItem
               icon={mail}
-              onPick={() => void act(async () => onSent(await emailLink(site, person.agent, say.language)))}
+              onPick={() => void act(async () => onSent(await emailLink(site, person.agent, t.language)))}
             >
-              {say('who.email_link')}
+              {t('who.email_link')}
             </MenuItem>
           )}
           {canCreateLink && (
             <MenuItem icon={link} onPick={() => void act(createLink)}>
-              {say('who.new_link')}
+              {t('who.new_link')}
             </MenuItem>
           )}
           {hasFactor && hasLowerRole && (
             <MenuItem icon={shield} onPick={() => void resetFactors()}>
-              {sayAuth('who.reset_factors')}
+              {tAuth('who.reset_factors')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void endLogins()}>
-            {say('who.logout')}
+            {t('who.logout')}
           </MenuItem>
           {!isMe && !person.suspended && (
             <MenuItem icon={stop} onPick={() => void suspend()}>
-              {say('who.suspend')}
+              {t('who.suspend')}
             </MenuItem>
           )}
           {person.suspended && (
@@ -95,12 +95,12 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
               icon={undo}
               onPick={() => void act(() => site.write('PUT', `${path}/suspended`, { suspended: false }))}
             >
-              {say('who.let_back')}
+              {t('who.let_back')}
             </MenuItem>
           )}
           {!isMe && (
             <MenuItem icon={close} onPick={() => void remove()}>
-              {say('do.remove')}
+              {t('do.remove')}
             </MenuItem>
           )}
         </>

@@ -18,7 +18,7 @@ interface Props {
 
 /** Edits a teammate's display name, email address, role and seat. */
 export function PersonSheet({ person, desk, address, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const seat = seatOf(desk, person.agent)
   const initial = {
@@ -37,10 +37,10 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
   const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset
   const save = async () => {
     const question = {
-      title: say('who.own_role'),
-      text: say('who.own_role_why'),
-      confirmLabel: say('do.save'),
-      cancelLabel: say('cancel'),
+      title: t('who.own_role'),
+      text: t('who.own_role_why'),
+      confirmLabel: t('do.save'),
+      cancelLabel: t('cancel'),
     }
     if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
@@ -72,15 +72,15 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       isChanged={hasChanged('displayName', 'email', 'role', 'capacity', 'teams', 'skills')}
     >
       <TextField
-        label={say('you.name')}
-        hint={say('who.shown_why')}
+        label={t('you.name')}
+        hint={t('who.shown_why')}
         maxLength={60}
         value={draft.displayName}
         onText={displayName => setDraft({ ...draft, displayName })}
       />
       <TextField
-        label={say('who.email')}
-        hint={say(!isEmailEditable ? 'who.email_own' : isResetOff ? 'who.reset_off' : 'who.email_why')}
+        label={t('who.email')}
+        hint={t(!isEmailEditable ? 'who.email_own' : isResetOff ? 'who.reset_off' : 'who.email_why')}
         type="email"
         maxLength={254}
         disabled={!isEmailEditable}

@@ -22,22 +22,22 @@ interface Props {
 
 /** Edits a teammate's role, and the settings that decide which conversations they get. */
 export function SeatFields({ draft, desk, isPeer, change }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const roles = isPeer ? [draft.role] : ROLES.filter(role => rankOf(role) <= rankOf(site.role))
   return (
     <>
       <SelectField
-        label={say('who.role')}
-        hint={say(isPeer ? 'who.same_role' : `role.${draft.role}_why`)}
+        label={t('who.role')}
+        hint={t(isPeer ? 'who.same_role' : `role.${draft.role}_why`)}
         value={draft.role}
-        options={roles.map(role => [role, say(`role.${role}`)] as const)}
+        options={roles.map(role => [role, t(`role.${role}`)] as const)}
         onPick={role => change({ role })}
       />
       {draft.role !== 'viewer' && (
         <>
           <TextField
-            label={say('who.capacity')}
+            label={t('who.capacity')}
             type="number"
             min={0}
             max={10000}
@@ -47,15 +47,15 @@ export function SeatFields({ draft, desk, isPeer, change }: Props) {
           />
           {desk && desk.teams.length > 0 && (
             <CheckboxGroup
-              label={say('con.teams')}
+              label={t('con.teams')}
               options={desk.teams.map(({ team, name }) => [team, name] as const)}
               chosen={draft.teams}
               onChange={teams => change({ teams })}
             />
           )}
           <TextField
-            label={say('who.skills')}
-            hint={say('who.skills_why')}
+            label={t('who.skills')}
+            hint={t('who.skills_why')}
             value={draft.skills}
             onText={skills => change({ skills })}
           />

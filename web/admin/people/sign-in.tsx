@@ -23,11 +23,11 @@ interface Draft {
 
 /** The site's rules for second factors, and its single sign-on provider. */
 export function SignIn() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<Settings>('sign-in')
   return (
     <>
-      <SectionTitle text={say('tab.sign_in')} />
+      <SectionTitle text={t('tab.sign_in')} />
       <AsyncContent path="sign-in" resource={resource}>
         {settings => <Form settings={settings} />}
       </AsyncContent>
@@ -36,8 +36,8 @@ export function SignIn() {
 }
 
 function Form({ settings }: { settings: Settings }) {
-  const say = useAuthWords()
-  const sayAdmin = useWords()
+  const t = useAuthWords()
+  const tAdmin = useWords()
   const site = useSite()
   const public_url = site.api.nodes[0]?.replace(/\/$/, '') ?? ''
   const empty = { label: '', issuer: '', client_id: '', public_url, create_agents_for: null, required: false }
@@ -55,25 +55,25 @@ function Form({ settings }: { settings: Settings }) {
   const fields = (
     <>
       <Switch
-        label={sayAdmin('auth.require')}
-        hint={say('auth.require_why')}
+        label={tAdmin('auth.require')}
+        hint={t('auth.require_why')}
         isOn={value.requiresSecondFactor}
         onSwitch={requiresSecondFactor => change({ requiresSecondFactor })}
       />
       <Switch
-        label={sayAdmin('auth.sso')}
-        hint={say('auth.sso_why')}
+        label={tAdmin('auth.sso')}
+        hint={t('auth.sso_why')}
         isOn={value.hasSso}
         onSwitch={hasSso => change({ hasSso })}
       />
-      {sso && !has_client_secret && <Warning>{say('auth.secret_missing')}</Warning>}
+      {sso && !has_client_secret && <Warning>{t('auth.secret_missing')}</Warning>}
       {value.hasSso && <ProviderFields settings={settings} value={value} change={change} />}
     </>
   )
   if (site.role === 'owner') return <SaveForm draft={draft}>{fields}</SaveForm>
   return (
     <>
-      <p class="about">{say('auth.only_owners')}</p>
+      <p class="about">{t('auth.only_owners')}</p>
       <fieldset class="plain-form" disabled>
         {fields}
       </fieldset>
@@ -88,12 +88,12 @@ interface ProviderFieldsProps {
 }
 
 function ProviderFields({ settings, value: { provider, secret }, change }: ProviderFieldsProps) {
-  const say = useAuthWords()
+  const t = useAuthWords()
   // The name that the agent typed to sign in can differ from the site's own spelling.
   const siteName = useResource<SiteResponse<'Me'>>('me').value?.site
   const set = (next: Partial<Provider>) => change({ provider: { ...provider, ...next } })
   const field = (name: 'label' | 'issuer' | 'client_id' | 'public_url' | 'create_agents_for') => ({
-    label: say(`auth.${name}`),
+    label: t(`auth.${name}`),
     value: provider[name] ?? '',
     onText: (text: string) => set({ [name]: text }),
   })
@@ -101,30 +101,28 @@ function ProviderFields({ settings, value: { provider, secret }, change }: Provi
   const base = provider.public_url.trim().replace(/\/+$/, '')
   return (
     <>
-      <TextField {...field('public_url')} hint={say('auth.public_url_why')} type="url" required />
+      <TextField {...field('public_url')} hint={t('auth.public_url_why')} type="url" required />
       <div class="field">
-        <span>{say('auth.redirect')}</span>
-        {siteName && (
-          <Code label={say('auth.redirect')} text={`${base}/v1/sites/${encodeURI(siteName)}/sso/callback`} />
-        )}
-        <p class="hint">{say('auth.redirect_why')}</p>
+        <span>{t('auth.redirect')}</span>
+        {siteName && <Code label={t('auth.redirect')} text={`${base}/v1/sites/${encodeURI(siteName)}/sso/callback`} />}
+        <p class="hint">{t('auth.redirect_why')}</p>
       </div>
-      <TextField {...field('label')} hint={say('auth.label_why')} required />
+      <TextField {...field('label')} hint={t('auth.label_why')} required />
       <TextField {...field('issuer')} type="url" placeholder="https://accounts.google.com" required />
       <TextField {...field('client_id')} required />
       <TextField
-        label={say('auth.secret')}
-        hint={isSameClient && settings.has_client_secret && say('auth.secret_kept')}
+        label={t('auth.secret')}
+        hint={isSameClient && settings.has_client_secret && t('auth.secret_kept')}
         type="password"
         autocomplete="new-password"
         required={!isSameClient}
         value={secret}
         onText={text => change({ secret: text })}
       />
-      <TextField {...field('create_agents_for')} hint={say('auth.create_agents_why')} placeholder="example.com" />
+      <TextField {...field('create_agents_for')} hint={t('auth.create_agents_why')} placeholder="example.com" />
       <Switch
-        label={say('auth.required')}
-        hint={say('auth.required_why')}
+        label={t('auth.required')}
+        hint={t('auth.required_why')}
         isOn={provider.required}
         onSwitch={required => set({ required })}
       />

@@ -17,7 +17,7 @@ interface Props {
 const DEFAULT_ACCEPT_S = 30
 
 export function TeamSheet({ team, desk, people, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [draft, setDraft] = useState(team)
   const initial = desk.seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)
@@ -37,29 +37,24 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
     await site.refresh(changes)
   }
   const remove = async () => {
-    const question = { title: say('ask.remove', { name: team.name }), text: say('team.remove_why') }
-    if (!(await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))) return
+    const question = { title: t('ask.remove', { name: team.name }), text: t('team.remove_why') }
+    if (!(await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
   const isChanged = draft !== team || members !== initial
   return (
-    <Sheet
-      title={team.name || say('team.new')}
-      onClose={onClose}
-      save={save}
-      isChanged={isChanged && draft.name !== ''}
-    >
+    <Sheet title={team.name || t('team.new')} onClose={onClose} save={save} isChanged={isChanged && draft.name !== ''}>
       <TextField
-        label={say('say.name')}
-        hint={say('team.name_why')}
+        label={t('say.name')}
+        hint={t('team.name_why')}
         required
         maxLength={80}
         value={draft.name}
         onText={name => change({ name })}
       />
       <CheckboxGroup
-        label={say('tab.people')}
+        label={t('tab.people')}
         options={people
           .filter(({ role, suspended }) => role !== 'viewer' && !suspended)
           .map(({ agent, name }) => [agent, name] as const)}
@@ -67,14 +62,14 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
         onChange={setMembers}
       />
       <Switch
-        label={say('team.asks')}
-        hint={say('team.asks_why')}
+        label={t('team.asks')}
+        hint={t('team.asks_why')}
         isOn={draft.accept_s > 0}
         onSwitch={isOn => change({ accept_s: isOn ? DEFAULT_ACCEPT_S : 0 })}
       />
       {draft.accept_s > 0 && (
         <TextField
-          label={say('team.accept_s')}
+          label={t('team.accept_s')}
           type="number"
           min={1}
           max={3600}
@@ -82,11 +77,11 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
           onText={text => change({ accept_s: Number(text) })}
         />
       )}
-      <Switch label={say('team.shares')} isOn={draft.shares} onSwitch={shares => change({ shares })} />
-      <Switch label={say('team.helps')} isOn={draft.helps} onSwitch={helps => change({ helps })} />
+      <Switch label={t('team.shares')} isOn={draft.shares} onSwitch={shares => change({ shares })} />
+      <Switch label={t('team.helps')} isOn={draft.helps} onSwitch={helps => change({ helps })} />
       {team.team && (
         <button type="button" class="btn bare danger start" onClick={() => void remove()}>
-          {say('team.remove')}
+          {t('team.remove')}
         </button>
       )}
     </Sheet>

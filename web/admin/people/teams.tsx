@@ -13,38 +13,38 @@ const AVATARS_MAX = 4
 const NEW_TEAM: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, shares: true }
 
 /** Describes how a team gets conversations, such as "offered for 30 s; helps others". */
-function describeTeam({ accept_s, helps }: TeamSettings, say: AdminTranslator): string {
-  const first = accept_s ? say('team.offered', { n: accept_s }) : say('team.given')
-  return helps ? `${first}${say('team.and_helps')}` : first
+function describeTeam({ accept_s, helps }: TeamSettings, t: AdminTranslator): string {
+  const first = accept_s ? t('team.offered', { n: accept_s }) : t('team.given')
+  return helps ? `${first}${t('team.and_helps')}` : first
 }
 
 export function Teams() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<Desk>('desk')
   const people = useNames()
   const [opened, open] = useState<TeamSettings | null>(null)
   return (
     <>
-      <SectionTitle text={say('tab.teams')}>
+      <SectionTitle text={t('tab.teams')}>
         <button type="button" class="btn main small" onClick={() => open(NEW_TEAM)}>
           <Icon path={plus} size={14} />
-          {say('team.one')}
+          {t('team.one')}
         </button>
       </SectionTitle>
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
-            <EmptyState title={say('team.none')} text={say('team.none_why')} />
+            <EmptyState title={t('team.none')} text={t('team.none_why')} />
           ) : (
             <div class="table">
               <table>
                 <thead>
                   <tr>
-                    <th>{say('say.name')}</th>
-                    <th>{say('tab.people')}</th>
-                    <th class="not-on-phone">{say('team.how')}</th>
+                    <th>{t('say.name')}</th>
+                    <th>{t('tab.people')}</th>
+                    <th class="not-on-phone">{t('team.how')}</th>
                     <th>
-                      <span class="sr">{say('do.edit')}</span>
+                      <span class="sr">{t('do.edit')}</span>
                     </th>
                   </tr>
                 </thead>
@@ -62,13 +62,13 @@ export function Teams() {
                           people={people}
                         />
                       </td>
-                      <td class="quiet not-on-phone">{describeTeam(team, say)}</td>
+                      <td class="quiet not-on-phone">{describeTeam(team, t)}</td>
                       <td>
                         <span class="acts">
                           <button
                             type="button"
                             class="ib small"
-                            aria-label={say('do.edit_one', { name: team.name })}
+                            aria-label={t('do.edit_one', { name: team.name })}
                             onClick={() => open(team)}
                           >
                             <Icon path={pen} size={16} />

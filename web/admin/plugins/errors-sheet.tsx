@@ -6,12 +6,12 @@ import { type PluginStatus, pluginPath } from './plugin.ts'
 import { usePluginWords } from './words.ts'
 
 export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => void }) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const path = pluginPath(name)
   const resource = useResource<PluginStatus>(path)
   return (
-    <Sheet title={say('plugin.errors_title', { name })} isWide onClose={onClose}>
-      <p class="hint">{say('plugin.errors_why')}</p>
+    <Sheet title={t('plugin.errors_title', { name })} isWide onClose={onClose}>
+      <p class="hint">{t('plugin.errors_why')}</p>
       <AsyncContent path={path} resource={resource}>
         {({ errors }) => (
           <ul class="rows">
@@ -19,8 +19,8 @@ export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => vo
               <li key={index}>
                 <div class="plugin-row">
                   <p>
-                    <b>{say(`plugin.hook_${hook}`)}</b>
-                    <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                    <b>{t(`plugin.hook_${hook}`)}</b>
+                    <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                     <span class="quiet">{session}</span>
                   </p>
                   <p lang="en">{message}</p>

@@ -15,22 +15,22 @@ interface Props {
 
 /** Edits a plug-in's settings or secrets as names and values. */
 export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const isRepeated = ({ name }: Pair, index: number) =>
     pairs.findIndex(each => each.name.trim() === name.trim()) < index
   return (
     <fieldset class="steps">
-      <legend class="label">{say(`plugin.${kind}`)}</legend>
+      <legend class="label">{t(`plugin.${kind}`)}</legend>
       {pairs.map((pair, index) => (
         <div key={index}>
           <input
-            ref={input => input?.setCustomValidity(isRepeated(pair, index) ? say('say.taken') : '')}
+            ref={input => input?.setCustomValidity(isRepeated(pair, index) ? t('say.taken') : '')}
             class="in pair-name"
             required
             spellcheck={false}
             disabled={pair.isSaved}
-            aria-label={say('say.name')}
-            placeholder={say('say.name')}
+            aria-label={t('say.name')}
+            placeholder={t('say.name')}
             value={pair.name}
             onInput={event => onChange(replaceAt(pairs, index, { ...pair, name: event.currentTarget.value }))}
           />
@@ -39,15 +39,15 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             // "new-password" keeps browsers from filling in the admin's own password.
             {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
             required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
-            aria-label={`${say('route.value')} ${pair.name}`}
-            placeholder={say(pair.isSaved ? (hasNewHost ? 'plugin.again' : 'plugin.kept') : 'route.value')}
+            aria-label={`${t('route.value')} ${pair.name}`}
+            placeholder={t(pair.isSaved ? (hasNewHost ? 'plugin.again' : 'plugin.kept') : 'route.value')}
             value={pair.value}
             onInput={event => onChange(replaceAt(pairs, index, { ...pair, value: event.currentTarget.value }))}
           />
           <button
             type="button"
             class="ib"
-            aria-label={say('do.remove_one', { name: pair.name })}
+            aria-label={t('do.remove_one', { name: pair.name })}
             onClick={() => onChange(removeAt(pairs, index))}
           >
             <Icon path={close} size={16} />
@@ -56,9 +56,9 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
       ))}
       <button type="button" class="btn bare small start" onClick={() => onChange([...pairs, { name: '', value: '' }])}>
         <Icon path={plus} size={14} />
-        {say(`plugin.${kind}_add`)}
+        {t(`plugin.${kind}_add`)}
       </button>
-      <p class="hint">{say(`plugin.${kind}_why`)}</p>
+      <p class="hint">{t(`plugin.${kind}_why`)}</p>
     </fieldset>
   )
 }

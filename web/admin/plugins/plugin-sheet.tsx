@@ -21,7 +21,7 @@ interface Props {
 
 /** Adds a plug-in, or changes its module and settings. */
 export function PluginSheet({ plugin, others, onClose }: Props) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const site = useSite()
   const [initial] = useState(() => draftOf(plugin))
   const [draft, setDraft] = useState(initial)
@@ -35,12 +35,12 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
   const nameOf = ({ name }: File) => suggestName(name.replace(/\.wasm$/i, ''), taken)
   const choose = (chosen: File) => {
     setFile(chosen)
-    setFileError(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? say('kb.file_large', { n: MODULE_MIB_MAX }) : null)
+    setFileError(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? t('kb.file_large', { n: MODULE_MIB_MAX }) : null)
     const isSuggested = !exists && draft.name === (file ? nameOf(file) : '')
     change({ name: isSuggested ? nameOf(chosen) : draft.name })
   }
   const save = async () => {
-    const error = exists || file ? fileError : say('plugin.no_file')
+    const error = exists || file ? fileError : t('plugin.no_file')
     setFileError(error)
     if (error) return false
     const path = pluginPath(draft.name)
@@ -52,21 +52,15 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
   }
   return (
-    <Sheet
-      title={plugin?.name ?? say('plugins.one')}
-      isWide
-      onClose={onClose}
-      save={save}
-      isChanged={draft !== initial}
-    >
-      <FileDrop label={say(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
+    <Sheet title={plugin?.name ?? t('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+      <FileDrop label={t(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
       {plugin ? (
         <ModuleSummary {...plugin.module} />
       ) : (
         <TextField
-          label={say('say.name')}
-          hint={say('say.plain_name')}
-          error={!exists && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          label={t('say.name')}
+          hint={t('say.plain_name')}
+          error={!exists && isTaken(draft.name, taken) ? t('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[\p{L}\p{N}._\-]+"
@@ -77,15 +71,15 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
       )}
       <SettingFields savedHosts={plugin?.hosts ?? []} draft={draft} change={change} />
       <Alert text={fileError} />
-      {isUploaded && <p role="status">{say('plugin.uploaded')}</p>}
+      {isUploaded && <p role="status">{t('plugin.uploaded')}</p>}
     </Sheet>
   )
 }
 
 function ModuleSummary({ bytes, sha256, uploaded_ms }: Plugin['module']) {
-  const say = usePluginWords()
-  const time = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'short' }).format(uploaded_ms)
-  return <p class="hint">{say('plugin.module', { size: Math.ceil(bytes / 1024), hash: sha256.slice(0, 12), time })}</p>
+  const t = usePluginWords()
+  const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' }).format(uploaded_ms)
+  return <p class="hint">{t('plugin.module', { size: Math.ceil(bytes / 1024), hash: sha256.slice(0, 12), time })}</p>
 }
 
 interface FieldsProps {
@@ -95,26 +89,26 @@ interface FieldsProps {
 }
 
 function SettingFields({ savedHosts, draft, change }: FieldsProps) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   return (
     <>
       <Switch
-        label={say('plugins.filter')}
-        hint={say('plugin.filter_why')}
+        label={t('plugins.filter')}
+        hint={t('plugin.filter_why')}
         isOn={draft.filter}
         onSwitch={filter => change({ filter })}
       />
       {draft.filter && (
         <SelectField
-          label={say('plugin.on_error')}
+          label={t('plugin.on_error')}
           value={draft.on_filter_error}
-          options={(['pass', 'reject'] as const).map(choice => [choice, say(`plugin.${choice}`)] as const)}
+          options={(['pass', 'reject'] as const).map(choice => [choice, t(`plugin.${choice}`)] as const)}
           onPick={on_filter_error => change({ on_filter_error })}
         />
       )}
       <TextField
-        label={say('plugin.hosts')}
-        hint={say('plugin.hosts_why')}
+        label={t('plugin.hosts')}
+        hint={t('plugin.hosts_why')}
         placeholder="api.example.com"
         value={draft.hosts}
         onText={hosts => change({ hosts })}
@@ -126,15 +120,15 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         pairs={draft.secrets}
         onChange={secrets => change({ secrets })}
       />
-      <Foldout title={say('hook.kinds')} isOpen={draft.events.length > 0}>
+      <Foldout title={t('hook.kinds')} isOpen={draft.events.length > 0}>
         <CheckboxGroup
-          label={say('plugin.events')}
+          label={t('plugin.events')}
           options={EVENT_KINDS.filter(kind => kind !== 'question').map(kind => [kind, kind] as const)}
           chosen={draft.events}
           onChange={events => change({ events })}
         />
         <TextField
-          label={say('hook.give_up')}
+          label={t('hook.give_up')}
           type="number"
           required
           min={0}

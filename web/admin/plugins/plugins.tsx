@@ -42,7 +42,7 @@ export function Plugins() {
 }
 
 function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetName) => void }) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const site = useSite()
   const path = pluginPath(plugin.name)
   const status = useResource<PluginStatus>(path).value
@@ -61,7 +61,7 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
           {status && <Status status={status} onOpen={onOpen} />}
         </p>
         <Uses plugin={plugin} />
-        {status?.partial && <p class="hint">{say('rep.partial')}</p>}
+        {status?.partial && <p class="hint">{t('rep.partial')}</p>}
         <ErrorMessage problem={problem} />
       </div>
     </div>
@@ -69,20 +69,20 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
 }
 
 function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: SheetName) => void }) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const counts = (['calls', 'failures', 'retrying'] as const).filter(count => status[count] > 0)
   return (
     <>
-      <span class={`tag ${STATE_COLORS[status.state]}`}>{say(`plugin.${status.state}`)}</span>
-      <span class="quiet num">{counts.map(count => say(`plugin.${count}`, { n: status[count] })).join(' · ')}</span>
+      <span class={`tag ${STATE_COLORS[status.state]}`}>{t(`plugin.${status.state}`)}</span>
+      <span class="quiet num">{counts.map(count => t(`plugin.${count}`, { n: status[count] })).join(' · ')}</span>
       {status.errors.length > 0 && (
         <button type="button" class="btn bare small" onClick={() => onOpen('errors')}>
-          {say('plugin.errors')}
+          {t('plugin.errors')}
         </button>
       )}
       {status.dead > 0 && (
         <button type="button" class="btn bare small" onClick={() => onOpen('dead')}>
-          {say('hook.dead', { n: status.dead })}
+          {t('hook.dead', { n: status.dead })}
         </button>
       )}
     </>
@@ -90,12 +90,12 @@ function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: Shee
 }
 
 function Uses({ plugin: { name, filter, events } }: { plugin: Plugin }) {
-  const say = usePluginWords()
+  const t = usePluginWords()
   const bots = useResource<Bots>('bots').value?.bots.filter(({ plugins }) => plugins.includes(name))
   const uses = [
-    filter && say('plugin.filters'),
-    events.length && say('plugin.handles', { names: events.join(', ') }),
-    bots?.length && say('plugin.answers', { names: bots.map(titleOf).join(', ') }),
+    filter && t('plugin.filters'),
+    events.length && t('plugin.handles', { names: events.join(', ') }),
+    bots?.length && t('plugin.answers', { names: bots.map(titleOf).join(', ') }),
   ]
-  return <p class="quiet">{uses.filter(Boolean).join(' · ') || (bots && say('plugin.unused'))}</p>
+  return <p class="quiet">{uses.filter(Boolean).join(' · ') || (bots && t('plugin.unused'))}</p>
 }

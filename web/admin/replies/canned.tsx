@@ -18,7 +18,7 @@ export const cannedPath = ({ shortcut, team }: Pick<CannedView, 'shortcut' | 'te
   `canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
 
 export function Canned() {
-  const say = useWords()
+  const t = useWords()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [isImporting, setImporting] = useState(false)
   const teamName = (id: string | null) => teams.find(({ team }) => team === id)?.name ?? id
@@ -43,7 +43,7 @@ export function Canned() {
       edit={(row, onClose, others) => <CannedSheet reply={row} others={others} teams={teams} onClose={onClose} />}
     >
       <button type="button" class="btn small" onClick={() => setImporting(true)}>
-        {say('csv.import')}
+        {t('csv.import')}
       </button>
       {isImporting && <ImportSheet importer={cannedImporter} teams={teams} onClose={() => setImporting(false)} />}
     </EditableList>
@@ -58,7 +58,7 @@ interface SheetProps {
 }
 
 function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const initial = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
   const [draft, setDraft] = useState(initial)
@@ -73,23 +73,23 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={reply ? `/${reply.shortcut}` : say('canned.one')}
+      title={reply ? `/${reply.shortcut}` : t('canned.one')}
       onClose={onClose}
       save={save}
       isChanged={JSON.stringify(draft) !== JSON.stringify(initial)}
     >
       <TextField
-        label={say('canned.shortcut')}
-        hint={say('canned.shortcut_why')}
-        error={isTaken ? say('say.taken') : isInvalid ? say('csv.bad_shortcut', { name: shortcut }) : undefined}
+        label={t('canned.shortcut')}
+        hint={t('canned.shortcut_why')}
+        error={isTaken ? t('say.taken') : isInvalid ? t('csv.bad_shortcut', { name: shortcut }) : undefined}
         required
         maxLength={64}
         value={draft.shortcut}
         onText={next => setDraft({ ...draft, shortcut: next })}
       />
       <TextField
-        label={say('canned.text')}
-        hint={say('canned.text_why', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
+        label={t('canned.text')}
+        hint={t('canned.text_why', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
         isMultiline
         required
         value={draft.text}
@@ -97,9 +97,9 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       />
       {teams.length > 0 && (
         <SelectField
-          label={say('canned.whose')}
+          label={t('canned.whose')}
           value={draft.team}
-          options={[['', say('view.all')], ...teams.map(({ team, name }) => [team, name] as const)]}
+          options={[['', t('view.all')], ...teams.map(({ team, name }) => [team, name] as const)]}
           onPick={team => setDraft({ ...draft, team })}
         />
       )}

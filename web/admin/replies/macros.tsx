@@ -45,14 +45,14 @@ function actionOf({ kind, text }: Step): Action {
   return { [kind]: text }
 }
 
-const describeAction = (action: Action, say: AdminTranslator, desk: Desk | null) => {
+const describeAction = (action: Action, t: AdminTranslator, desk: Desk | null) => {
   const { kind, text } = stepOf(action)
   const shown = kind === 'transfer' ? (desk?.teams.find(({ team }) => team === text)?.name ?? text) : text
-  return `${say(`macro.${kind}`)}${shown && `: ${shown}`}`
+  return `${t(`macro.${kind}`)}${shown && `: ${shown}`}`
 }
 
 export function Macros() {
-  const say = useWords()
+  const t = useWords()
   const desk = useResource<Desk>('desk').value
   return (
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
@@ -68,7 +68,7 @@ export function Macros() {
         <>
           <b dir="auto">{name}</b>
           <span class="cut" dir="auto">
-            {actions.map(action => describeAction(action, say, desk)).join(' · ')}
+            {actions.map(action => describeAction(action, t, desk)).join(' · ')}
           </span>
         </>
       )}
@@ -85,7 +85,7 @@ interface SheetProps {
 }
 
 function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [name, setName] = useState(macro?.name ?? '')
   const isTaken = others.some(each => each.name === name.trim())
@@ -100,15 +100,15 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={macro?.name ?? say('macro.one')}
+      title={macro?.name ?? t('macro.one')}
       isWide
       onClose={onClose}
       save={save}
       isChanged={steps !== initial || name !== (macro?.name ?? '')}
     >
       <TextField
-        label={say('say.name')}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('say.name')}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxLength={100}
         value={name}
@@ -120,23 +120,23 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
         ))}
       </datalist>
       <fieldset class="steps">
-        <legend class="label">{say('macro.steps')}</legend>
+        <legend class="label">{t('macro.steps')}</legend>
         {steps.map((step, index) => (
           <div key={index}>
             <SelectField
               isBare
-              label={say('macro.what')}
+              label={t('macro.what')}
               value={step.kind}
-              options={KINDS.map(kind => [kind, say(`macro.${kind}`)] as const)}
+              options={KINDS.map(kind => [kind, t(`macro.${kind}`)] as const)}
               onPick={kind => change(index, { kind, text: '' })}
             />
             {step.kind === 'transfer' ? (
               <SelectField
                 isBare
-                label={say('route.team')}
+                label={t('route.team')}
                 value={step.text}
                 options={[
-                  ['', say('macro.anybody')],
+                  ['', t('macro.anybody')],
                   ...(isAgent(step.text) ? [[step.text, step.text] as const] : []),
                   ...(desk?.teams ?? []).map(({ team, name: title }) => [team, title] as const),
                 ]}
@@ -148,7 +148,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
             <button
               type="button"
               class="ib"
-              aria-label={say('do.remove_one', { name: say(`macro.${step.kind}`) })}
+              aria-label={t('do.remove_one', { name: t(`macro.${step.kind}`) })}
               onClick={() => setSteps(removeAt(steps, index))}
             >
               <Icon path={close} size={16} />
@@ -161,17 +161,17 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
           onClick={() => setSteps([...steps, { kind: 'say', text: '' }])}
         >
           <Icon path={plus} size={14} />
-          {say('macro.add')}
+          {t('macro.add')}
         </button>
-        <p class="hint">{say('macro.last')}</p>
+        <p class="hint">{t('macro.last')}</p>
       </fieldset>
     </Sheet>
   )
 }
 
 function StepText({ step, onText }: { step: Step; onText: (text: string) => void }) {
-  const say = useWords()
-  const label = step.kind === 'snooze' ? say('macro.hours') : say(`macro.${step.kind}`)
+  const t = useWords()
+  const label = step.kind === 'snooze' ? t('macro.hours') : t(`macro.${step.kind}`)
   const shared = { class: 'in', dir: 'auto' as const, 'aria-label': label, value: step.text }
   if (step.kind === 'say' || step.kind === 'note')
     return <textarea {...shared} rows={2} required onInput={event => onText(event.currentTarget.value)} />
@@ -194,7 +194,7 @@ function StepText({ step, onText }: { step: Step; onText: (text: string) => void
       type="text"
       {...(isLabel && { list: 'labels' })}
       required={isLabel}
-      placeholder={isLabel ? say('do.label') : say('macro.reason')}
+      placeholder={isLabel ? t('do.label') : t('macro.reason')}
       onInput={event => onText(event.currentTarget.value)}
     />
   )

@@ -26,7 +26,7 @@ interface Props {
 }
 
 export function TriggerSheet({ trigger, others, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const [initial] = useState(trigger ?? NEW_TRIGGER)
   const [draft, setDraft] = useState(initial)
@@ -48,7 +48,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
     if (trigger && trigger.name !== name) await site.write('DELETE', `triggers/${encodeURIComponent(trigger.name)}`)
   }
   const field = (name: keyof ConditionFields) => ({
-    label: say(`trig.${name}`),
+    label: t(`trig.${name}`),
     value: when[name],
     onText: (text: string) => setWhen({ ...when, [name]: text }),
   })
@@ -57,23 +57,23 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
   )
   return (
     <Sheet
-      title={trigger?.name ?? say('trig.one')}
+      title={trigger?.name ?? t('trig.one')}
       isWide
       onClose={onClose}
       save={save}
       isChanged={draft !== initial || when !== initialWhen}
     >
       <TextField
-        label={say('say.name')}
-        hint={say('trig.name_why')}
-        error={isTaken ? say('say.taken') : undefined}
+        label={t('say.name')}
+        hint={t('trig.name_why')}
+        error={isTaken ? t('say.taken') : undefined}
         required
         maxLength={100}
         value={draft.name}
         onText={name => change({ name })}
       />
       <TextField
-        label={say('trig.text')}
+        label={t('trig.text')}
         isMultiline
         required
         maxLength={4096}
@@ -82,21 +82,21 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       />
       <div class="two">
         <TextField
-          label={say('trig.speaks_as')}
-          hint={say('trig.speaks_as_why')}
+          label={t('trig.speaks_as')}
+          hint={t('trig.speaks_as_why')}
           maxLength={64}
           value={draft.speaks_as ?? ''}
           onText={speaks_as => change({ speaks_as })}
         />
         <SelectField
-          label={say('trig.team')}
+          label={t('trig.team')}
           value={draft.team ?? ''}
-          options={[['', say('macro.anybody')], ...teams.map(({ team, name }) => [team, name] as const)]}
+          options={[['', t('macro.anybody')], ...teams.map(({ team, name }) => [team, name] as const)]}
           onPick={team => change({ team })}
         />
       </div>
-      <h3>{say('trig.when')}</h3>
-      <TextField {...field('page')} hint={say('trig.page_why')} isMultiline placeholder="https://shop.example/shoes*" />
+      <h3>{t('trig.when')}</h3>
+      <TextField {...field('page')} hint={t('trig.page_why')} isMultiline placeholder="https://shop.example/shoes*" />
       <div class="two">
         {number('page_s')}
         {number('scroll')}
@@ -105,47 +105,47 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
         {CHOICES.map(name => (
           <SelectField
             key={name}
-            label={say(`trig.${name}`)}
+            label={t(`trig.${name}`)}
             value={when[name]}
             options={[
-              ['', say('trig.either')],
-              ['true', say('who.yes')],
-              ['false', say('who.no')],
+              ['', t('trig.either')],
+              ['true', t('who.yes')],
+              ['false', t('who.no')],
             ]}
             onPick={text => setWhen({ ...when, [name]: text })}
           />
         ))}
       </div>
       <details open={MORE.some(name => initialWhen[name])}>
-        <summary>{say('trig.more')}</summary>
+        <summary>{t('trig.more')}</summary>
         <div class="form-rest">
           <div class="two">{MORE_NUMBERS.map(number)}</div>
           <div class="two">
             {MORE_LISTS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={say(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={t(`trig.${name}_why`)} />
             ))}
           </div>
           <div class="two">
             {PAIRS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={say(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={t(`trig.${name}_why`)} />
             ))}
           </div>
         </div>
       </details>
       <div class="two">
         <SelectField
-          label={say('trig.again')}
+          label={t('trig.again')}
           value={again}
           options={[
-            ['once', say('trig.once')],
-            ['visit', say('trig.visit')],
-            ['days', say('trig.days')],
+            ['once', t('trig.once')],
+            ['visit', t('trig.visit')],
+            ['days', t('trig.days')],
           ]}
           onPick={next => change({ again: next === 'days' ? { days: DAYS } : next })}
         />
         {typeof draft.again === 'object' && (
           <TextField
-            label={say('trig.days_count')}
+            label={t('trig.days_count')}
             type="number"
             min={1}
             max={3650}
@@ -154,8 +154,8 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
           />
         )}
         <TextField
-          label={say('route.priority')}
-          hint={say('trig.priority_why')}
+          label={t('route.priority')}
+          hint={t('trig.priority_why')}
           type="number"
           min={0}
           max={255}
@@ -163,7 +163,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
           onText={priority => change({ priority: Number(priority) })}
         />
       </div>
-      <Switch label={say('trig.enabled')} isOn={draft.enabled} onSwitch={enabled => change({ enabled })} />
+      <Switch label={t('trig.enabled')} isOn={draft.enabled} onSwitch={enabled => change({ enabled })} />
     </Sheet>
   )
 }

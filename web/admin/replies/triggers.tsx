@@ -28,7 +28,7 @@ export function Triggers() {
 }
 
 function TriggerRow({ trigger }: { trigger: Trigger }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const { act, problem } = useAction()
   const { name, spoken, answered, ...rule } = trigger
@@ -38,7 +38,7 @@ function TriggerRow({ trigger }: { trigger: Trigger }) {
       <RowSwitch label={name} isOn={trigger.enabled} onSwitch={() => void toggle()} />
       <div>
         <b dir="auto">{name}</b>{' '}
-        <span class="quiet num">{say('trig.counts', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
+        <span class="quiet num">{t('trig.counts', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
         <span class="cut" dir="auto">
           {trigger.text}
         </span>

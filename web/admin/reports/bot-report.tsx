@@ -15,32 +15,32 @@ const NAMES = {
 
 /** The metrics of the site's bots. Renders nothing if no bot was active in the period. */
 export function BotReport({ from, to }: { from: number; to: number }) {
-  const say = useWords()
+  const t = useWords()
   const report = useResource<Report>(`reports/bots?from=${from}&to=${to}`).value
   const bots = useResource<Bots>(useSite().role === 'viewer' ? null : 'bots').value?.bots ?? []
   const rows = (report?.bots ?? [])
     .filter(row => COLUMNS.some(column => row[column] > 0))
     .sort((a, b) => b.conversations - a.conversations)
   if (rows.length === 0) return null
-  const numbers = new Intl.NumberFormat(say.locale)
+  const numbers = new Intl.NumberFormat(t.locale)
   const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)
   // Both percentages are based on the conversations that bots finished, so that open ones do not lower them.
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
-    bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? say('rep.removed_bot')
+    bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('rep.removed_bot')
   const cellClass = (column: string) =>
     column === 'answers' || column === 'conversations' ? 'r num not-on-phone' : 'r num'
   return (
     <section class="chart-part">
-      <SectionTitle text={say('nav.bots')} level={2} />
-      {report?.partial && <p class="hint">{say('rep.partial')}</p>}
+      <SectionTitle text={t('nav.bots')} level={2} />
+      {report?.partial && <p class="hint">{t('rep.partial')}</p>}
       <dl class="kpi">
         {(['resolved', 'handed_off'] as const).map(column => (
           <div key={column}>
-            <dt>{say(NAMES[column])}</dt>
+            <dt>{t(NAMES[column])}</dt>
             <dd>
-              {formatPercent(ratio(total(column), finished), say)}
-              <small>{say('rep.of_bot', { n: total(column) })}</small>
+              {formatPercent(ratio(total(column), finished), t)}
+              <small>{t('rep.of_bot', { n: total(column) })}</small>
             </dd>
           </div>
         ))}
@@ -49,10 +49,10 @@ export function BotReport({ from, to }: { from: number; to: number }) {
         <table>
           <thead>
             <tr>
-              <th>{say('test.bot')}</th>
+              <th>{t('test.bot')}</th>
               {COLUMNS.map(column => (
                 <th key={column} class={cellClass(column)}>
-                  {say(NAMES[column])}
+                  {t(NAMES[column])}
                 </th>
               ))}
             </tr>

@@ -26,39 +26,39 @@ interface Props {
 
 /** One row for each agent, team, label or channel. */
 export function Breakdown({ query, dimension, onDimension }: Props) {
-  const say = useWords()
+  const t = useWords()
   const names = useDimensions()[dimension]
   const path = queryOf({ ...query, group_by: dimension })
   const resource = useResource<Report>(path)
   const count = countOf(dimension)
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
-    if (dimension === 'team' && id === NO_TEAM) return say('rep.no_team')
-    return names.get(id) ?? row.name ?? (id || say('rep.other_labels'))
+    if (dimension === 'team' && id === NO_TEAM) return t('rep.no_team')
+    return names.get(id) ?? row.name ?? (id || t('rep.other_labels'))
   }
   return (
     <section class="chart-part breakdown">
       <SegmentedControl
-        label={say('rep.breakdown')}
+        label={t('rep.breakdown')}
         value={dimension}
-        options={DIMENSIONS.map(each => [each, say(`rep.by_${each}`)] as const)}
+        options={DIMENSIONS.map(each => [each, t(`rep.by_${each}`)] as const)}
         onPick={onDimension}
       />
       <AsyncContent path={path} resource={resource}>
         {report => {
           const rows = report.rows.filter(row => row[dimension] != null).sort((a, b) => b[count] - a[count])
-          if (rows.length === 0) return <p class="quiet">{say('rep.nothing')}</p>
-          const columns = columnsOf(dimension, rows, say)
+          if (rows.length === 0) return <p class="quiet">{t('rep.nothing')}</p>
+          const columns = columnsOf(dimension, rows, t)
           const cellClass = (index: number) => `r num ${index > 1 ? 'not-on-phone' : ''}`
           return (
             <div class="table">
               <table>
                 <thead>
                   <tr>
-                    <th>{say(`rep.${dimension}`)}</th>
+                    <th>{t(`rep.${dimension}`)}</th>
                     {columns.map(([name], index) => (
                       <th key={name} class={cellClass(index)}>
-                        {say(name)}
+                        {t(name)}
                       </th>
                     ))}
                   </tr>
@@ -93,8 +93,8 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
 
 type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string]
 
-function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], say: AdminTranslator): Column[] {
-  const numbers = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
+function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: AdminTranslator): Column[] {
+  const numbers = new Intl.NumberFormat(t.locale, { maximumFractionDigits: 1 })
   const formatNumber = (value: number | null) => (value === null ? '–' : numbers.format(value))
   const count = countOf(dimension)
   const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
@@ -102,15 +102,15 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], say: Ad
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
     [`rep.${count}`, row => formatNumber(row[count])],
-    ['rep.first', row => formatDuration(row.first_response.p50, say)],
-    ['rep.resolution', row => formatDuration(row.resolution.p50, say)],
+    ['rep.first', row => formatDuration(row.first_response.p50, t)],
+    ['rep.resolution', row => formatDuration(row.resolution.p50, t)],
     hasSla && ['rep.breaches', row => formatNumber(slaCount(row, 'breached'))],
     dimension === 'team' && ['rep.left', row => formatNumber(row.left)],
     dimension === 'agent' && [
       'who.at_once',
       ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),
     ],
-    ['rep.satisfied', row => formatPercent(satisfaction(row), say)],
+    ['rep.satisfied', row => formatPercent(satisfaction(row), t)],
   ]
   return columns.filter(column => column !== false)
 }

@@ -10,14 +10,14 @@ export type Dimension = (typeof DIMENSIONS)[number]
 
 /** The known values of each dimension, with their display names. */
 export function useDimensions(): Record<Dimension, ReadonlyMap<string, string>> {
-  const say = useWords()
+  const t = useWords()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   return {
     agent: new Map(useNames().map(({ agent, name }) => [agent, name])),
     team: new Map(teams.map(({ team, name }) => [team, name])),
     label: new Map(labels.map(({ label }) => [label, label])),
-    channel: new Map(CHANNELS.map(channel => [channel, say(`channel.${channel}`)])),
+    channel: new Map(CHANNELS.map(channel => [channel, t(`channel.${channel}`)])),
   }
 }
 

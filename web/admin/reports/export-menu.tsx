@@ -24,14 +24,14 @@ interface Props {
 
 /** Downloads the report or its conversations as CSV, with the page's date range and filter. */
 export function ExportMenu({ query, groupings, children }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
   const [bytes, setBytes] = useState(0)
   const download = (name: string, route: string, more: Query = {}) =>
     act(async () => {
       setBytes(0)
-      const response = await slowFetch(site, 'GET', queryOf({ ...query, ...more, language: say.language }, route))
+      const response = await slowFetch(site, 'GET', queryOf({ ...query, ...more, language: t.language }, route))
       saveFile(`${site.account.site}-${name}.csv`, await readBody(response, setBytes))
     })
   return (
@@ -40,15 +40,15 @@ export function ExportMenu({ query, groupings, children }: Props) {
         {children}
         <span class="gap" />
         <span class="quiet num saved-mark">
-          {state === 'busy' && say('rep.exporting', { n: Math.round(bytes / 1024) })}
+          {state === 'busy' && t('rep.exporting', { n: Math.round(bytes / 1024) })}
         </span>
         <MenuRoot
-          label={say('rep.csv')}
+          label={t('rep.csv')}
           buttonClass="btn small"
           button={
             <>
               <Icon path={save} size={14} />
-              {say('rep.csv')}
+              {t('rep.csv')}
             </>
           }
         >
@@ -60,12 +60,12 @@ export function ExportMenu({ query, groupings, children }: Props) {
                   icon={chart}
                   onPick={() => void download(`by-${group_by}`, 'export', { group_by })}
                 >
-                  {say(`rep.by_${group_by}`)}
+                  {t(`rep.by_${group_by}`)}
                 </MenuItem>
               ))}
               {site.role !== 'viewer' && (
                 <MenuItem icon={bubble} onPick={() => void download('conversations', 'conversations')}>
-                  {say('rep.conversation_list')}
+                  {t('rep.conversation_list')}
                 </MenuItem>
               )}
             </>

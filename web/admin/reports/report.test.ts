@@ -5,10 +5,10 @@ import type { AdminTranslator } from '../words.ts'
 import { periodOf, rangeOf } from './period.ts'
 import { axisTicks, formatDuration } from './report.ts'
 
-const say = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
+const t = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
 
 it('durations are shown with their units', () => {
-  expect([null, 38_000, 130_000, 3_720_000, 172_800_000].map(ms => formatDuration(ms, say))).toEqual([
+  expect([null, 38_000, 130_000, 3_720_000, 172_800_000].map(ms => formatDuration(ms, t))).toEqual([
     '–',
     '38 s',
     '2 min 10 s',

@@ -47,21 +47,21 @@ export const queryOf = (query: Query, route = 'summary') =>
 export const satisfaction = ({ csat }: ReportMetrics) => (csat.satisfied === null ? null : csat.satisfied / 100)
 
 /** Formats a duration as `38 s`, `2 min 10 s`, `1 h 2 min` or `2 days`. */
-export function formatDuration(ms: number | null, say: AdminTranslator): string {
+export function formatDuration(ms: number | null, t: AdminTranslator): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
   const minutes = Math.floor(seconds / 60)
-  if (seconds < 60) return say('rep.seconds', { s: seconds })
-  if (seconds < 3600) return say('rep.minutes', { min: minutes, s: seconds % 60 })
-  if (seconds < 86_400) return say('rep.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
-  return new Intl.NumberFormat(say.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
+  if (seconds < 60) return t('rep.seconds', { s: seconds })
+  if (seconds < 3600) return t('rep.minutes', { min: minutes, s: seconds % 60 })
+  if (seconds < 86_400) return t('rep.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
+  return new Intl.NumberFormat(t.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
 }
 
 /** `share` is from 0 to 1, or null if there is no data. */
-export const formatPercent = (share: number | null, say: AdminTranslator, more: Intl.NumberFormatOptions = {}) =>
+export const formatPercent = (share: number | null, t: AdminTranslator, more: Intl.NumberFormatOptions = {}) =>
   share === null
     ? '–'
-    : new Intl.NumberFormat(say.locale, {
+    : new Intl.NumberFormat(t.locale, {
         style: 'percent',
         maximumFractionDigits: share < 0.1 ? 1 : 0,
         ...more,

@@ -26,7 +26,7 @@ import { type Interval, Trends } from './trends.tsx'
 
 /** The site's metrics for a date range, optionally for one agent, team, label or channel. */
 export function Reports() {
-  const say = useWords()
+  const t = useWords()
   const [preset, setPreset] = useState<Preset | 'custom'>('7')
   const [range, setRange] = useState<DateRange>(() => rangeOf('7', Date.now()))
   /** `team:t1`, or empty for all conversations. */
@@ -36,7 +36,7 @@ export function Reports() {
   const dimension = DIMENSIONS.find(each => filter.startsWith(`${each}:`))
   const filters = DIMENSIONS.flatMap(each =>
     [...names[each]].map(
-      ([id, name]) => [`${each}:${id}`, say('rep.filter_by', { dimension: say(`rep.${each}`), name })] as const,
+      ([id, name]) => [`${each}:${id}`, t('rep.filter_by', { dimension: t(`rep.${each}`), name })] as const,
     ),
   )
   const pickPreset = (next: Preset | 'custom') => {
@@ -44,23 +44,23 @@ export function Reports() {
     if (next !== 'custom') setRange(rangeOf(next, Date.now()))
   }
   const presetName = (each: Preset) =>
-    each === 'today' || each === 'yesterday' ? say(`rep.${each}`) : say('rep.days', { n: Number(each) })
+    each === 'today' || each === 'yesterday' ? t(`rep.${each}`) : t('rep.days', { n: Number(each) })
   const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
   return (
     <>
-      <SectionTitle text={say('nav.reports')}>
+      <SectionTitle text={t('nav.reports')}>
         <SelectField
           isBare
-          label={say('rep.period')}
+          label={t('rep.period')}
           value={preset}
-          options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', say('rep.custom')]]}
+          options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', t('rep.custom')]]}
           onPick={pickPreset}
         />
         <SelectField
           isBare
-          label={say('rep.filter')}
+          label={t('rep.filter')}
           value={filter}
-          options={[['', say('rep.all')], ...filters]}
+          options={[['', t('rep.all')], ...filters]}
           onPick={setFilter}
         />
       </SectionTitle>
@@ -69,7 +69,7 @@ export function Reports() {
           {(['first', 'last'] as const).map(end => (
             <TextField
               key={end}
-              label={say(`rep.${end}_day`)}
+              label={t(`rep.${end}_day`)}
               type="date"
               value={range[end]}
               onText={date => setRange({ ...range, [end]: date })}
@@ -85,7 +85,7 @@ export function Reports() {
         />
       ) : (
         <div role="alert">
-          <Warning>{say('rep.bad_range', { n: daysMax })}</Warning>
+          <Warning>{t('rep.bad_range', { n: daysMax })}</Warning>
         </div>
       )}
     </>
@@ -100,7 +100,7 @@ interface ResultsProps {
 }
 
 function Results({ period, dimension, filter }: ResultsProps) {
-  const say = useWords()
+  const t = useWords()
   const { from, to, days, previous } = period
   const [chosenInterval, chooseInterval] = useState<Interval>('day')
   const [breakdown, setBreakdown] = useState<Dimension>('agent')
@@ -116,11 +116,11 @@ function Results({ period, dimension, filter }: ResultsProps) {
       <ExportMenu query={query} groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}>
         {days > 1 && days <= DAYS_MAX_BY_HOUR && (
           <SegmentedControl
-            label={say('rep.interval')}
+            label={t('rep.interval')}
             value={interval}
             options={[
-              ['day', say('rep.by_day')],
-              ['hour', say('rep.by_hour')],
+              ['day', t('rep.by_day')],
+              ['hour', t('rep.by_hour')],
             ]}
             onPick={chooseInterval}
           />
@@ -130,11 +130,11 @@ function Results({ period, dimension, filter }: ResultsProps) {
       <AsyncContent path={trendsPath} resource={trends}>
         {({ partial, rows }) => (
           <>
-            {partial && <Warning>{say('rep.partial')}</Warning>}
+            {partial && <Warning>{t('rep.partial')}</Warning>}
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
               <Trends rows={rows} interval={interval} count={countOf(dimension)} />
             ) : (
-              <EmptyState title={say('rep.nothing')} />
+              <EmptyState title={t('rep.nothing')} />
             )}
           </>
         )}

@@ -12,19 +12,19 @@ interface Props {
 
 /** Volume and first response time per hour or day, as charts and as a table. */
 export function Trends({ rows, interval, count }: Props) {
-  const say = useWords()
-  const numbers = new Intl.NumberFormat(say.locale)
+  const t = useWords()
+  const numbers = new Intl.NumberFormat(t.locale)
   const date = { day: 'numeric', month: 'short' } as const
   const hour = { hour: '2-digit', minute: '2-digit' } as const
   const isHourly = interval === 'hour'
-  const short = new Intl.DateTimeFormat(say.locale, isHourly && rows.length <= 25 ? hour : date)
-  const long = new Intl.DateTimeFormat(say.locale, { weekday: 'short', ...date, ...(isHourly && hour) })
+  const short = new Intl.DateTimeFormat(t.locale, isHourly && rows.length <= 25 ? hour : date)
+  const long = new Intl.DateTimeFormat(t.locale, { weekday: 'short', ...date, ...(isHourly && hour) })
   const columns = rows.map(({ from }) => ({ key: String(from), label: short.format(from), title: long.format(from) }))
   const counts = rows.map(row => row[count])
   const medians = rows.map(row => row.first_response.p50)
-  const time = (ms: number | null) => formatDuration(ms, say)
-  const volumeTitle = say(`rep.per_${interval}`, { name: say(`rep.${count}`) })
-  const responseTitle = say(`rep.per_${interval}`, { name: say('rep.first') })
+  const time = (ms: number | null) => formatDuration(ms, t)
+  const volumeTitle = t(`rep.per_${interval}`, { name: t(`rep.${count}`) })
+  const responseTitle = t(`rep.per_${interval}`, { name: t('rep.first') })
   return (
     <>
       <section class="chart-part">
@@ -44,24 +44,24 @@ export function Trends({ rows, interval, count }: Props) {
             title={responseTitle}
             columns={columns}
             lines={[
-              { name: say('rep.half'), values: medians },
-              { name: say('rep.nine'), values: rows.map(row => row.first_response.p90) },
+              { name: t('rep.half'), values: medians },
+              { name: t('rep.nine'), values: rows.map(row => row.first_response.p90) },
             ]}
             format={ms => (ms ? time(ms) : '0')}
           />
         </section>
       )}
       <details>
-        <summary>{say('rep.as_table')}</summary>
+        <summary>{t('rep.as_table')}</summary>
         <div class="table">
           <table>
             <thead>
               <tr>
-                <th>{say('hours.date')}</th>
-                <th class="r">{say(`rep.${count}`)}</th>
-                <th class="r">{say('rep.first')}</th>
-                <th class="r not-on-phone">{say('rep.nine')}</th>
-                <th class="r not-on-phone">{say('rep.resolution')}</th>
+                <th>{t('hours.date')}</th>
+                <th class="r">{t(`rep.${count}`)}</th>
+                <th class="r">{t('rep.first')}</th>
+                <th class="r not-on-phone">{t('rep.nine')}</th>
+                <th class="r not-on-phone">{t('rep.resolution')}</th>
               </tr>
             </thead>
             <tbody>

@@ -23,25 +23,25 @@ interface EditorProps {
 }
 
 export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
-  const say = useWords()
+  const t = useWords()
   const facts = useFacts()
   const factName = useFactName()
   const change = (index: number, part: Partial<ConditionRow>) =>
     onChange(rows.map((row, each) => (each === index ? { ...row, ...part } : row)))
   return (
     <fieldset class="conditions">
-      <legend class="label">{say('route.if')}</legend>
+      <legend class="label">{t('route.if')}</legend>
       {rows.map((row, index) => (
         <div key={index}>
           <FactField fact={row.fact} facts={facts} onChange={fact => change(index, { fact })} />
           <SelectField
             isBare
-            label={say('route.test')}
+            label={t('route.test')}
             value={row.test}
             options={[
-              ['is', say('route.test_is')],
-              ['starts_with', say('route.test_starts')],
-              ['contains', say('route.test_contains')],
+              ['is', t('route.test_is')],
+              ['starts_with', t('route.test_starts')],
+              ['contains', t('route.test_contains')],
             ]}
             onPick={test => change(index, { test })}
           />
@@ -49,15 +49,15 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             class="in"
             required
             dir="auto"
-            aria-label={say('route.value')}
-            placeholder={say('route.value')}
+            aria-label={t('route.value')}
+            placeholder={t('route.value')}
             value={row.text}
             onInput={event => change(index, { text: event.currentTarget.value })}
           />
           <button
             type="button"
             class="ib"
-            aria-label={say('do.remove_one', { name: factName(row.fact) || say('route.fact') })}
+            aria-label={t('do.remove_one', { name: factName(row.fact) || t('route.fact') })}
             onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
@@ -66,7 +66,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
       ))}
       <button type="button" class="btn bare small start" onClick={() => onChange([...rows, NEW_CONDITION])}>
         <Icon path={plus} size={14} />
-        {say('route.add')}
+        {t('route.add')}
       </button>
       <p class="hint">{hint}</p>
     </fieldset>
@@ -80,7 +80,7 @@ interface FactFieldProps {
 }
 
 function FactField({ fact, facts, onChange }: FactFieldProps) {
-  const say = useWords()
+  const t = useWords()
   // The text field must not disappear when what is typed so far equals a listed field.
   const [typed, setTyped] = useState<string | null>(null)
   const isOther = fact === typed || !facts.has(fact)
@@ -88,9 +88,9 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
     <div class="fact">
       <SelectField
         isBare
-        label={say('route.fact')}
+        label={t('route.fact')}
         value={isOther ? OTHER : fact}
-        options={[...facts, [OTHER, say('fact.other')]]}
+        options={[...facts, [OTHER, t('fact.other')]]}
         onPick={next => {
           setTyped(null)
           onChange(next)
@@ -101,8 +101,8 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
           class="in"
           required
           dir="auto"
-          aria-label={say('fact.other_name')}
-          placeholder={say('fact.other_name')}
+          aria-label={t('fact.other_name')}
+          placeholder={t('fact.other_name')}
           value={fact}
           onInput={event => {
             setTyped(event.currentTarget.value)
@@ -117,13 +117,13 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
 const SENTENCES = { is: 'route.is', starts_with: 'route.starts_with', contains: 'route.contains' } as const
 
 export function Conditions({ when }: { when: readonly Condition[] }) {
-  const say = useWords()
+  const t = useWords()
   const factName = useFactName()
   return when.map((condition, index) => {
-    const value = condition.is?.join(` ${say('say.or')} `) ?? condition.starts_with ?? condition.contains
+    const value = condition.is?.join(` ${t('say.or')} `) ?? condition.starts_with ?? condition.contains
     return (
       <Fragment key={JSON.stringify(condition)}>
-        {index > 0 && ` ${say('say.and')} `}
+        {index > 0 && ` ${t('say.and')} `}
         <Sentence
           textKey={SENTENCES[operatorOf(condition)]}
           values={{

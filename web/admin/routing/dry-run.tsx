@@ -22,7 +22,7 @@ interface Props {
 
 /** Tests who would get a conversation now. The form has only the fields that the rules use. */
 export function DryRunSection({ routes, teams }: Props) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const factName = useFactName()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
@@ -44,8 +44,8 @@ export function DryRunSection({ routes, teams }: Props) {
   }
   return (
     <section class="dry-run">
-      <SectionTitle text={say('try.title')} level={2} />
-      <p class="about">{say(facts.length > 0 ? 'try.about' : 'try.about_all')}</p>
+      <SectionTitle text={t('try.title')} level={2} />
+      <p class="about">{t(facts.length > 0 ? 'try.about' : 'try.about_all')}</p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -58,7 +58,7 @@ export function DryRunSection({ routes, teams }: Props) {
               key={fact}
               label={factName(fact)}
               value={values[fact] ?? 'web'}
-              options={CHANNELS.map(name => [name, say(`channel.${name}`)] as const)}
+              options={CHANNELS.map(name => [name, t(`channel.${name}`)] as const)}
               onPick={value => set(fact, value)}
             />
           ) : (
@@ -71,7 +71,7 @@ export function DryRunSection({ routes, teams }: Props) {
           ),
         )}
         <button type="submit" class="btn" disabled={state === 'busy'}>
-          {say('try.go')}
+          {t('try.go')}
         </button>
       </form>
       <ErrorMessage problem={problem} />
@@ -83,14 +83,14 @@ export function DryRunSection({ routes, teams }: Props) {
 /** Shows the matching rule, and who would get the conversation in each eligible team. */
 function Outcome({ result, allTeams }: { result: DryRun; allTeams: readonly TeamSettings[] }) {
   const { route, teams, closed_until_ms } = result
-  const say = useWords()
+  const t = useWords()
   const names = useNames()
   return (
     <>
-      <p>{route === null ? say('try.no_rule') : say('try.rule', { n: route + 1 })}</p>
+      <p>{route === null ? t('try.no_rule') : t('try.rule', { n: route + 1 })}</p>
       <ul>
         {teams.map(({ team, agent, is_possible }) => {
-          const name = team === null ? say('try.everybody') : (allTeams.find(each => each.team === team)?.name ?? team)
+          const name = team === null ? t('try.everybody') : (allTeams.find(each => each.team === team)?.name ?? team)
           const placeholders = {
             team: <SentenceValue>{name}</SentenceValue>,
             who: <SentenceValue>{names.find(each => each.agent === agent)?.name ?? agent}</SentenceValue>,

@@ -8,12 +8,12 @@ const NAMED_FACTS = ['page', 'language', 'country', 'channel', 'email', 'name'] 
 
 /** The fields that rules can match, with their display names: built-in ones, form fields and visitor attributes. */
 export function useFacts(): ReadonlyMap<string, string> {
-  const say = useWords()
+  const t = useWords()
   const attributes = useResource<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
   const fields = useResource<AppearanceSettings>('appearance').value?.fields ?? []
-  const facts = new Map<string, string>(NAMED_FACTS.map(fact => [fact, say(`fact.${fact}`)]))
+  const facts = new Map<string, string>(NAMED_FACTS.map(fact => [fact, t(`fact.${fact}`)]))
   for (const field of fields)
-    if (!facts.has(field.name)) facts.set(field.name, localized(field.label, say.locale) ?? field.name)
+    if (!facts.has(field.name)) facts.set(field.name, localized(field.label, t.locale) ?? field.name)
   for (const { whose, name, title } of attributes)
     if (whose === 'visitor') facts.set(`attribute.${name}`, title || name)
   return facts

@@ -24,7 +24,7 @@ function defaultHours(): Hours {
 
 /** Edits the weekly business hours and the holidays. */
 export function HoursSheet({ hours, save, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [draft, setDraft] = useState(() => hours ?? defaultHours())
   const [isChanged, setChanged] = useState(false)
   const change = (part: Partial<Hours>) => {
@@ -42,7 +42,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
   }
   return (
     <Sheet
-      title={say('hours.title')}
+      title={t('hours.title')}
       isWide
       onClose={onClose}
       save={() => save({ ...draft, days })}
@@ -54,8 +54,8 @@ export function HoursSheet({ hours, save, onClose }: Props) {
         ))}
       </datalist>
       <TextField
-        label={say('hours.zone')}
-        hint={say('hours.zone_why')}
+        label={t('hours.zone')}
+        hint={t('hours.zone_why')}
         required
         list="zones"
         value={draft.zone}
@@ -65,13 +65,13 @@ export function HoursSheet({ hours, save, onClose }: Props) {
         {DAYS.map(day => (
           <TimeRanges
             key={day}
-            name={dayName(day, say.locale, 'long')}
+            name={dayName(day, t.locale, 'long')}
             open={onDay(day).map(({ from, to }) => ({ from, to }))}
             onChange={open => setDay(day, open)}
           />
         ))}
       </div>
-      <h3>{say('hours.holidays')}</h3>
+      <h3>{t('hours.holidays')}</h3>
       <div class="days">
         {days.map(({ date, open }, index) => (
           <div class="holiday" key={index}>
@@ -79,7 +79,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
               type="date"
               class="in"
               required
-              aria-label={say('hours.date')}
+              aria-label={t('hours.date')}
               value={date}
               onInput={event => change({ days: replaceAt(days, index, { date: event.currentTarget.value, open }) })}
             />
@@ -98,12 +98,12 @@ export function HoursSheet({ hours, save, onClose }: Props) {
           onClick={() => change({ days: [...days, { date: '', open: [] }] })}
         >
           <Icon path={plus} size={14} />
-          {say('hours.add_date')}
+          {t('hours.add_date')}
         </button>
       </div>
       {hours && (
         <button type="button" class="btn bare danger start" onClick={() => void clear()}>
-          {say('hours.clear')}
+          {t('hours.clear')}
         </button>
       )}
     </Sheet>
@@ -120,19 +120,19 @@ interface TimeRangesProps {
 }
 
 function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps) {
-  const say = useWords()
+  const t = useWords()
   return (
     <div class="stretches">
       {!isNamed && <b>{name}</b>}
       <span>
-        {open.length === 0 && <span class="quiet">{say('hours.closed')}</span>}
+        {open.length === 0 && <span class="quiet">{t('hours.closed')}</span>}
         {open.map((range, index) => (
           <span class="stretch" key={index}>
             <input
               type="time"
               class="in"
               required
-              aria-label={say('hours.from', { day: name })}
+              aria-label={t('hours.from', { day: name })}
               value={range.from}
               onInput={event => onChange(replaceAt(open, index, { ...range, from: event.currentTarget.value }))}
             />
@@ -141,7 +141,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
               type="time"
               class="in"
               required
-              aria-label={say('hours.to', { day: name })}
+              aria-label={t('hours.to', { day: name })}
               value={formatEndTime(range.to)}
               onInput={event =>
                 onChange(replaceAt(open, index, { ...range, to: parseEndTime(event.currentTarget.value) }))
@@ -150,7 +150,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
             <button
               type="button"
               class="ib small"
-              aria-label={say('do.remove_one', { name: `${name} ${range.from}` })}
+              aria-label={t('do.remove_one', { name: `${name} ${range.from}` })}
               onClick={() => onChange(removeAt(open, index))}
             >
               <Icon path={close} size={14} />
@@ -161,14 +161,14 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
       <button
         type="button"
         class="ib small"
-        aria-label={say('hours.add', { day: name })}
+        aria-label={t('hours.add', { day: name })}
         onClick={() => onChange([...open, open.length ? { from: '19:00', to: '21:00' } : DEFAULT_RANGE])}
       >
         <Icon path={plus} size={14} />
       </button>
       {onRemove && (
         <button type="button" class="btn bare small" onClick={onRemove}>
-          {say('do.remove')}
+          {t('do.remove')}
         </button>
       )}
     </div>

@@ -16,20 +16,20 @@ interface Props {
 
 /** Shows the weekly hours as bars, followed by the dates with special hours. */
 export function BusinessHoursSection({ hours, save }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [isOpen, setOpen] = useState(false)
   const date = (text: string) =>
-    new Intl.DateTimeFormat(say.locale, { weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC' }).format(
+    new Intl.DateTimeFormat(t.locale, { weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC' }).format(
       Date.parse(text),
     )
   return (
     <>
-      <SectionTitle text={say('hours.title')} level={2}>
+      <SectionTitle text={t('hours.title')} level={2}>
         {hours && <span class="quiet">{hours.zone}</span>}
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>
             <Icon path={pen} size={14} />
-            {say('do.edit')}
+            {t('do.edit')}
           </button>
         )}
       </SectionTitle>
@@ -40,8 +40,8 @@ export function BusinessHoursSection({ hours, save }: Props) {
               key={first}
               name={
                 first === last
-                  ? dayName(first, say.locale)
-                  : say('hours.span', { from: dayName(first, say.locale), to: dayName(last, say.locale) })
+                  ? dayName(first, t.locale)
+                  : t('hours.span', { from: dayName(first, t.locale), to: dayName(last, t.locale) })
               }
               open={open}
             />
@@ -51,9 +51,9 @@ export function BusinessHoursSection({ hours, save }: Props) {
           ))}
         </ol>
       ) : (
-        <EmptyState title={say('hours.always')} text={say('hours.always_why')}>
+        <EmptyState title={t('hours.always')} text={t('hours.always_why')}>
           <button type="button" class="btn" onClick={() => setOpen(true)}>
-            {say('hours.set')}
+            {t('hours.set')}
           </button>
         </EmptyState>
       )}
@@ -65,18 +65,18 @@ export function BusinessHoursSection({ hours, save }: Props) {
 
 /** Visitors who leave a message outside business hours are usually gone when the reply comes. */
 function EmailWarning() {
-  const say = useWords()
+  const t = useWords()
   const mail = useResource<SiteResponse<'MailView'>>('mail').value
   if (!mail || (mail.can_send && mail.on && mail.missed_after_s > 0)) return null
   return (
     <Warning>
-      {say('hours.no_email')} <a href="#mail">{say('hours.set_up_email')}</a>
+      {t('hours.no_email')} <a href="#mail">{t('hours.set_up_email')}</a>
     </Warning>
   )
 }
 
 function DayRow({ name, open }: { name: string; open: readonly TimeRange[] }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <li>
       <b>{name}</b>
@@ -92,7 +92,7 @@ function DayRow({ name, open }: { name: string; open: readonly TimeRange[] }) {
         ))}
       </span>
       <span class="num">
-        {open.map(({ from, to }) => say('hours.span', { from, to })).join(', ') || say('hours.closed')}
+        {open.map(({ from, to }) => t('hours.span', { from, to })).join(', ') || t('hours.closed')}
       </span>
     </li>
   )

@@ -15,7 +15,7 @@ interface Props {
 }
 
 export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [initial] = useState(() => ({
     rows: (route.when ?? []).map(rowOf),
     team: route.team ?? '',
@@ -30,7 +30,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
     rows !== initial.rows || team !== initial.team || skills !== initial.skills || priority !== initial.priority
   return (
     <Sheet
-      title={say(isNew ? 'route.one' : 'route.edit')}
+      title={t(isNew ? 'route.one' : 'route.edit')}
       isWide
       onClose={onClose}
       isChanged={isChanged}
@@ -38,18 +38,18 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
         save({ when: rows.map(conditionOf), team: team || null, skills: parseList(skills), priority: Number(priority) })
       }
     >
-      <ConditionsEditor rows={rows} hint={say('route.if_why')} onChange={setRows} />
+      <ConditionsEditor rows={rows} hint={t('route.if_why')} onChange={setRows} />
       <SelectField
-        label={say('route.team')}
+        label={t('route.team')}
         value={team}
-        options={[['', say('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
+        options={[['', t('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
         onPick={setTeam}
       />
       <div class="two">
-        <TextField label={say('who.skills')} hint={say('route.skills_why')} value={skills} onText={setSkills} />
+        <TextField label={t('who.skills')} hint={t('route.skills_why')} value={skills} onText={setSkills} />
         <TextField
-          label={say('route.priority')}
-          hint={say('route.priority_why')}
+          label={t('route.priority')}
+          hint={t('route.priority_why')}
           type="number"
           min={0}
           max={255}

@@ -21,7 +21,7 @@ interface Props {
 
 /** The ordered rules. The first match wins. To reorder them, drag a handle or press Alt and an arrow key. */
 export function RouteList({ routes, teams, onOpen, onChange }: Props) {
-  const say = useWords()
+  const t = useWords()
   const list = useRef<HTMLOListElement>(null)
   const [dragged, setDragged] = useState<number | null>(null)
   const move = (from: number, to: number) => {
@@ -50,7 +50,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
           <button
             type="button"
             class="handle"
-            aria-label={say('route.move', { n: index + 1 })}
+            aria-label={t('route.move', { n: index + 1 })}
             onKeyDown={event => {
               const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
               if (!step || !event.altKey) return
@@ -64,29 +64,29 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
             <RouteSentence route={route} teams={teams} />
           </p>
           <span class="acts">
-            {(route.priority ?? 0) > 0 && <span class="tag ok">{say('route.before')}</span>}
+            {(route.priority ?? 0) > 0 && <span class="tag ok">{t('route.before')}</span>}
             <MenuButton
               icon={more}
-              label={say('do.more_of', { name: say('route.nth', { n: index + 1 }) })}
+              label={t('do.more_of', { name: t('route.nth', { n: index + 1 }) })}
               buttonClass="ib small"
             >
               {() => (
                 <>
                   <MenuItem icon={pen} onPick={() => onOpen(index)}>
-                    {say('do.edit')}
+                    {t('do.edit')}
                   </MenuItem>
                   {index > 0 && (
                     <MenuItem icon={arrowUp} onPick={() => move(index, index - 1)}>
-                      {say('do.up')}
+                      {t('do.up')}
                     </MenuItem>
                   )}
                   {index < routes.length - 1 && (
                     <MenuItem icon={arrowDown} onPick={() => move(index, index + 1)}>
-                      {say('do.down')}
+                      {t('do.down')}
                     </MenuItem>
                   )}
                   <MenuItem icon={close} onPick={() => onChange(removeAt(routes, index))}>
-                    {say('do.remove')}
+                    {t('do.remove')}
                   </MenuItem>
                 </>
               )}
@@ -100,7 +100,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
           {sharing.length > 0 ? (
             <Sentence textKey="route.rest" values={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }} />
           ) : (
-            say('route.rest_all')
+            t('route.rest_all')
           )}
         </p>
       </li>
@@ -109,23 +109,23 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
 }
 
 function Joined({ items }: { items: readonly string[] }) {
-  const say = useWords()
+  const t = useWords()
   return items.map((item, index) => (
     <Fragment key={item}>
-      {index > 0 && ` ${say('say.and')} `}
+      {index > 0 && ` ${t('say.and')} `}
       <SentenceValue>{item}</SentenceValue>
     </Fragment>
   ))
 }
 
 function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSettings[] }) {
-  const say = useWords()
+  const t = useWords()
   const { when = [], skills = [] } = route
   const team = teams.find(each => each.team === route.team)?.name ?? route.team
   const then = team ? (
     <Sentence textKey="route.to_team" values={{ team: <SentenceValue>{team}</SentenceValue> }} />
   ) : (
-    say('route.to_rest')
+    t('route.to_rest')
   )
   return (
     <>

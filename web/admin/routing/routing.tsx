@@ -31,7 +31,7 @@ export function Routing() {
 }
 
 function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const desk = useResource<Desk>('desk').value
   const [opened, open] = useState<{ route: Route; index: number } | null>(null)
@@ -45,7 +45,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
   }
   return (
     <>
-      <SectionTitle text={say('route.title')}>
+      <SectionTitle text={t('route.title')}>
         <SaveIndicator state={state} />
         <button
           type="button"
@@ -53,7 +53,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, index: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
-          {say('route.one')}
+          {t('route.one')}
         </button>
       </SectionTitle>
       <ErrorMessage problem={problem} onNewer={loadNewer} />
@@ -75,14 +75,9 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
               time: (
                 <SelectField
                   isBare
-                  label={say('route.sticky_time')}
+                  label={t('route.sticky_time')}
                   value={String(rules.sticky_s)}
-                  options={durationOptions(
-                    [0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY],
-                    rules.sticky_s,
-                    say,
-                    'route.never',
-                  )}
+                  options={durationOptions([0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY], rules.sticky_s, t, 'route.never')}
                   onPick={seconds => change({ sticky_s: Number(seconds) })}
                 />
               ),
@@ -98,12 +93,12 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
               time: (
                 <SelectField
                   isBare
-                  label={say('route.requeue_time')}
+                  label={t('route.requeue_time')}
                   value={String(rules.requeue_s)}
                   options={durationOptions(
                     [0, MINUTE, 3 * MINUTE, 10 * MINUTE, 60 * MINUTE],
                     rules.requeue_s,
-                    say,
+                    t,
                     'route.never',
                   )}
                   onPick={seconds => change({ requeue_s: Number(seconds) })}
@@ -128,13 +123,13 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
 }
 
 /** The options of a duration menu: the presets and the current value. */
-function durationOptions(presets: readonly number[], current: number, say: AdminTranslator, none: 'route.never') {
+function durationOptions(presets: readonly number[], current: number, t: AdminTranslator, none: 'route.never') {
   const all = [...new Set([...presets, current])].sort((a, b) => a - b)
-  return all.map(seconds => [String(seconds), seconds ? formatSpan(seconds, say) : say(none)] as const)
+  return all.map(seconds => [String(seconds), seconds ? formatSpan(seconds, t) : t(none)] as const)
 }
 
 /** Formats a duration in its largest whole unit, such as `1 day` or `3 minutes`. */
-export function formatSpan(seconds: number, say: AdminTranslator): string {
+export function formatSpan(seconds: number, t: AdminTranslator): string {
   const [unit, size] =
     seconds % DAY === 0
       ? (['day', DAY] as const)
@@ -143,5 +138,5 @@ export function formatSpan(seconds: number, say: AdminTranslator): string {
         : seconds % MINUTE === 0
           ? (['minute', MINUTE] as const)
           : (['second', 1] as const)
-  return new Intl.NumberFormat(say.locale, { style: 'unit', unit, unitDisplay: 'long' }).format(seconds / size)
+  return new Intl.NumberFormat(t.locale, { style: 'unit', unit, unitDisplay: 'long' }).format(seconds / size)
 }

@@ -17,7 +17,7 @@ interface Props {
 
 /** A number with a unit of time. */
 export function DurationField({ label, hint, placeholder, seconds, onChange }: Props) {
-  const say = useWords()
+  const t = useWords()
   const [unit, setUnit] = useState<Unit>(
     !seconds ? 'minutes' : seconds % 3600 === 0 ? 'hours' : seconds % 60 === 0 ? 'minutes' : 'seconds',
   )
@@ -33,7 +33,7 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
       <TextField
         label={label}
         hint={hint}
-        error={isValid ? undefined : say('targets.bad_target')}
+        error={isValid ? undefined : t('targets.bad_target')}
         type="number"
         step="any"
         placeholder={placeholder}
@@ -42,9 +42,9 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
       />
       <SelectField
         isBare
-        label={say('targets.unit', { name: label })}
+        label={t('targets.unit', { name: label })}
         value={unit}
-        options={(Object.keys(UNITS) as Unit[]).map(each => [each, say(`targets.${each}`)] as const)}
+        options={(Object.keys(UNITS) as Unit[]).map(each => [each, t(`targets.${each}`)] as const)}
         onPick={next => change(amount, next)}
       />
     </div>

@@ -17,12 +17,12 @@ const TARGETS = ['first_response', 'next_response'] as const
 
 /** The site's response time targets, and those of its teams. */
 export function Sla() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<SlaSettings>(PATH)
   return (
     <>
-      <SectionTitle text={say('nav.sla')} />
-      <p class="about">{say('targets.about')}</p>
+      <SectionTitle text={t('nav.sla')} />
+      <p class="about">{t('targets.about')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {saved => <Settings saved={saved} />}
       </AsyncContent>
@@ -31,7 +31,7 @@ export function Sla() {
 }
 
 function Settings({ saved }: { saved: SlaSettings }) {
-  const say = useWords()
+  const t = useWords()
   const site = useSite()
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const draft = useDraft(saved, body => site.write('PUT', PATH, body))
@@ -49,17 +49,17 @@ function Settings({ saved }: { saved: SlaSettings }) {
         {TARGETS.map(target => (
           <DurationField
             key={target}
-            label={say(`targets.${target}`)}
-            hint={say(`targets.${target}_why`)}
-            placeholder={say('targets.no_target')}
+            label={t(`targets.${target}`)}
+            hint={t(`targets.${target}_why`)}
+            placeholder={t('targets.no_target')}
             seconds={value[`${target}_seconds`]}
             onChange={seconds => change({ [`${target}_seconds`]: seconds })}
           />
         ))}
       </div>
       <TextField
-        label={say('targets.warning')}
-        hint={say('targets.warning_why')}
+        label={t('targets.warning')}
+        hint={t('targets.warning_why')}
         type="number"
         required
         min={1}
@@ -68,13 +68,13 @@ function Settings({ saved }: { saved: SlaSettings }) {
         onText={text => change({ warning_percent: Number(text) })}
       />
       <Switch
-        label={say('targets.business_hours')}
-        hint={say('targets.business_hours_why')}
+        label={t('targets.business_hours')}
+        hint={t('targets.business_hours_why')}
         isOn={value.business_hours}
         onSwitch={business_hours => change({ business_hours })}
       />
       {teams.length > 0 && (
-        <Foldout title={say('targets.teams')} isOpen={saved.teams.length > 0}>
+        <Foldout title={t('targets.teams')} isOpen={saved.teams.length > 0}>
           {teams.map(({ team, name }) => (
             <fieldset key={team} class="team-targets">
               <legend dir="auto">{name}</legend>
@@ -82,8 +82,8 @@ function Settings({ saved }: { saved: SlaSettings }) {
                 {TARGETS.map(target => (
                   <DurationField
                     key={target}
-                    label={say(`targets.${target}`)}
-                    placeholder={say('targets.site_target')}
+                    label={t(`targets.${target}`)}
+                    placeholder={t('targets.site_target')}
                     seconds={targetsOf(team)[`${target}_seconds`]}
                     onChange={seconds => changeTeam({ ...targetsOf(team), [`${target}_seconds`]: seconds })}
                   />

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { barriers, Screens, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
+import { axeViolations, findOverflowInBothDirections, Screens, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
@@ -22,12 +22,15 @@ const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile
 const names = Object.keys(states)
 
 it.each(WIDE_VARIANTS)('no screen has axe violations (%s, %s)', async (theme, locale) => {
-  expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
+  expect(await screens.checkStates(names, { ...WIDE, shown: { theme, locale } }, axeViolations)).toEqual({})
 })
 
 it('screens fit the narrowest phone without axe violations', async () => {
-  const findViolations = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
-  expect(await screens.onEach(names, NARROW, findViolations)).toEqual({})
+  const findViolations = async (page: Page) => [
+    ...(await axeViolations(page)),
+    ...(await findOverflowInBothDirections(page)),
+  ]
+  expect(await screens.checkStates(names, NARROW, findViolations)).toEqual({})
 })
 
 it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale => {
@@ -38,7 +41,7 @@ it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale 
         .map(element => element.textContent ?? ''),
     )
   const options = { viewport: { width: 1200, height: 720 }, shown: { locale } }
-  expect(await screens.onEach(['appearance', 'people', 'rule', 'reports'], options, cutOff)).toEqual({})
+  expect(await screens.checkStates(['appearance', 'people', 'rule', 'reports'], options, cutOff)).toEqual({})
 })
 
 it('search finds and opens every setting by its name', async () => {

@@ -9,7 +9,7 @@ import { useWords } from '../words.ts'
 
 /** Creates the command that joins a new machine to the cluster. */
 export function AddNode() {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const { poller } = useClusterSession()
   const [token, setToken] = useState<string | null>(null)
@@ -27,20 +27,20 @@ export function AddNode() {
     <>
       <button type="button" class="btn" onClick={create}>
         <Icon path={plus} size={16} />
-        {say('join.go')}
+        {t('join.go')}
       </button>
       <ErrorMessage problem={problem} />
       {token && (
-        <Modal label={say('join.go')} class="question wide" onClose={close}>
-          <h2>{say('join.go')}</h2>
-          <p>{say('join.text')}</p>
+        <Modal label={t('join.go')} class="question wide" onClose={close}>
+          <h2>{t('join.go')}</h2>
+          <p>{t('join.text')}</p>
           <code class="command">
             everdesk start --listen HOST:8080 --peer-listen HOST:7080 --join {peer} --token {token}
           </code>
-          <p class="hint">{say('join.secret')}</p>
+          <p class="hint">{t('join.secret')}</p>
           <p class="form-do">
             <button type="button" class="btn main" data-first onClick={close}>
-              {say('close')}
+              {t('close')}
             </button>
           </p>
         </Modal>

@@ -12,18 +12,18 @@ import { drainNode, type Planner, removeNode, returnToService } from './plans.ts
 
 /** The menu of actions for a node. */
 export function NodeMenu({ node, connections }: { node: NodeView; connections: number | null }) {
-  const say = useWords()
+  const t = useWords()
   const [planner, plan] = useState<{ planner: Planner } | null>(null)
   if (!useHasRole('operator')) return null
   const name = node.node
   return (
     <>
-      <MenuButton icon={more} label={say('node.menu', { node: name })} buttonClass="ib small">
+      <MenuButton icon={more} label={t('node.menu', { node: name })} buttonClass="ib small">
         {() => (
           <>
             {node.state !== 'active' && (
               <MenuItem icon={plus} onPick={() => afterMenuCloses(() => plan({ planner: returnToService(name) }))}>
-                {say('serve.go')}
+                {t('serve.go')}
               </MenuItem>
             )}
             {node.state === 'active' && node.up && (
@@ -31,12 +31,12 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
                 icon={pass}
                 onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}
               >
-                {say('drain.go', { node: name })}
+                {t('drain.go', { node: name })}
               </MenuItem>
             )}
             {node.state !== 'leaving' && (
               <MenuItem icon={close} onPick={() => afterMenuCloses(() => plan({ planner: removeNode(name) }))}>
-                {say('remove.go', { node: name })}
+                {t('remove.go', { node: name })}
               </MenuItem>
             )}
           </>

@@ -19,7 +19,7 @@ export interface Plan {
 }
 
 /** Called on every render, because the cluster can change while the dialog is open. */
-export type Planner = (view: ClusterView, say: ClusterTranslator) => Plan
+export type Planner = (view: ClusterView, t: ClusterTranslator) => Plan
 
 /** At least this many active nodes must remain after a removal. */
 const ACTIVE_MIN = 3
@@ -33,15 +33,15 @@ function setState(node: string, state: 'active' | 'draining' | 'leaving') {
 }
 
 /** Explains why stopping a node would lose a quorum. Returns null if it would not. */
-function quorumBlocker(node: string, { shards, nodes }: ClusterView, say: ClusterTranslator): string | null {
+function quorumBlocker(node: string, { shards, nodes }: ClusterView, t: ClusterTranslator): string | null {
   const lost = shardsLosingQuorum(node, shards, nodes)
   if (lost.length === 0) return null
   const down = nodes.filter(each => !each.up && each.node !== node).map(each => each.node)
-  return joinSentences(say, [
-    down.length > 0 ? say('act.is_down', { n: down.length, nodes: joinWithAnd(say, down) }) : '',
+  return joinSentences(t, [
+    down.length > 0 ? t('act.is_down', { n: down.length, nodes: joinWithAnd(t, down) }) : '',
     lost.length === shards.length
-      ? say('act.no_shard', { node })
-      : say('act.no_majority', { n: lost.length, shards: joinWithAnd(say, lost), node }),
+      ? t('act.no_shard', { node })
+      : t('act.no_majority', { n: lost.length, shards: joinWithAnd(t, lost), node }),
   ])
 }
 
@@ -49,41 +49,41 @@ const shardsLedBy = (node: string, view: ClusterView) => view.shards.filter(shar
 
 export const drainNode =
   (node: string, connections: number | null): Planner =>
-  (view, say) => ({
-    title: say('drain.ask', { node }),
-    text: joinSentences(say, [
-      say('drain.leads', { n: shardsLedBy(node, view) }),
+  (view, t) => ({
+    title: t('drain.ask', { node }),
+    text: joinSentences(t, [
+      t('drain.leads', { n: shardsLedBy(node, view) }),
       connections === null
-        ? say('drain.clients')
-        : say('drain.pages', { n: connections, pages: formatNumber(say, connections) }),
-      say('drain.stays'),
+        ? t('drain.clients')
+        : t('drain.pages', { n: connections, pages: formatNumber(t, connections) }),
+      t('drain.stays'),
     ]),
-    refusal: quorumBlocker(node, view, say),
-    confirmLabel: say('drain.go', { node }),
+    refusal: quorumBlocker(node, view, t),
+    confirmLabel: t('drain.go', { node }),
     ...setState(node, 'draining'),
   })
 
 export const returnToService =
   (node: string): Planner =>
-  (_, say) => ({
-    title: say('serve.ask', { node }),
-    text: say('serve.text'),
+  (_, t) => ({
+    title: t('serve.ask', { node }),
+    text: t('serve.text'),
     refusal: null,
-    confirmLabel: say('serve.go'),
+    confirmLabel: t('serve.go'),
     ...setState(node, 'active'),
   })
 
 export const removeNode =
   (node: string): Planner =>
-  (view, say) => {
+  (view, t) => {
     const left = view.nodes.filter(each => isActive(each) && each.node !== node).length
     const isUp = view.nodes.some(each => each.node === node && each.up)
-    const few = left < ACTIVE_MIN ? say('remove.few', { n: left }) : null
+    const few = left < ACTIVE_MIN ? t('remove.few', { n: left }) : null
     return {
-      title: say('remove.ask', { node }),
-      text: joinSentences(say, [say(isUp ? 'remove.text' : 'remove.lost'), say('remove.forever')]),
-      refusal: few ?? (isUp ? quorumBlocker(node, view, say) : null),
-      confirmLabel: say('remove.go', { node }),
+      title: t('remove.ask', { node }),
+      text: joinSentences(t, [t(isUp ? 'remove.text' : 'remove.lost'), t('remove.forever')]),
+      refusal: few ?? (isUp ? quorumBlocker(node, view, t) : null),
+      confirmLabel: t('remove.go', { node }),
       isDanger: true,
       ...setState(node, 'leaving'),
     }
@@ -92,33 +92,29 @@ export const removeNode =
 /** Transfers the leadership of a shard to another node. */
 export const transferLeader =
   (name: string, to: string): Planner =>
-  (view, say) => {
+  (view, t) => {
     const shard = view.shards.find(each => each.shard === name)
     return {
-      title: say('lead.ask', { node: to, shard: name }),
-      text: say('lead.text'),
+      title: t('lead.ask', { node: to, shard: name }),
+      text: t('lead.text'),
       refusal: leaderBlocker(
         shard,
         view.nodes.find(node => node.node === to),
-        say,
+        t,
       ),
-      confirmLabel: say('lead.go'),
+      confirmLabel: t('lead.go'),
       path: `shards/${name}/leader`,
       request: { method: 'POST', body: { to } },
     }
   }
 
-function leaderBlocker(
-  shard: ShardView | undefined,
-  node: NodeView | undefined,
-  say: ClusterTranslator,
-): string | null {
+function leaderBlocker(shard: ShardView | undefined, node: NodeView | undefined, t: ClusterTranslator): string | null {
   const replica = shard?.replicas.find(each => each.node === node?.node)
-  if (!node?.up) return say('lead.down', { node: node?.node ?? '' })
-  if (node.state !== 'active') return say('lead.drained', { node: node.node })
-  if (!shard?.leader) return say('lead.electing')
+  if (!node?.up) return t('lead.down', { node: node?.node ?? '' })
+  if (node.state !== 'active') return t('lead.drained', { node: node.node })
+  if (!shard?.leader) return t('lead.electing')
   if (!replica || replica.voter === false || (replica.lag ?? 0) > LEADER_LAG_MAX) {
-    return say('lead.behind', { node: node.node })
+    return t('lead.behind', { node: node.node })
   }
   return null
 }
@@ -131,13 +127,13 @@ export function moveTargets(shard: ShardView, nodes: readonly NodeView[]): strin
 
 export const moveReplica =
   (shard: ShardView, replica: ReplicaView, to: string): Planner =>
-  (view, say) => {
+  (view, t) => {
     const isPossible = moveTargets(shard, view.nodes).includes(to)
     return {
-      title: say('move.ask', { shard: shard.shard }),
-      text: say('move.text', { from: replica.node, to: to || '–' }),
-      refusal: isPossible ? null : say('move.nowhere', { shard: shard.shard }),
-      confirmLabel: say('move.go'),
+      title: t('move.ask', { shard: shard.shard }),
+      text: t('move.text', { from: replica.node, to: to || '–' }),
+      refusal: isPossible ? null : t('move.nowhere', { shard: shard.shard }),
+      confirmLabel: t('move.go'),
       path: `replicas/${replica.replica}/move`,
       request: { method: 'POST', body: { to } },
     }

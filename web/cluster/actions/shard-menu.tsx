@@ -13,7 +13,7 @@ import { moveReplica, moveTargets, transferLeader } from './plans.ts'
 
 /** The name of a shard, with its menu of actions. */
 export function ShardMenu({ shard }: { shard: ShardView }) {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const [shown, show] = useState<{ leader: string } | 'move' | null>(null)
   const name = shard.shard
@@ -23,7 +23,7 @@ export function ShardMenu({ shard }: { shard: ShardView }) {
   return (
     <>
       <MenuRoot
-        label={say('shard.menu', { shard: name })}
+        label={t('shard.menu', { shard: name })}
         buttonClass="shard-name"
         button={
           <>
@@ -36,11 +36,11 @@ export function ShardMenu({ shard }: { shard: ShardView }) {
           <>
             {others.map(({ node }) => (
               <MenuItem key={node} icon={star} onPick={() => afterMenuCloses(() => show({ leader: node }))}>
-                {say('lead.to', { node })}
+                {t('lead.to', { node })}
               </MenuItem>
             ))}
             <MenuItem icon={pass} onPick={() => afterMenuCloses(() => show('move'))}>
-              {say('move.one')}
+              {t('move.one')}
             </MenuItem>
           </>
         )}
@@ -52,7 +52,7 @@ export function ShardMenu({ shard }: { shard: ShardView }) {
 }
 
 function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterView; onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const possible = moveTargets(shard, view.nodes)
   const [from, setFrom] = useState(shard.replicas[0]?.replica ?? '')
   const [to, setTo] = useState(possible[0] ?? '')
@@ -63,12 +63,12 @@ function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterV
       {possible.length > 0 && (
         <div class="two">
           <SelectField
-            label={say('move.from')}
+            label={t('move.from')}
             value={from}
             options={shard.replicas.map(each => [each.replica, each.node])}
             onPick={setFrom}
           />
-          <SelectField label={say('move.to')} value={to} options={possible.map(node => [node, node])} onPick={setTo} />
+          <SelectField label={t('move.to')} value={to} options={possible.map(node => [node, node])} onPick={setTo} />
         </div>
       )}
     </PlanDialog>

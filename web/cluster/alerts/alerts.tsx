@@ -14,16 +14,16 @@ const TEST_TIMEOUT_MS = 20_000
 
 /** The group bots and webhooks that receive the cluster's alerts. */
 export function Alerts() {
-  const say = useWords()
+  const t = useWords()
   const list = useResource<AdminResponse<'AlertTargets'>>('alerts')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={say('alerts.title')} about={say('alerts.about')}>
+    <Section title={t('alerts.title')} about={t('alerts.about')}>
       {isAdmin && <TargetForm onSaved={list.load} />}
       <AsyncContent from={list}>
         {({ targets }) =>
           targets.length === 0 ? (
-            <p class="about">{say('alerts.none')}</p>
+            <p class="about">{t('alerts.none')}</p>
           ) : (
             <ul class="reports">
               {targets.map(target => (
@@ -38,7 +38,7 @@ export function Alerts() {
 }
 
 function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'>; onRemoved: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [isDelivered, setDelivered] = useState(false)
@@ -52,10 +52,10 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
     setDelivered(true)
   }
   const remove: Planner = () => ({
-    title: say('alerts.ask', { name: target.name }),
-    text: say('alerts.ask_why'),
+    title: t('alerts.ask', { name: target.name }),
+    text: t('alerts.ask_why'),
     refusal: null,
-    confirmLabel: say('alerts.remove'),
+    confirmLabel: t('alerts.remove'),
     isDanger: true,
     path,
     request: { method: 'DELETE' },
@@ -63,20 +63,20 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
   return (
     <li class="card report">
       <h2>
-        {target.name} <span class="tag">{say(`alerts.${target.format}`)}</span>
+        {target.name} <span class="tag">{t(`alerts.${target.format}`)}</span>
       </h2>
-      <p class="about">{target.has_url ? target.host : say('alerts.no_url')}</p>
-      <p role="status">{isDelivered && say('alerts.delivered')}</p>
+      <p class="about">{target.has_url ? target.host : t('alerts.no_url')}</p>
+      <p role="status">{isDelivered && t('alerts.delivered')}</p>
       <ErrorMessage problem={problem} />
       <p class="form-do">
         {mayTest && (
           <button type="button" class="btn" aria-disabled={isBusy} onClick={() => void act(test)}>
-            {say('alerts.test')}
+            {t('alerts.test')}
           </button>
         )}
         {mayRemove && (
           <button type="button" class="btn danger" onClick={() => setRemoving(true)}>
-            {say('alerts.remove')}
+            {t('alerts.remove')}
           </button>
         )}
       </p>

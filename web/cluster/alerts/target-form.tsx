@@ -12,7 +12,7 @@ const FORMATS: readonly Format[] = ['wecom', 'feishu', 'webhook']
 
 /** Adds an alert target, or replaces the one with the same name. */
 export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [name, setName] = useState('')
@@ -36,7 +36,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
     >
       <div class="two">
         <TextField
-          label={say('token.name')}
+          label={t('token.name')}
           value={name}
           onText={setName}
           pattern="[A-Za-z0-9\-_.@]+"
@@ -45,15 +45,15 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
           required
         />
         <SelectField
-          label={say('alerts.format')}
+          label={t('alerts.format')}
           value={format}
-          options={FORMATS.map(each => [each, say(`alerts.${each}`)])}
+          options={FORMATS.map(each => [each, t(`alerts.${each}`)])}
           onPick={setFormat}
         />
       </div>
       <TextField
-        label={say('alerts.url')}
-        hint={say('alerts.url_hint')}
+        label={t('alerts.url')}
+        hint={t('alerts.url_hint')}
         value={url}
         onText={setUrl}
         maxLength={2048}
@@ -61,7 +61,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
       />
       {isSigned && (
         <TextField
-          label={say('alerts.secret')}
+          label={t('alerts.secret')}
           value={secret}
           onText={setSecret}
           maxLength={256}
@@ -70,7 +70,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
       )}
       <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
-        {say('alerts.save')}
+        {t('alerts.save')}
       </button>
     </form>
   )

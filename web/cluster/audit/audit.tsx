@@ -7,11 +7,11 @@ import { useWords } from '../words.ts'
 
 /** The audit log of operator actions. */
 export function Audit() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem } = useAction()
   return (
-    <Section title={say('audit.title')} about={say('audit.operators')}>
+    <Section title={t('audit.title')} about={t('audit.operators')}>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => client.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
     </Section>

@@ -15,7 +15,7 @@ const RATE_MAX = 100_000
 
 /** Shows the latest backup of the connected node, and a form to start a new one. */
 export function Backups() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const resource = useResource<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
   const { act, problem, isBusy } = useAction()
@@ -29,9 +29,9 @@ export function Backups() {
     await resource.load()
   }
   return (
-    <Section title={say('backup.title')} about={say('backup.about')}>
+    <Section title={t('backup.title')} about={t('backup.about')}>
       <AsyncContent from={resource}>
-        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{say('backup.none')}</p>)}
+        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{t('backup.none')}</p>)}
       </AsyncContent>
       {isAdmin && (
         <form
@@ -42,16 +42,16 @@ export function Backups() {
           }}
         >
           <TextField
-            label={say('backup.to')}
-            hint={say('backup.to_why')}
+            label={t('backup.to')}
+            hint={t('backup.to_why')}
             value={to}
             onText={setTo}
             placeholder="/backups/desk"
             required
           />
           <TextField
-            label={say('backup.rate')}
-            hint={say('backup.rate_why')}
+            label={t('backup.rate')}
+            hint={t('backup.rate_why')}
             value={rate}
             onText={setRate}
             type="number"
@@ -60,7 +60,7 @@ export function Backups() {
           />
           <ErrorMessage problem={problem} />
           <button type="submit" class="btn main start" aria-disabled={isBusy || isRunning}>
-            {say('backup.go')}
+            {t('backup.go')}
           </button>
         </form>
       )}
@@ -69,17 +69,17 @@ export function Backups() {
 }
 
 function Backup({ backup }: { backup: BackupView }) {
-  const say = useWords()
+  const t = useWords()
   const { state, to, rows, took_ms, error } = backup
   const tone = { running: 'info', done: 'ok', failed: 'danger' }[state]
   return (
     <div class="card report">
       <p>
-        <span class={`tag ${tone}`}>{say(`backup.${state}`)}</span> <code>{to}</code>
+        <span class={`tag ${tone}`}>{t(`backup.${state}`)}</span> <code>{to}</code>
       </p>
       <p class="num">
-        {say('backup.size', { rows: formatNumber(say, rows), size: formatBytes(say, backup.bytes) })}
-        {took_ms !== undefined && ` · ${formatSpan(say, took_ms)}`}
+        {t('backup.size', { rows: formatNumber(t, rows), size: formatBytes(t, backup.bytes) })}
+        {took_ms !== undefined && ` · ${formatSpan(t, took_ms)}`}
       </p>
       {error && (
         <p class="told" lang="en">

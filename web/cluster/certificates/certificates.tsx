@@ -11,29 +11,29 @@ type Certificates = AdminResponse<'Certificates'>
 
 const POLL_MS = 2000
 
-const renew: Planner = (_, say) => ({
-  title: say('cert.ask'),
-  text: say('cert.ask_why'),
+const renew: Planner = (_, t) => ({
+  title: t('cert.ask'),
+  text: t('cert.ask_why'),
   refusal: null,
-  confirmLabel: say('cert.renew'),
+  confirmLabel: t('cert.renew'),
   path: 'certificates/renew',
   request: { method: 'POST' },
 })
 
 /** Shows the certificate authority of each node, and lets an admin renew it. */
 export function Certificates() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<Certificates>('certificates', POLL_MS)
   const isAdmin = useHasRole('admin')
   const [isConfirming, setConfirming] = useState(false)
   return (
     <Section
-      title={say('cert.title')}
-      about={say('cert.about')}
+      title={t('cert.title')}
+      about={t('cert.about')}
       actions={
         isAdmin && (
           <button type="button" class="btn" onClick={() => setConfirming(true)}>
-            {say('cert.renew')}
+            {t('cert.renew')}
           </button>
         )
       }
@@ -46,15 +46,15 @@ export function Certificates() {
             <>
               <p class="lead-line" role="status">
                 {authorities.length === 1 && outdated.length === 0
-                  ? say('cert.whole')
-                  : say('cert.under_way', { nodes: outdated.join(', ') || say('cert.soon') })}
+                  ? t('cert.whole')
+                  : t('cert.under_way', { nodes: outdated.join(', ') || t('cert.soon') })}
               </p>
               <div>
                 <table class="list">
                   <thead>
                     <tr>
-                      <th>{say('cert.node')}</th>
-                      <th>{say('cert.authority')}</th>
+                      <th>{t('cert.node')}</th>
+                      <th>{t('cert.authority')}</th>
                     </tr>
                   </thead>
                   <tbody>

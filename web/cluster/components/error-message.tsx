@@ -11,8 +11,8 @@ const TEXT_BY_STATUS: Record<number, ClusterKey> = {
 
 /** Shows an error, the suggested next step and the node's detail message. */
 export function ErrorMessage({ problem }: { problem: unknown }) {
-  const say = useWords()
+  const t = useWords()
   const refusal = problem instanceof AdminApiError ? problem : null
   const text = refusal ? (TEXT_BY_STATUS[refusal.status] ?? 'bad.refused') : 'bad.nobody'
-  return <Alert text={problem ? say(text) : null} detail={refusal?.detail} />
+  return <Alert text={problem ? t(text) : null} detail={refusal?.detail} />
 }

@@ -21,12 +21,12 @@ interface PlanProps {
 
 /** Explains an action and asks for confirmation. The button is disabled if the action is unsafe for the cluster. */
 export function PlanDialog({ planner, onClose, onDone, isReady = true, children }: PlanProps) {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const { poller } = useClusterSession()
   const { act, problem, isBusy } = useAction()
   if (!view) return null
-  const plan = planner(view, say)
+  const plan = planner(view, t)
   const submit = async () => {
     if (plan.refusal || !isReady) return
     await act(async () => {
@@ -52,7 +52,7 @@ export function PlanDialog({ planner, onClose, onDone, isReady = true, children 
       <ErrorMessage problem={problem} />
       <p class="form-do">
         <button type="button" class="btn" data-first onClick={onClose}>
-          {say('cancel')}
+          {t('cancel')}
         </button>
         <button
           type="button"

@@ -34,13 +34,13 @@ export function AsyncContent<Value>({
   from: Resource<Value>
   children: (value: Value) => ComponentChildren
 }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <>
       <ErrorMessage problem={from.problem} />
       {from.problem !== null && (
         <button type="button" class="btn start" onClick={() => void from.load()}>
-          {say('again')}
+          {t('again')}
         </button>
       )}
       {from.value !== null && children(from.value)}

@@ -18,11 +18,11 @@ const REPORT_TIMEOUT_MS = 10_000
 
 /** Injects faults, and reports their effect on conversations. */
 export function Drills() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<AdminResponse<'Reports'>>('drills')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={say('drill.title')} about={say('drill.about')}>
+    <Section title={t('drill.title')} about={t('drill.about')}>
       {isAdmin && <NewDrill onDone={resource.load} />}
       <AsyncContent from={resource}>
         {({ drills }) => (
@@ -38,7 +38,7 @@ export function Drills() {
 }
 
 function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
@@ -70,24 +70,24 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
       }}
     >
       <SelectField
-        label={say('drill.kind')}
+        label={t('drill.kind')}
         value={kind}
-        options={KINDS.map(each => [each, say(`drill.${each}`)])}
+        options={KINDS.map(each => [each, t(`drill.${each}`)])}
         onPick={setKind}
       />
       <div class="two">
         {kind === 'leader' && (
-          <SelectField label={say('shard.one')} value={shard} options={toOptions(shards)} onPick={setShard} />
+          <SelectField label={t('shard.one')} value={shard} options={toOptions(shards)} onPick={setShard} />
         )}
         {kind !== 'leader' && (
-          <SelectField label={say('drill.node')} value={node} options={toOptions(nodes)} onPick={setNode} />
+          <SelectField label={t('drill.node')} value={node} options={toOptions(nodes)} onPick={setNode} />
         )}
         {kind === 'link' && (
-          <SelectField label={say('drill.peer')} value={peer} options={toOptions(nodes)} onPick={setPeer} />
+          <SelectField label={t('drill.peer')} value={peer} options={toOptions(nodes)} onPick={setPeer} />
         )}
         {kind === 'disk' && (
           <TextField
-            label={say('drill.delay')}
+            label={t('drill.delay')}
             value={delay}
             onText={setDelay}
             type="number"
@@ -97,7 +97,7 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
           />
         )}
         <TextField
-          label={say('drill.seconds')}
+          label={t('drill.seconds')}
           value={seconds}
           onText={setSeconds}
           type="number"
@@ -107,31 +107,31 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
           required
         />
       </div>
-      <p class="about">{say(`drill.${kind}_why`)}</p>
+      <p class="about">{t(`drill.${kind}_why`)}</p>
       <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
-        {say(isBusy ? 'drill.running' : 'drill.go')}
+        {t(isBusy ? 'drill.running' : 'drill.go')}
       </button>
     </form>
   )
 }
 
 function DrillReport({ report }: { report: Report }) {
-  const say = useWords()
+  const t = useWords()
   const gap = Math.max(0, ...report.shards.map(shard => shard.gap_ms))
   return (
     <li class="card report">
       <h2>
-        {say(`drill.${report.kind}`)} <span class="quiet">{report.node}</span>
+        {t(`drill.${report.kind}`)} <span class="quiet">{report.node}</span>
       </h2>
       <p class="quiet num">
-        {formatTime(say, report.started_ms)} · {formatSpan(say, report.for_ms)}
+        {formatTime(t, report.started_ms)} · {formatSpan(t, report.for_ms)}
       </p>
-      <p>{say('drill.gap', { time: formatSpan(say, gap) })}</p>
+      <p>{t('drill.gap', { time: formatSpan(t, gap) })}</p>
       <ul>
         {report.shards.map(({ shard, leader_before, leader_after, gap_ms }) => (
           <li key={shard} class="num">
-            <b>{shard}</b> {leader_before ?? '–'} → {leader_after ?? '–'} · {formatSpan(say, gap_ms)}
+            <b>{shard}</b> {leader_before ?? '–'} → {leader_after ?? '–'} · {formatSpan(t, gap_ms)}
           </li>
         ))}
       </ul>

@@ -9,7 +9,7 @@ const ROWS_MAX = 10
 
 /** The busiest sites and agents, summed over all nodes. */
 export function CpuTables({ uses }: { uses: readonly CpuUse[] }) {
-  const say = useWords()
+  const t = useWords()
   const sites = useResource<AdminResponse<'Sites'>>('sites?limit=1000').value?.sites
   const nameOf = ({ site, agent }: CpuUse) => {
     const name = sites?.find(each => each.site === site)?.name ?? site
@@ -22,24 +22,24 @@ export function CpuTables({ uses }: { uses: readonly CpuUse[] }) {
         const rows = sums.filter(({ agent }) => (agent ? 'agent' : 'site') === kind).slice(0, ROWS_MAX)
         return (
           <section key={kind} class="card report">
-            <h2>{say(`load.cpu_by_${kind}`)}</h2>
+            <h2>{t(`load.cpu_by_${kind}`)}</h2>
             {rows.length === 0 ? (
-              <p class="about">{say('load.cpu_none')}</p>
+              <p class="about">{t('load.cpu_none')}</p>
             ) : (
               <table class="list cpu-table">
                 <thead>
                   <tr>
-                    <th>{say(`load.${kind}`)}</th>
-                    <th>{say('load.cpu_recent')}</th>
-                    <th>{say('load.cpu_total')}</th>
+                    <th>{t(`load.${kind}`)}</th>
+                    <th>{t('load.cpu_recent')}</th>
+                    <th>{t('load.cpu_total')}</th>
                   </tr>
                 </thead>
                 <tbody>
                   {rows.map(row => (
                     <tr key={row.agent ?? row.site}>
                       <td>{nameOf(row)}</td>
-                      <td class="num">{formatNumber(say, 100 * row.cores)}%</td>
-                      <td class="num">{formatSpan(say, 1000 * row.seconds)}</td>
+                      <td class="num">{formatNumber(t, 100 * row.cores)}%</td>
+                      <td class="num">{formatSpan(t, 1000 * row.seconds)}</td>
                     </tr>
                   ))}
                 </tbody>

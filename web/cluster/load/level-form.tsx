@@ -12,7 +12,7 @@ type Mode = (typeof MODES)[number]
 
 /** Pins the level on all nodes, or lets them measure it. */
 export function LevelForm() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const setting = useResource<AdminResponse<'SettingView'>>(PATH)
   const { act, problem, isBusy } = useAction()
@@ -34,19 +34,19 @@ export function LevelForm() {
       }}
     >
       <SelectField
-        label={say('load.mode')}
-        hint={say(`load.mode_${value}_hint`)}
+        label={t('load.mode')}
+        hint={t(`load.mode_${value}_hint`)}
         value={value}
         options={MODES.map(mode => [
           mode,
-          mode === 'unset' || mode === 'auto' ? say(`load.mode_${mode}`) : say('load.pinned', { level: mode }),
+          mode === 'unset' || mode === 'auto' ? t(`load.mode_${mode}`) : t('load.pinned', { level: mode }),
         ])}
         onPick={setPicked}
       />
       <ErrorMessage problem={problem} />
       {value !== saved && (
         <button type="submit" class="btn main start" aria-disabled={isBusy}>
-          {say('set.save')}
+          {t('set.save')}
         </button>
       )}
     </form>

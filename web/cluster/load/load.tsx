@@ -13,10 +13,10 @@ const REFRESH_MS = 2000
 
 /** Each node's load shedding level, and the diagnostics that explain it. */
 export function Load() {
-  const say = useWords()
+  const t = useWords()
   const load = useResource<AdminResponse<'ClusterLoad'>>('load', REFRESH_MS)
   return (
-    <Section title={say('load.title')} about={say('load.about')}>
+    <Section title={t('load.title')} about={t('load.about')}>
       <LevelForm />
       <AsyncContent from={load}>
         {({ nodes }) => (
@@ -35,14 +35,14 @@ export function Load() {
 }
 
 function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
-  const say = useWords()
+  const t = useWords()
   const index = useCluster().view?.nodes.findIndex(({ node }) => node === load.node) ?? 0
   const rows: [ClusterKey, string][] = [
-    ['load.latency', load.latency_ms > 0 ? formatSpan(say, load.latency_ms) : '–'],
+    ['load.latency', load.latency_ms > 0 ? formatSpan(t, load.latency_ms) : '–'],
     ['load.memory', `${load.memory_percent}%`],
-    ['load.fragmentation', `${formatNumber(say, 100 * load.allocator.fragmentation)}%`],
-    ['load.debt', formatBytes(say, load.compaction_debt_bytes)],
-    ['load.search_lag', formatNumber(say, load.search_lag)],
+    ['load.fragmentation', `${formatNumber(t, 100 * load.allocator.fragmentation)}%`],
+    ['load.debt', formatBytes(t, load.compaction_debt_bytes)],
+    ['load.search_lag', formatNumber(t, load.search_lag)],
   ]
   return (
     <li class={`card node ${colorOf(index)}`}>
@@ -51,14 +51,14 @@ function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
         <h2>{load.node}</h2>
         <span class="gap" />
         <span class={`tag ${load.level > 0 ? 'warn' : 'ok'}`}>
-          {load.level > 0 ? say('load.level', { level: load.level }) : say('load.normal')}
+          {load.level > 0 ? t('load.level', { level: load.level }) : t('load.normal')}
         </span>
       </header>
       <table class="list diagnostics">
         <tbody>
           {rows.map(([name, value]) => (
             <tr key={name}>
-              <th scope="row">{say(name)}</th>
+              <th scope="row">{t(name)}</th>
               <td class="num">{value}</td>
             </tr>
           ))}

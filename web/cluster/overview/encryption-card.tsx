@@ -11,17 +11,15 @@ const TONES = { off: '', partial: 'warn', rotating: 'info', rewriting: 'info', e
 
 /** The state of encryption at rest, with each node's progress. Older nodes have no such route, and show no card. */
 export function EncryptionCard() {
-  const say = useWords()
+  const t = useWords()
   const { value, problem } = useResource<AdminResponse<'EncryptionView'>>('encryption', REFRESH_MS)
   if (!value || problem) return null
   return (
     <section class="card report encryption">
       <h2>
-        {say('at_rest.title')} <StateTag state={value.state} />
+        {t('at_rest.title')} <StateTag state={value.state} />
       </h2>
-      {(value.state === 'off' || value.state === 'partial') && (
-        <p class="about">{say(`at_rest.${value.state}_hint`)}</p>
-      )}
+      {(value.state === 'off' || value.state === 'partial') && <p class="about">{t(`at_rest.${value.state}_hint`)}</p>}
       {value.state !== 'off' && (
         <ul>
           {value.nodes.map(node => (
@@ -34,27 +32,27 @@ export function EncryptionCard() {
 }
 
 function NodeRow({ node }: { node: NodeEncryption }) {
-  const say = useWords()
+  const t = useWords()
   const total = node.encrypted_bytes + node.plain_bytes
-  const sizes = { done: formatBytes(say, node.encrypted_bytes), total: formatBytes(say, total) }
+  const sizes = { done: formatBytes(t, node.encrypted_bytes), total: formatBytes(t, total) }
   return (
     <li>
       <b>{node.node}</b>
       <StateTag state={node.state} />
       {node.cipher && (
         <span class="quiet">
-          {node.cipher.toUpperCase()} · {say('at_rest.sizes', sizes)}
+          {node.cipher.toUpperCase()} · {t('at_rest.sizes', sizes)}
         </span>
       )}
       {node.state === 'rewriting' && (
         <>
           <progress
-            aria-label={say('at_rest.progress', { node: node.node })}
+            aria-label={t('at_rest.progress', { node: node.node })}
             max={total}
             value={total - node.remaining_bytes}
           />
           {node.archive_objects > 0 && (
-            <span class="quiet">{say('at_rest.archive', { count: formatNumber(say, node.archive_objects) })}</span>
+            <span class="quiet">{t('at_rest.archive', { count: formatNumber(t, node.archive_objects) })}</span>
           )}
         </>
       )}
@@ -64,6 +62,6 @@ function NodeRow({ node }: { node: NodeEncryption }) {
 }
 
 function StateTag({ state }: Pick<NodeEncryption, 'state'>) {
-  const say = useWords()
-  return <span class={`tag ${TONES[state]}`}>{say(`at_rest.${state}`)}</span>
+  const t = useWords()
+  return <span class={`tag ${TONES[state]}`}>{t(`at_rest.${state}`)}</span>
 }

@@ -8,15 +8,15 @@ const SHOWN_FIRST = 5
 
 /** Lists the leader changes, and how long the shards had no leader. */
 export function FailoverList() {
-  const say = useWords()
+  const t = useWords()
   const { changes, hasHistory } = useCluster()
   const [showsAll, showAll] = useState(false)
   const found = failovers(changes)
   const shown = showsAll ? found : found.slice(0, SHOWN_FIRST)
   return (
     <section class="failovers" aria-labelledby="failovers">
-      <h2 id="failovers">{say('failover.title')}</h2>
-      {found.length === 0 && <p class="about">{say(hasHistory ? 'failover.none' : 'failover.unseen')}</p>}
+      <h2 id="failovers">{t('failover.title')}</h2>
+      {found.length === 0 && <p class="about">{t(hasHistory ? 'failover.none' : 'failover.unseen')}</p>}
       {found.length > 0 && (
         <ol class="card">
           {shown.map(each => (
@@ -26,7 +26,7 @@ export function FailoverList() {
       )}
       {found.length > shown.length && (
         <button type="button" class="btn" onClick={() => showAll(true)}>
-          {say('failover.more')}
+          {t('failover.more')}
         </button>
       )}
     </section>
@@ -34,19 +34,19 @@ export function FailoverList() {
 }
 
 function FailoverRow({ failover: { at_ms, from, moves, gap_ms } }: { failover: Failover }) {
-  const say = useWords()
+  const t = useWords()
   const shards = joinWithAnd(
-    say,
+    t,
     moves.map(move => move.shard),
   )
-  const to = joinWithAnd(say, [...new Set(moves.map(move => move.to))].sort())
+  const to = joinWithAnd(t, [...new Set(moves.map(move => move.to))].sort())
   return (
     <li>
       <time class="num" dateTime={new Date(at_ms).toISOString()}>
-        {formatTime(say, at_ms)}
+        {formatTime(t, at_ms)}
       </time>
-      <span>{say(to === from ? 'failover.again' : 'failover.moved', { shards, from, to })}</span>
-      <span class="num quiet">{gap_ms !== null && say('failover.gap', { time: formatSpan(say, gap_ms) })}</span>
+      <span>{t(to === from ? 'failover.again' : 'failover.moved', { shards, from, to })}</span>
+      <span class="num quiet">{gap_ms !== null && t('failover.gap', { time: formatSpan(t, gap_ms) })}</span>
     </li>
   )
 }

@@ -9,10 +9,10 @@ import { warningsOf } from './warnings.ts'
 
 /** Summarizes the cluster's health and the recommended action. */
 export function HealthBanner() {
-  const say = useWords()
+  const t = useWords()
   const state = useCluster()
   const { view, home, isDisconnected, fallbacks, seenAt } = state
-  const summary = summarizeHealth(state, say)
+  const summary = summarizeHealth(state, t)
   const isHomeDown = view?.nodes.some(node => node.node === home && !node.up)
   return (
     <>
@@ -24,17 +24,17 @@ export function HealthBanner() {
               <b>{summary.title}</b>
               <p>{summary.text}</p>
               {isDisconnected && <FallbackLinks fallbacks={fallbacks} />}
-              {isDisconnected && view && <p>{say('health.old', { time: formatTime(say, seenAt) })}</p>}
+              {isDisconnected && view && <p>{t('health.old', { time: formatTime(t, seenAt) })}</p>}
             </div>
           </section>
         )}
       </div>
       {view && home && home !== view.node && isHomeDown && !isDisconnected && (
-        <p class="about">{say('health.moved_on', { home, node: view.node })}</p>
+        <p class="about">{t('health.moved_on', { home, node: view.node })}</p>
       )}
       {view && view.health.warnings.length > 0 && (
         <ul class="warnings">
-          {warningsOf(view.health, say).map(({ text, language }) => (
+          {warningsOf(view.health, t).map(({ text, language }) => (
             <li key={text} lang={language}>
               <Icon path={warn} size={16} />
               <span>{text}</span>
@@ -48,22 +48,22 @@ export function HealthBanner() {
 
 /** Lists the other URLs of this page, and the tunnel commands for nodes that need one. */
 function FallbackLinks({ fallbacks }: { fallbacks: readonly FallbackNode[] }) {
-  const say = useWords()
+  const t = useWords()
   const links = fallbacks.flatMap(({ node, url }) => (url ? [{ node, url }] : []))
   const tunnels = fallbacks.flatMap(({ node, tunnel }) => (tunnel ? [{ node, tunnel }] : []))
   return (
     <>
-      {links.length > 0 && <p>{say('health.open')}</p>}
+      {links.length > 0 && <p>{t('health.open')}</p>}
       <ul class="doors">
         {links.map(({ node, url }) => (
           <li key={node}>
             <a class="btn" href={`${url}cluster/`} rel="noreferrer">
-              {say('node.open', { node })}
+              {t('node.open', { node })}
             </a>
           </li>
         ))}
       </ul>
-      {tunnels.length > 0 && <p>{say('health.tunnel')}</p>}
+      {tunnels.length > 0 && <p>{t('health.tunnel')}</p>}
       <ul class="tunnels">
         {tunnels.map(({ node, tunnel }) => (
           <li key={node}>

@@ -5,7 +5,7 @@ import { FakeCluster } from '../testing/fake-cluster.ts'
 import { loadClusterTranslator } from '../words.ts'
 import { summarizeHealth } from './health.ts'
 
-const say = await loadClusterTranslator('en-GB')
+const t = await loadClusterTranslator('en-GB')
 const chinese = await loadClusterTranslator('zh-CN')
 
 const stateOf = (cluster: FakeCluster): ClusterState => ({
@@ -22,7 +22,7 @@ const stateOf = (cluster: FakeCluster): ClusterState => ({
 
 it('a healthy cluster is reported as operational', () => {
   const cluster = new FakeCluster()
-  expect(summarizeHealth(stateOf(cluster), say)).toEqual({
+  expect(summarizeHealth(stateOf(cluster), t)).toEqual({
     tone: 'good',
     title: 'All systems operational',
     text: 'All 3 nodes are up, and every shard has a leader.',
@@ -32,7 +32,7 @@ it('a healthy cluster is reported as operational', () => {
 it('one node down is a warning that includes the failover time', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2', 90_000)
-  expect(summarizeHealth(stateOf(cluster), say)).toEqual({
+  expect(summarizeHealth(stateOf(cluster), t)).toEqual({
     tone: 'warn',
     title: 'n2 is down. Conversations are not affected.',
     text: '2 shards elected new leaders within 47 ms. Restart n2 before another node goes down.',
@@ -45,14 +45,14 @@ it('a shard without a leader is reported as an outage', () => {
   cluster.kill('n2')
   const [, , shard] = cluster.view.shards
   if (shard) cluster.lead(shard, null)
-  expect(summarizeHealth(stateOf(cluster), say)).toMatchObject({ tone: 'bad', title: 'g2 has no leader right now' })
+  expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'bad', title: 'g2 has no leader right now' })
 })
 
 it('a shard whose leader is down counts as leaderless', () => {
   const cluster = new FakeCluster()
   // The responding node still reports the leader that has just died.
   for (const node of cluster.view.nodes) node.up = node.node !== 'n2'
-  expect(summarizeHealth(stateOf(cluster), say)).toMatchObject({
+  expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({
     tone: 'bad',
     title: 'g2 and g5 have no leader right now',
   })
@@ -62,7 +62,7 @@ it('a lost quorum names the nodes to restart', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2')
   cluster.kill('n3')
-  const summary = summarizeHealth(stateOf(cluster), say)
+  const summary = summarizeHealth(stateOf(cluster), t)
   expect(summary).toMatchObject({ tone: 'bad', title: 'All conversations are unavailable' })
   expect(summary?.text).toMatch(/Acknowledged messages are safe\. Restart n2 or n3\.$/)
 })
@@ -75,7 +75,7 @@ it('conversations continue when the meta group loses quorum', () => {
     for (const [index, replica] of meta.replicas.entries()) replica.node = ['n1', 'n4', 'n5'][index] ?? ''
   }
   for (const node of cluster.view.nodes) node.up = !['n4', 'n5'].includes(node.node)
-  expect(summarizeHealth(stateOf(cluster), say)?.title).toBe(
+  expect(summarizeHealth(stateOf(cluster), t)?.title).toBe(
     'Cluster changes are unavailable. Conversations are not affected',
   )
 })
@@ -83,7 +83,7 @@ it('conversations continue when the meta group loses quorum', () => {
 it('clock skew is reported as a warning', () => {
   const cluster = new FakeCluster()
   cluster.health.warnings.push('n2: the clock is 4.2 s ahead')
-  expect(summarizeHealth(stateOf(cluster), say)).toMatchObject({
+  expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({
     tone: 'warn',
     title: 'The cluster needs attention. Conversations are still available',
   })

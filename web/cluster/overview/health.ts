@@ -15,53 +15,52 @@ export interface HealthSummary {
 
 const META = 'g0'
 
-export function summarizeHealth(state: ClusterState, say: ClusterTranslator): HealthSummary | null {
+export function summarizeHealth(state: ClusterState, t: ClusterTranslator): HealthSummary | null {
   const { view, isDisconnected } = state
-  if (!view) return isDisconnected ? { tone: 'warn', title: say('enter.nobody'), text: '' } : null
-  const list = (items: readonly string[]) => joinWithAnd(say, items)
-  if (isDisconnected)
-    return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
+  if (!view) return isDisconnected ? { tone: 'warn', title: t('enter.nobody'), text: '' } : null
+  const list = (items: readonly string[]) => joinWithAnd(t, items)
+  if (isDisconnected) return { tone: 'warn', title: t('health.lost', { node: view.node }), text: t('health.lost_why') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
   const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes))
   const names = (shards: typeof stuck) => list(shards.map(shard => shard.shard))
   const chats = stuck.filter(shard => shard.shard !== META)
-  const start = down.length > 0 ? say('health.start', { nodes: joinWithOr(say, down) }) : ''
+  const start = down.length > 0 ? t('health.start', { nodes: joinWithOr(t, down) }) : ''
   if (chats.length > 0) {
     const isAll = stuck.length === view.shards.length
-    const lost = isAll ? say('health.no_shard') : say('health.majority', { n: stuck.length, shards: names(stuck) })
-    const title = chats.length === view.shards.length - 1 ? say('health.all_stand') : say('health.some_stand')
+    const lost = isAll ? t('health.no_shard') : t('health.majority', { n: stuck.length, shards: names(stuck) })
+    const title = chats.length === view.shards.length - 1 ? t('health.all_stand') : t('health.some_stand')
     return {
       tone: 'bad',
       title,
-      text: joinSentences(say, [lost, say('health.kept'), start]),
+      text: joinSentences(t, [lost, t('health.kept'), start]),
     }
   }
   if (stuck.length > 0)
-    return { tone: 'bad', title: say('health.meta'), text: joinSentences(say, [say('health.meta_why'), start]) }
+    return { tone: 'bad', title: t('health.meta'), text: joinSentences(t, [t('health.meta_why'), start]) }
   if (leaderless.length > 0) {
-    const text = say('health.electing_why')
-    return { tone: 'bad', title: say('health.electing', { n: leaderless.length, shards: names(leaderless) }), text }
+    const text = t('health.electing_why')
+    return { tone: 'bad', title: t('health.electing', { n: leaderless.length, shards: names(leaderless) }), text }
   }
   if (down.length > 0) {
-    const title = say('health.down', { n: down.length, nodes: list(down) })
-    return { tone: 'warn', title, text: describeFailovers(state, down, say) }
+    const title = t('health.down', { n: down.length, nodes: list(down) })
+    return { tone: 'warn', title, text: describeFailovers(state, down, t) }
   }
   const { length } = view.nodes
   if (view.health.warnings.length > 0) {
-    return { tone: 'warn', title: say('health.warned'), text: say('health.up', { n: length }) }
+    return { tone: 'warn', title: t('health.warned'), text: t('health.up', { n: length }) }
   }
-  return { tone: 'good', title: say('health.good'), text: say('health.up', { n: length }) }
+  return { tone: 'good', title: t('health.good'), text: t('health.up', { n: length }) }
 }
 
 /** Describes how many shards moved off the nodes that are down, and how long that took. */
-function describeFailovers(state: ClusterState, down: readonly string[], say: ClusterTranslator): string {
+function describeFailovers(state: ClusterState, down: readonly string[], t: ClusterTranslator): string {
   const isRelevant = ({ from, at_ms }: Failover) => down.includes(from) && at_ms >= (state.downSince[from] ?? 0) - 5000
   const found = failovers(state.changes).filter(isRelevant)
   const moves = found.flatMap(each => each.moves)
   const gap = Math.max(0, ...found.map(each => each.gap_ms ?? 0))
-  const next = say('health.next', { nodes: joinWithAnd(say, down) })
+  const next = t('health.next', { nodes: joinWithAnd(t, down) })
   if (moves.length === 0) return next
   const moved = gap > 0 ? 'health.moved_after' : 'health.moved'
-  return joinSentences(say, [say(moved, { n: moves.length, time: formatSpan(say, gap) }), next])
+  return joinSentences(t, [t(moved, { n: moves.length, time: formatSpan(t, gap) }), next])
 }

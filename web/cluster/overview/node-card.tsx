@@ -9,7 +9,7 @@ import { Sparkline } from './sparkline.tsx'
 export const colorOf = (index: number) => `n-${(index % 4) + 1}`
 
 export function NodeCard({ node, index }: { node: NodeView; index: number }) {
-  const say = useWords()
+  const t = useWords()
   const { view, metrics } = useCluster()
   const all = metrics[node.node] ?? []
   const last = node.up ? all.at(-1) : undefined
@@ -29,29 +29,29 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
       </header>
       <dl class="main-figures">
         <div>
-          <dt>{say('node.sockets')}</dt>
-          <dd>{last ? formatNumber(say, last.sockets) : '–'}</dd>
+          <dt>{t('node.sockets')}</dt>
+          <dd>{last ? formatNumber(t, last.sockets) : '–'}</dd>
         </div>
         <div>
-          <dt>{say('node.messages')}</dt>
-          <dd>{last ? formatNumber(say, last.acks_per_s) : '–'}</dd>
+          <dt>{t('node.messages')}</dt>
+          <dd>{last ? formatNumber(t, last.acks_per_s) : '–'}</dd>
         </div>
         <div>
-          <dt>{say('node.leads')}</dt>
-          <dd>{formatNumber(say, leads)}</dd>
+          <dt>{t('node.leads')}</dt>
+          <dd>{formatNumber(t, leads)}</dd>
         </div>
       </dl>
       {last && <MoreMetrics metrics={all} last={last} />}
       {https && (https.acme || https.expires_ms) && (
         <p class="quiet https" title={https.domains.join(', ')}>
           {https.expires_ms
-            ? say('node.https_until', { date: formatDate(say, https.expires_ms) })
-            : say('node.https_waiting')}
+            ? t('node.https_until', { date: formatDate(t, https.expires_ms) })
+            : t('node.https_waiting')}
         </p>
       )}
       {https?.sm && (
         <p class="quiet https" title={https.sm.domains.join(', ')}>
-          {say('node.sm_until', { date: formatDate(say, https.sm.expires_ms) })}
+          {t('node.sm_until', { date: formatDate(t, https.sm.expires_ms) })}
         </p>
       )}
       <Sparkline
@@ -59,7 +59,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
         metrics={all}
         select={sample => sample.sockets}
         isUp={node.up}
-        label={say('node.chart', { node: node.node, least: formatNumber(say, min), most: formatNumber(say, max) })}
+        label={t('node.chart', { node: node.node, least: formatNumber(t, min), most: formatNumber(t, max) })}
       />
     </li>
   )
@@ -67,12 +67,12 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
 
 /** A row of secondary metrics, each with its own sparkline. */
 function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; last: MetricsSample }) {
-  const say = useWords()
+  const t = useWords()
   const shown: [string, (sample: MetricsSample) => number | null, (value: number) => string][] = [
-    [say('node.ack'), sample => sample.ack_p99_ms, value => formatSpan(say, value)],
-    [say('node.cpu'), sample => sample.cpu_cores, value => formatNumber(say, value)],
-    [say('node.memory'), sample => sample.memory_bytes, value => formatBytes(say, value)],
-    [say('node.disk'), sample => sample.disk_free_bytes, value => formatBytes(say, value)],
+    [t('node.ack'), sample => sample.ack_p99_ms, value => formatSpan(t, value)],
+    [t('node.cpu'), sample => sample.cpu_cores, value => formatNumber(t, value)],
+    [t('node.memory'), sample => sample.memory_bytes, value => formatBytes(t, value)],
+    [t('node.disk'), sample => sample.disk_free_bytes, value => formatBytes(t, value)],
   ]
   return (
     <dl class="more-figures">
@@ -93,16 +93,16 @@ function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; las
 }
 
 function StateTag({ node }: { node: NodeView }) {
-  const say = useWords()
+  const t = useWords()
   const { downSince, isDisconnected } = useCluster()
   const { poller } = useClusterSession()
-  if (!node.up && isDisconnected) return <span class="tag warn">{say('node.silent')}</span>
+  if (!node.up && isDisconnected) return <span class="tag warn">{t('node.silent')}</span>
   if (!node.up) {
     const since = downSince[node.node]
     const time = since && formatDuration(poller.client.now() - since)
-    return <span class="tag warn num">{time ? say('node.down_for', { time }) : say('node.down')}</span>
+    return <span class="tag warn num">{time ? t('node.down_for', { time }) : t('node.down')}</span>
   }
-  if (node.state === 'draining') return <span class="tag info">{say('node.draining')}</span>
-  if (node.state === 'leaving') return <span class="tag info">{say('node.leaving')}</span>
-  return <span class="tag ok">{say('node.up')}</span>
+  if (node.state === 'draining') return <span class="tag info">{t('node.draining')}</span>
+  if (node.state === 'leaving') return <span class="tag info">{t('node.leaving')}</span>
+  return <span class="tag ok">{t('node.up')}</span>
 }

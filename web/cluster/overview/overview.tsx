@@ -10,12 +10,12 @@ import { ShardTable } from './shard-table.tsx'
 
 /** Shows the cluster's health, its nodes and the leader of each shard. */
 export function Overview() {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   return (
     <>
       <header class="title">
-        <h1>{say('cluster.nodes')}</h1>
+        <h1>{t('cluster.nodes')}</h1>
         <span class="gap" />
         <AddNode />
       </header>

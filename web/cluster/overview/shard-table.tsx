@@ -28,7 +28,7 @@ const OUTAGE_WIDTH = 0.08
 
 /** One row for each shard, with its current leader and its leaders in the last ten minutes. */
 export function ShardTable({ view }: { view: ClusterView }) {
-  const say = useWords()
+  const t = useWords()
   const { changes, isDisconnected } = useCluster()
   const now = useClusterSession().poller.client.now()
   const [showsAll, showAll] = useState(false)
@@ -49,12 +49,12 @@ export function ShardTable({ view }: { view: ClusterView }) {
       <table>
         <thead>
           <tr>
-            <th>{say('shard.one')}</th>
+            <th>{t('shard.one')}</th>
             {hasColumns && view.nodes.map(node => <th key={node.node}>{node.node}</th>)}
-            {!hasColumns && <th>{say('shard.leader')}</th>}
-            {!hasColumns && <th>{say('shard.lag')}</th>}
+            {!hasColumns && <th>{t('shard.leader')}</th>}
+            {!hasColumns && <th>{t('shard.lag')}</th>}
             <th class="history">
-              <span class="sr">{say('shard.history')}</span>
+              <span class="sr">{t('shard.history')}</span>
               <Axis now={now} />
             </th>
           </tr>
@@ -64,7 +64,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
             <tr key={shard.shard} class={shard.leader || isDisconnected ? '' : 'leaderless'}>
               <th scope="row">
                 <ShardMenu shard={shard} />
-                {shard.shard === 'g0' && <span class="quiet"> {say('shard.meta')}</span>}
+                {shard.shard === 'g0' && <span class="quiet"> {t('shard.meta')}</span>}
               </th>
               {hasColumns ? (
                 view.nodes.map((node, index) => (
@@ -84,7 +84,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
       </table>
       {folded > 0 && (
         <button type="button" class="btn bare" onClick={() => showAll(true)}>
-          {say('shard.rest', { n: folded })}
+          {t('shard.rest', { n: folded })}
         </button>
       )}
     </div>
@@ -93,22 +93,22 @@ export function ShardTable({ view }: { view: ClusterView }) {
 
 /** The time axis, with a marker for each node that went down. */
 function Axis({ now }: { now: number }) {
-  const say = useWords()
+  const t = useWords()
   const outages = useOutages(now)
   const isFree = (share: number) => outages.every(outage => Math.abs(outage.share - share) > OUTAGE_WIDTH)
   return (
     <span class="axis" aria-hidden="true">
       {AXIS.map(minutes => (
-        <span key={minutes}>{isFree(1 - minutes / 10) && formatShortTime(say, now - minutes * 60_000)}</span>
+        <span key={minutes}>{isFree(1 - minutes / 10) && formatShortTime(t, now - minutes * 60_000)}</span>
       ))}
-      <span>{say('shard.now')}</span>
+      <span>{t('shard.now')}</span>
       {outages.map(({ node, share }) => (
         <span
           key={node}
           class="tag danger fell"
           style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}
         >
-          {say('shard.fell', { node })}
+          {t('shard.fell', { node })}
         </span>
       ))}
     </span>
@@ -136,27 +136,26 @@ interface ReplicaProps {
 
 /** Shows a node's state in a shard: leader, follower, lagging or no replica. */
 function Replica({ shard, node, index, now }: ReplicaProps) {
-  const say = useWords()
+  const t = useWords()
   const { changes } = useCluster()
   const replica = shard.replicas.find(each => each.node === node.node)
   if (shard.leader === node.node) {
     const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
-    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{say('shard.leads')}</span>
+    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.leads')}</span>
   }
-  if (!replica) return <EmptyCell label={say('shard.none')} />
-  if (!node.up) return <EmptyCell label={say('shard.down')} />
-  if (replica.copy) return <span class="behind num">{copyText(replica.copy, say)}</span>
-  if (replica.voter === false) return <span class="follows">{say('shard.joins')}</span>
-  if ((replica.lag ?? 0) >= LAG_MIN)
-    return <span class="behind num">{say('shard.behind', { n: replica.lag ?? 0 })}</span>
-  if (shard.leader && replica.caught_up === false) return <span class="behind">{say('shard.joins')}</span>
-  return <span class="follows">{say('shard.follows')}</span>
+  if (!replica) return <EmptyCell label={t('shard.none')} />
+  if (!node.up) return <EmptyCell label={t('shard.down')} />
+  if (replica.copy) return <span class="behind num">{copyText(replica.copy, t)}</span>
+  if (replica.voter === false) return <span class="follows">{t('shard.joins')}</span>
+  if ((replica.lag ?? 0) >= LAG_MIN) return <span class="behind num">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
+  if (shard.leader && replica.caught_up === false) return <span class="behind">{t('shard.joins')}</span>
+  return <span class="follows">{t('shard.follows')}</span>
 }
 
-function copyText(copy: NonNullable<ReplicaView['copy']>, say: ClusterTranslator): string {
-  if (copy.blocked) return say('shard.waiting')
-  return say('shard.copying', { percent: Math.floor((100 * copy.sent_bytes) / Math.max(copy.total_bytes, 1)) })
+function copyText(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator): string {
+  if (copy.blocked) return t('shard.waiting')
+  return t('shard.copying', { percent: Math.floor((100 * copy.sent_bytes) / Math.max(copy.total_bytes, 1)) })
 }
 
 const EmptyCell = ({ label }: { label: string }) => (
@@ -167,7 +166,7 @@ const EmptyCell = ({ label }: { label: string }) => (
 )
 
 function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly NodeView[] }) {
-  const say = useWords()
+  const t = useWords()
   const index = nodes.findIndex(node => node.node === shard.leader)
   const node = nodes[index]
   const behind = shard.replicas.filter(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
@@ -177,12 +176,12 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
         {node ? (
           <span class={`lead ${colorOf(index)}`}>{node.node}</span>
         ) : (
-          <span class="tag danger">{say('shard.no_leader')}</span>
+          <span class="tag danger">{t('shard.no_leader')}</span>
         )}
       </td>
       <td class="behind num">
         {behind
-          .map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, say) : formatNumber(say, lag ?? 0)}`)
+          .map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, t) : formatNumber(t, lag ?? 0)}`)
           .join(', ')}
       </td>
     </>
@@ -190,7 +189,7 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
 }
 
 function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: readonly NodeView[] }) {
-  const say = useWords()
+  const t = useWords()
   const { changes, isDisconnected } = useCluster()
   const outages = useOutages(now)
   return (
@@ -203,13 +202,13 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
         >
           {until - from > NAME_LABEL_SHARE_MIN &&
             (gap_ms && from > 0 && until - from > GAP_LABEL_SHARE_MIN
-              ? say('shard.after', { node, time: formatSpan(say, gap_ms) })
+              ? t('shard.after', { node, time: formatSpan(t, gap_ms) })
               : node)}
         </span>
       ))}
       {!shard.leader && (
         <span class={`tag now ${isDisconnected ? '' : 'danger'}`}>
-          {say(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}
+          {t(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}
         </span>
       )}
       {outages.map(({ node, share }) => (

@@ -15,78 +15,78 @@ const BLOCKED_COPY_KEYS = new Map<string, ClusterKey>([
   ["the node's disk has no room for the copy: free up space or enlarge the disk", 'warn.copy_no_space'],
 ])
 
-export function warningsOf({ warnings, causes }: ClusterView['health'], say: ClusterTranslator): Warning[] {
+export function warningsOf({ warnings, causes }: ClusterView['health'], t: ClusterTranslator): Warning[] {
   return warnings.map(text => {
     const cause = causes?.find(each => each.text === text)
-    const own = cause && describeCause(cause, say)
-    return own ? { text: own, language: say.language } : { text, language: 'en' }
+    const own = cause && describeCause(cause, t)
+    return own ? { text: own, language: t.language } : { text, language: 'en' }
   })
 }
 
-function describeCause(cause: WarningCause, say: ClusterTranslator): string | undefined {
+function describeCause(cause: WarningCause, t: ClusterTranslator): string | undefined {
   const node = cause.node ?? ''
   switch (cause.about) {
     case 'clock': {
-      const time = formatSpan(say, Math.abs(cause.ahead_ms))
+      const time = formatSpan(t, Math.abs(cause.ahead_ms))
       const key = cause.ahead_ms > 0 ? 'warn.clock_ahead' : 'warn.clock_behind'
-      return say(cause.of_two ? 'warn.clock_of_two' : key, { node, time })
+      return t(cause.of_two ? 'warn.clock_of_two' : key, { node, time })
     }
     case 'slow_disk':
-      return say('warn.slow_disk', { node, time: formatSpan(say, cause.sync_ms) })
+      return t('warn.slow_disk', { node, time: formatSpan(t, cause.sync_ms) })
     case 'disk_space':
-      return say('warn.disk_space', { node, size: formatBytes(say, cause.free_bytes) })
+      return t('warn.disk_space', { node, size: formatBytes(t, cause.free_bytes) })
     case 'slow_link':
-      return say('warn.slow_link', { node, nodes: joinWithAnd(say, cause.to), time: formatSpan(say, cause.answer_ms) })
+      return t('warn.slow_link', { node, nodes: joinWithAnd(t, cause.to), time: formatSpan(t, cause.answer_ms) })
     case 'cut_link':
-      return say('warn.cut_link', { node, nodes: cause.to })
+      return t('warn.cut_link', { node, nodes: cause.to })
     case 'lossy_link':
-      return say('warn.lossy_link', { node, nodes: joinWithAnd(say, cause.to), percent: cause.percent })
+      return t('warn.lossy_link', { node, nodes: joinWithAnd(t, cause.to), percent: cause.percent })
     case 'silent_clients':
-      return say('warn.silent_clients', { node, n: cause.clients })
+      return t('warn.silent_clients', { node, n: cause.clients })
     case 'email_account':
-      return say('warn.email', { node, why: cause.why })
+      return t('warn.email', { node, why: cause.why })
     case 'founder_token':
-      return say('warn.founder_token', { node: cause.at })
+      return t('warn.founder_token', { node: cause.at })
     case 'load_shedding':
-      return say(cause.pinned ? 'warn.shedding_pinned' : 'warn.shedding', { node, level: cause.level })
+      return t(cause.pinned ? 'warn.shedding_pinned' : 'warn.shedding', { node, level: cause.level })
     case 'https_missing':
-      return say('warn.https_missing', { node })
+      return t('warn.https_missing', { node })
     case 'https_expiry':
-      return say(cause.expired ? 'warn.https_expired' : 'warn.https_expires', {
+      return t(cause.expired ? 'warn.https_expired' : 'warn.https_expires', {
         node,
-        date: formatDate(say, cause.expires_ms),
+        date: formatDate(t, cause.expires_ms),
       })
     case 'https_files':
-      return say('warn.https_files', { node, why: cause.why })
+      return t('warn.https_files', { node, why: cause.why })
     case 'sm_expiry':
-      return say(cause.expired ? 'warn.sm_expired' : 'warn.sm_expires', {
+      return t(cause.expired ? 'warn.sm_expired' : 'warn.sm_expires', {
         node,
-        date: formatDate(say, cause.expires_ms),
+        date: formatDate(t, cause.expires_ms),
       })
     case 'sm_files':
-      return say('warn.sm_files', { node, why: cause.why })
+      return t('warn.sm_files', { node, why: cause.why })
     case 'https_order':
-      return say('warn.https_order', { why: cause.why, time: formatShortTime(say, cause.retry_ms) })
+      return t('warn.https_order', { why: cause.why, time: formatShortTime(t, cause.retry_ms) })
     case 'encryption_stalled':
-      return say('warn.encryption_stalled', { node, why: cause.why })
+      return t('warn.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':
-      return say('warn.alert_targets', { names: joinWithAnd(say, cause.names) })
+      return t('warn.alert_targets', { names: joinWithAnd(t, cause.names) })
     case 'replica_copy':
-      return describeCopy(cause, say)
+      return describeCopy(cause, t)
     case 'replicas_behind':
-      return say('warn.behind', { node, shards: joinWithAnd(say, cause.shards) })
+      return t('warn.behind', { node, shards: joinWithAnd(t, cause.shards) })
     case 'nodes_required':
-      return say('warn.required', { nodes: joinWithOr(say, cause.nodes) })
+      return t('warn.required', { nodes: joinWithOr(t, cause.nodes) })
     case 'zone_majority':
-      return say('warn.zone', { zone: cause.zone, shards: joinWithAnd(say, cause.shards) })
+      return t('warn.zone', { zone: cause.zone, shards: joinWithAnd(t, cause.shards) })
   }
 }
 
-function describeCopy({ node, shard, copy }: WarningCause & { about: 'replica_copy' }, say: ClusterTranslator): string {
+function describeCopy({ node, shard, copy }: WarningCause & { about: 'replica_copy' }, t: ClusterTranslator): string {
   const names = { node: node ?? '', shard }
   if (copy.blocked)
-    return say(BLOCKED_COPY_KEYS.get(copy.blocked) ?? 'warn.copy_blocked', { ...names, why: copy.blocked })
-  const sizes = { ...names, sent: formatBytes(say, copy.sent_bytes), total: formatBytes(say, copy.total_bytes) }
-  if (typeof copy.remaining_s !== 'number') return say('warn.copy', sizes)
-  return say('warn.copy_timed', { ...sizes, time: formatSpan(say, copy.remaining_s * 1000) })
+    return t(BLOCKED_COPY_KEYS.get(copy.blocked) ?? 'warn.copy_blocked', { ...names, why: copy.blocked })
+  const sizes = { ...names, sent: formatBytes(t, copy.sent_bytes), total: formatBytes(t, copy.total_bytes) }
+  if (typeof copy.remaining_s !== 'number') return t('warn.copy', sizes)
+  return t('warn.copy_timed', { ...sizes, time: formatSpan(t, copy.remaining_s * 1000) })
 }

@@ -10,11 +10,11 @@ const PATH = '../../openapi.json'
 
 /** The interactive reference of the admin API. */
 export function Reference() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const base = client.base.replace(/\/$/, '')
   return (
-    <Section title={say('api.title')} about={say('api.operators')}>
+    <Section title={t('api.title')} about={t('api.operators')}>
       <AsyncContent from={useResource<Document>(PATH)}>
         {document => (
           <ApiReference

@@ -33,10 +33,10 @@ const ABOUT: Record<string, ClusterKey> = {
 
 /** The cluster-wide settings. A change applies to all nodes as soon as it is saved. */
 export function Settings() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<AdminResponse<'Settings'>>('settings')
   return (
-    <Section title={say('set.title')} about={say('set.about')}>
+    <Section title={t('set.title')} about={t('set.about')}>
       <AsyncContent from={resource}>
         {({ settings }) => (
           <ul class="settings">
@@ -51,7 +51,7 @@ export function Settings() {
 }
 
 function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () => Promise<void> }) {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const mayWrite = useHasRole('operator')
@@ -74,15 +74,15 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
       >
         <TextField
           label={name}
-          hint={about ? say(about) : setting.about}
+          hint={about ? t(about) : setting.about}
           value={text}
           onText={setText}
-          placeholder={setting.default ?? say('set.flag')}
+          placeholder={setting.default ?? t('set.flag')}
           {...(type === 'number' ? bounds : {})}
         />
         {mayWrite && text !== (value ?? '') && (
           <button type="submit" class="btn main" aria-disabled={isBusy}>
-            {say('set.save')}
+            {t('set.save')}
           </button>
         )}
         <ErrorMessage problem={problem} />

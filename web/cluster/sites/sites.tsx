@@ -20,22 +20,22 @@ const pathOf = (name: string) => `sites/${encodeURIComponent(name)}`
 
 const openOrClose =
   ({ name, closed }: Site): Planner =>
-  (_, say) => ({
-    title: say(closed ? 'site.ask_open' : 'site.ask_close', { name }),
-    text: say(closed ? 'site.open_why' : 'site.close_why'),
+  (_, t) => ({
+    title: t(closed ? 'site.ask_open' : 'site.ask_close', { name }),
+    text: t(closed ? 'site.open_why' : 'site.close_why'),
     refusal: null,
-    confirmLabel: say(closed ? 'site.open' : 'site.close'),
+    confirmLabel: t(closed ? 'site.open' : 'site.close'),
     path: `${pathOf(name)}/closed`,
     request: { method: 'PUT', body: { closed: !closed } },
   })
 
 const erase =
   (name: string): Planner =>
-  (_, say) => ({
-    title: say('site.ask_erase', { name }),
-    text: say('site.erase_why'),
+  (_, t) => ({
+    title: t('site.ask_erase', { name }),
+    text: t('site.erase_why'),
     refusal: null,
-    confirmLabel: say('site.erase'),
+    confirmLabel: t('site.erase'),
     isDanger: true,
     path: pathOf(name),
     request: { method: 'DELETE', timeout_ms: ERASE_TIMEOUT_MS },
@@ -49,7 +49,7 @@ interface PendingAction {
 
 /** Lists the cluster's sites. An admin can close a site, reopen it, or erase it with all its data. */
 export function Sites() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const resource = useResource<AdminResponse<'Sites'>>('sites?limit=1000')
   const isAdmin = useHasRole('admin')
@@ -73,11 +73,11 @@ export function Sites() {
     await resource.load()
   }
   return (
-    <Section title={say('site.title')} about={say('site.about')}>
+    <Section title={t('site.title')} about={t('site.about')}>
       <ErrorMessage problem={problem} />
       <p class="lead-line" role="status">
-        {erased?.isComplete && say('site.erased', erased.progress)}
-        {erased && !erased.isComplete && isBusy && say('site.erasing', erased.progress)}
+        {erased?.isComplete && t('site.erased', erased.progress)}
+        {erased && !erased.isComplete && isBusy && t('site.erasing', erased.progress)}
       </p>
       <AsyncContent from={resource}>
         {({ sites }) => (
@@ -85,26 +85,26 @@ export function Sites() {
             {sites.map(site => (
               <li key={site.site} class="card token">
                 <span>
-                  <b dir="auto">{site.name}</b> {site.closed && <span class="tag">{say('site.closed')}</span>}
+                  <b dir="auto">{site.name}</b> {site.closed && <span class="tag">{t('site.closed')}</span>}
                 </span>
                 {isAdmin && (
                   <span class="acts">
                     <button
                       type="button"
                       class="btn"
-                      aria-label={say(site.closed ? 'site.open_one' : 'site.close_one', { name: site.name })}
+                      aria-label={t(site.closed ? 'site.open_one' : 'site.close_one', { name: site.name })}
                       onClick={() => requestAction(site, false)}
                     >
-                      {say(site.closed ? 'site.open' : 'site.close')}
+                      {t(site.closed ? 'site.open' : 'site.close')}
                     </button>
                     <button
                       type="button"
                       class="btn danger"
-                      aria-label={say('site.erase_one', { name: site.name })}
+                      aria-label={t('site.erase_one', { name: site.name })}
                       aria-disabled={isBusy}
                       onClick={() => !isBusy && requestAction(site, true)}
                     >
-                      {say('site.erase')}
+                      {t('site.erase')}
                     </button>
                   </span>
                 )}
@@ -121,7 +121,7 @@ export function Sites() {
           isReady={!pending.isErasing || typed.trim() === pending.site.name}
         >
           {pending.isErasing && (
-            <TextField label={say('site.type', { name: pending.site.name })} value={typed} onText={setTyped} />
+            <TextField label={t('site.type', { name: pending.site.name })} value={typed} onText={setTyped} />
           )}
         </PlanDialog>
       )}

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, Screens, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
+import { axeViolations, findOverflowInBothDirections, Screens, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { states } from './states.ts'
 
 let screens: Screens
@@ -14,10 +14,13 @@ const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile
 const names = Object.keys(states)
 
 it.each(WIDE_VARIANTS)('no screen has axe violations (%s, %s)', async (theme, locale) => {
-  expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
+  expect(await screens.checkStates(names, { ...WIDE, shown: { theme, locale } }, axeViolations)).toEqual({})
 })
 
 it('screens fit the narrowest phone without axe violations', async () => {
-  const findViolations = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
-  expect(await screens.onEach(names, NARROW, findViolations)).toEqual({})
+  const findViolations = async (page: Page) => [
+    ...(await axeViolations(page)),
+    ...(await findOverflowInBothDirections(page)),
+  ]
+  expect(await screens.checkStates(names, NARROW, findViolations)).toEqual({})
 })

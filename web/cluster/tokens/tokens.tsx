@@ -17,11 +17,11 @@ const DAY_S = 86_400
 
 const revoke =
   (name: string): Planner =>
-  (_, say) => ({
-    title: say('token.ask', { name }),
-    text: say('token.ask_why'),
+  (_, t) => ({
+    title: t('token.ask', { name }),
+    text: t('token.ask_why'),
     refusal: null,
-    confirmLabel: say('token.revoke'),
+    confirmLabel: t('token.revoke'),
     isDanger: true,
     path: `api-tokens/${encodeURIComponent(name)}`,
     request: { method: 'DELETE' },
@@ -29,11 +29,11 @@ const revoke =
 
 /** The tokens that can use the admin API instead of the admin password. */
 export function Tokens() {
-  const say = useWords()
+  const t = useWords()
   const resource = useResource<AdminResponse<'Tokens'>>('api-tokens')
   const [revoking, setRevoking] = useState<string | null>(null)
   return (
-    <Section title={say('token.title')} about={say('token.about')}>
+    <Section title={t('token.title')} about={t('token.about')}>
       <NewToken names={resource.value?.tokens.map(token => token.name) ?? []} onDone={resource.load} />
       <AsyncContent from={resource}>
         {({ tokens }) => (
@@ -41,20 +41,20 @@ export function Tokens() {
             {tokens.map(({ name, role, expires_ms, expired }) => (
               <li key={name} class="card token">
                 <span>
-                  <b>{name}</b> <span class="tag">{say(`token.${role}`)}</span>
+                  <b>{name}</b> <span class="tag">{t(`token.${role}`)}</span>
                   <small class="hint">
                     {expires_ms === null
-                      ? say('token.for_ever')
-                      : say(expired ? 'token.expired' : 'token.until', { day: formatDate(say, expires_ms) })}
+                      ? t('token.for_ever')
+                      : t(expired ? 'token.expired' : 'token.until', { day: formatDate(t, expires_ms) })}
                   </small>
                 </span>
                 <button
                   type="button"
                   class="btn danger"
-                  aria-label={say('token.revoke_one', { name })}
+                  aria-label={t('token.revoke_one', { name })}
                   onClick={() => setRevoking(name)}
                 >
-                  {say('token.revoke')}
+                  {t('token.revoke')}
                 </button>
               </li>
             ))}
@@ -70,7 +70,7 @@ export function Tokens() {
 }
 
 function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => Promise<void> }) {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [name, setName] = useState('')
@@ -94,7 +94,7 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
     >
       <div class="two">
         <TextField
-          label={say('token.name')}
+          label={t('token.name')}
           value={name}
           onText={setName}
           pattern="[A-Za-z0-9\-_.@]+"
@@ -103,30 +103,30 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
           required
         />
         <SelectField
-          label={say('token.role')}
+          label={t('token.role')}
           value={role}
-          options={ROLES.map(each => [each, say(`token.${each}`)])}
+          options={ROLES.map(each => [each, t(`token.${each}`)])}
           onPick={setRole}
         />
         <TextField
-          label={say('token.days')}
+          label={t('token.days')}
           value={days}
           onText={setDays}
           type="number"
           min={1}
           max={3650}
-          placeholder={say('token.for_ever')}
+          placeholder={t('token.for_ever')}
         />
       </div>
-      <p class="about">{say(`token.${role}_why`)}</p>
+      <p class="about">{t(`token.${role}_why`)}</p>
       <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
-        {say('token.go')}
+        {t('token.go')}
       </button>
       <div role="status">
         {created && names.includes(created.name) && (
           <>
-            <p>{say('token.once', { name: created.name })}</p>
+            <p>{t('token.once', { name: created.name })}</p>
             <code class="command">{created.token}</code>
           </>
         )}

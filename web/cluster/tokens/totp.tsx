@@ -16,11 +16,11 @@ import { useAction, useResource } from '../components/use-resource.ts'
 import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-const disable: Planner = (_, say) => ({
-  title: say('factor.ask'),
-  text: say('factor.ask_why'),
+const disable: Planner = (_, t) => ({
+  title: t('factor.ask'),
+  text: t('factor.ask_why'),
   refusal: null,
-  confirmLabel: say('factor.turn_off'),
+  confirmLabel: t('factor.turn_off'),
   isDanger: true,
   path: 'totp',
   request: { method: 'DELETE' },
@@ -28,7 +28,7 @@ const disable: Planner = (_, say) => ({
 
 /** Turns the second factor for the admin password on and off. */
 export function Totp() {
-  const say = useWords()
+  const t = useWords()
   const status = useResource<AdminResponse<'TotpStatus'>>('totp')
   const [codes, setCodes] = useState<readonly string[]>([])
   const [isDisabling, setDisabling] = useState(false)
@@ -38,8 +38,8 @@ export function Totp() {
   }
   return (
     <section class="card report totp">
-      <h2>{say('factor.title')}</h2>
-      <p class="about">{say('factor.about')}</p>
+      <h2>{t('factor.title')}</h2>
+      <p class="about">{t('factor.about')}</p>
       {codes.length > 0 ? (
         <NewCodes codes={codes} onSaved={() => showCodes([])} />
       ) : (
@@ -47,9 +47,9 @@ export function Totp() {
           {({ enabled, recovery_codes_left }) =>
             enabled ? (
               <>
-                <p>{say('factor.on', { n: recovery_codes_left })}</p>
+                <p>{t('factor.on', { n: recovery_codes_left })}</p>
                 <button type="button" class="btn danger start" onClick={() => setDisabling(true)}>
-                  {say('factor.turn_off')}
+                  {t('factor.turn_off')}
                 </button>
               </>
             ) : (
@@ -66,8 +66,8 @@ export function Totp() {
 }
 
 function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) => void }) {
-  const say = useWords()
-  const saySignIn = useSignInWords()
+  const t = useWords()
+  const tSignIn = useSignInWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [prepared, setPrepared] = useState<AdminResponse<'TotpPrepared'> | null>(null)
@@ -86,17 +86,17 @@ function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) =
       {prepared && <TotpSetup {...prepared.totp} />}
       {prepared && <CodeField />}
       {problem instanceof AdminApiError && problem.status === 422 ? (
-        <Alert text={explainProblem(saySignIn, problem.problem)} />
+        <Alert text={explainProblem(tSignIn, problem.problem)} />
       ) : (
         <ErrorMessage problem={problem} />
       )}
       <p class="button-row">
         <button type="submit" class="btn" aria-disabled={isBusy}>
-          {prepared ? saySignIn('step.verify') : say('factor.turn_on')}
+          {prepared ? tSignIn('step.verify') : t('factor.turn_on')}
         </button>
         {prepared && (
           <button type="button" class="btn bare" onClick={() => setPrepared(null)}>
-            {say('cancel')}
+            {t('cancel')}
           </button>
         )}
       </p>
@@ -105,12 +105,12 @@ function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) =
 }
 
 function NewCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: () => void }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   return (
     <>
       <RecoveryCodes codes={codes} />
       <button type="button" class="btn start" onClick={onSaved}>
-        {say('recovery.saved')}
+        {t('recovery.saved')}
       </button>
     </>
   )

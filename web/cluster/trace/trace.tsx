@@ -16,7 +16,7 @@ const SUGGESTIONS_MAX = 20
 
 /** Traces a message, with the node and the time of each step. */
 export function Trace() {
-  const say = useWords()
+  const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [session, setSession] = useState('')
@@ -35,7 +35,7 @@ export function Trace() {
       setFound(await client.request<MessageTrace>(path))
     })
   return (
-    <Section title={say('trace.title')} about={say('trace.about')}>
+    <Section title={t('trace.title')} about={t('trace.about')}>
       <form
         class="form"
         onSubmit={event => {
@@ -44,8 +44,8 @@ export function Trace() {
         }}
       >
         <TextField
-          label={say('trace.session')}
-          hint={say('trace.session_why')}
+          label={t('trace.session')}
+          hint={t('trace.session_why')}
           value={session}
           onText={choose}
           list="newest-sessions"
@@ -56,10 +56,10 @@ export function Trace() {
             <option key={each.session} value={each.session} />
           ))}
         </datalist>
-        <TextField label={say('trace.seq')} value={seq} onText={setSeq} type="number" min={1} required />
+        <TextField label={t('trace.seq')} value={seq} onText={setSeq} type="number" min={1} required />
         <ErrorMessage problem={problem} />
         <button type="submit" class="btn main start" aria-disabled={isBusy}>
-          {say('trace.go')}
+          {t('trace.go')}
         </button>
       </form>
       {found && <TraceSteps trace={found} />}
@@ -68,7 +68,7 @@ export function Trace() {
 }
 
 function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: MessageTrace }) {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const first = steps[0]?.at_ms ?? ts_ms
   // The time until a message is read depends on people, so the scale covers only the cluster's steps.
@@ -78,15 +78,15 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   return (
     <section class="card report" aria-labelledby="way">
       <h2 id="way">
-        {say('trace.one', { seq: `${seq}` })}{' '}
-        <span class="quiet">{[shard, from, formatTime(say, ts_ms)].filter(Boolean).join(' · ')}</span>
+        {t('trace.one', { seq: `${seq}` })}{' '}
+        <span class="quiet">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
       </h2>
-      {steps.length === 0 && <p class="about">{say('trace.forgotten')}</p>}
+      {steps.length === 0 && <p class="about">{t('trace.forgotten')}</p>}
       <ol class="way">
         {steps.map(({ step, node, at_ms, party }, index) => (
           <li key={`${step} ${node} ${party}`} class={colorOf(view?.nodes.findIndex(each => each.node === node) ?? 0)}>
             <i class="sq" />
-            <span>{say(`trace.${step}`)}</span>
+            <span>{t(`trace.${step}`)}</span>
             <span class="quiet cut">{party ? `${node}, ${party}` : node}</span>
             <span class="bar-of">
               <i
@@ -96,13 +96,13 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
                 }}
               />
             </span>
-            <span class="num">{formatSpan(say, Math.max(0, at_ms - first))}</span>
+            <span class="num">{formatSpan(t, Math.max(0, at_ms - first))}</span>
           </li>
         ))}
       </ol>
       {entry && (
         <p class="hint num">
-          {say('trace.entry', { term: `${entry.term ?? '–'}`, index: formatNumber(say, entry.index ?? 0) })}
+          {t('trace.entry', { term: `${entry.term ?? '–'}`, index: formatNumber(t, entry.index ?? 0) })}
         </p>
       )}
     </section>

@@ -11,11 +11,11 @@ type UpgradeView = AdminResponse<'UpgradeView'>
 
 const finalize =
   (next: number): Planner =>
-  (_, say) => ({
-    title: say('up.ask', { version: `${next}` }),
-    text: say('up.forever'),
+  (_, t) => ({
+    title: t('up.ask', { version: `${next}` }),
+    text: t('up.forever'),
     refusal: null,
-    confirmLabel: say('up.go'),
+    confirmLabel: t('up.go'),
     isDanger: true,
     path: 'upgrade/finalize',
     request: { method: 'POST' },
@@ -23,24 +23,24 @@ const finalize =
 
 /** Shows the format versions that each node supports, and lets an admin finalize an upgrade. */
 export function Upgrade() {
-  const say = useWords()
+  const t = useWords()
   const { view } = useCluster()
   const resource = useResource<UpgradeView>('upgrade', 2000)
   const [isConfirming, setConfirming] = useState(false)
   const isAdmin = useHasRole('admin')
   const isDown = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
-    <Section title={say('up.title')} about={say('up.about')}>
+    <Section title={t('up.title')} about={t('up.about')}>
       <AsyncContent from={resource}>
         {({ version, next, nodes }) => (
           <>
             <p class="lead-line">
-              {say('up.version', { version: `${version ?? '–'}` })}{' '}
-              {next === null ? say('up.no_next') : say('up.next', { version: `${next}` })}
+              {t('up.version', { version: `${version ?? '–'}` })}{' '}
+              {next === null ? t('up.no_next') : t('up.next', { version: `${next}` })}
             </p>
             {next !== null && isAdmin && (
               <button type="button" class="btn main start" onClick={() => setConfirming(true)}>
-                {say('up.go')}
+                {t('up.go')}
               </button>
             )}
             {isConfirming && next !== null && (
@@ -53,15 +53,15 @@ export function Upgrade() {
             <table class="list">
               <thead>
                 <tr>
-                  <th>{say('up.node')}</th>
-                  <th>{say('up.speaks')}</th>
+                  <th>{t('up.node')}</th>
+                  <th>{t('up.speaks')}</th>
                 </tr>
               </thead>
               <tbody>
                 {nodes.map(({ node, min, max }) => (
                   <tr key={node}>
                     <th scope="row">
-                      {node} {isDown(node) && <span class="tag warn">{say('node.down')}</span>}
+                      {node} {isDown(node) && <span class="tag warn">{t('node.down')}</span>}
                     </th>
                     <td class="num">{max === null ? '–' : min === max ? max : `${min ?? ''}–${max}`}</td>
                   </tr>

@@ -19,19 +19,19 @@ const useCount = () => ({ n: useStore(useScreen().selection).sessions.size })
 
 /** A bulk resolve has no Undo, so it asks first. */
 export function BulkResolve() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
-  const title = say('bulk.ask_resolve', useCount())
+  const title = t('bulk.ask_resolve', useCount())
   return (
     <Modal label={title} class="bulk-confirm">
       <h2>{title}</h2>
-      <p>{say('bulk.no_undo')}</p>
+      <p>{t('bulk.no_undo')}</p>
       <footer>
         <button type="button" class="btn" onClick={() => screen.open(null)}>
-          {say('bulk.cancel')}
+          {t('bulk.cancel')}
         </button>
         <button type="button" class="btn main" data-first onClick={() => screen.runBulk({ kind: 'resolve' })}>
-          {say('do.resolve')}
+          {t('do.resolve')}
         </button>
       </footer>
     </Modal>
@@ -51,7 +51,7 @@ export function BulkSnooze() {
 }
 
 export function BulkLabel() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const [query, setQuery] = useState('')
   const { labels } = screen.lists
@@ -65,17 +65,17 @@ export function BulkLabel() {
   const matches = labels.filter(label => matchesQuery(label, query))
   const additions = matches.map(label => option(label, true))
   const label = newLabel(query, labels)
-  if (label) additions.push({ ...option(label, true), text: say('label.new', { label }), icon: plus })
+  if (label) additions.push({ ...option(label, true), text: t('label.new', { label }), icon: plus })
   return (
     <Picker
       isNarrow
-      label={say('bulk.ask_label', useCount())}
+      label={t('bulk.ask_label', useCount())}
       icon={tag}
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: say('bulk.add_label'), options: additions },
-        { title: say('bulk.remove_label'), options: matches.map(each => option(each, false)) },
+        { title: t('bulk.add_label'), options: additions },
+        { title: t('bulk.remove_label'), options: matches.map(each => option(each, false)) },
       ]}
     />
   )

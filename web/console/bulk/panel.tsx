@@ -28,28 +28,28 @@ export function BulkPanel() {
 }
 
 function Actions() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { selection } = screen
   const { sessions, all } = useStore(selection)
   const { total } = useStore(screen.lists)
   const hasMore = sessions.size < Math.min(total, SELECTION_MAX) && all !== 'loading' && all !== 'selected'
   return (
-    <section class="bulk" aria-label={say('bulk.title')}>
+    <section class="bulk" aria-label={t('bulk.title')}>
       <div class="bulk-line">
-        <b role="status">{say('bulk.selected', { n: sessions.size })}</b>
+        <b role="status">{t('bulk.selected', { n: sessions.size })}</b>
         <span class="gap" />
         {hasMore && (
           <button type="button" class="btn bare small" onClick={() => void selection.selectAll()}>
-            {say('bulk.all')}
+            {t('bulk.all')}
           </button>
         )}
-        <button type="button" class="ib small" aria-label={say('bulk.clear')} onClick={() => selection.clear()}>
+        <button type="button" class="ib small" aria-label={t('bulk.clear')} onClick={() => selection.clear()}>
           <Icon path={close} size={16} />
         </button>
       </div>
-      {all === 'failed' && <p role="alert">{say('bulk.partial')}</p>}
-      {sessions.size === SELECTION_MAX && <p>{say('bulk.limit', { n: SELECTION_MAX })}</p>}
+      {all === 'failed' && <p role="alert">{t('bulk.partial')}</p>}
+      {sessions.size === SELECTION_MAX && <p>{t('bulk.limit', { n: SELECTION_MAX })}</p>}
       <div class="bulk-actions">
         {BULK_COMMANDS.map(({ name, label, icon, key, run }) => (
           <button
@@ -61,7 +61,7 @@ function Actions() {
             onClick={() => run(screen)}
           >
             <Icon path={icon} size={14} />
-            {say(label)}
+            {t(label)}
           </button>
         ))}
       </div>
@@ -70,15 +70,15 @@ function Actions() {
 }
 
 function Progress({ job }: { job: BulkJob }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { action, status, total, succeeded, failures } = job
   const processed = succeeded + failures.length
   if (status !== 'ended') {
     return (
-      <section class="bulk" aria-label={say('bulk.progress')}>
+      <section class="bulk" aria-label={t('bulk.progress')}>
         <div class="bulk-line">
-          <b>{say('bulk.running', { n: processed, all: total })}</b>
+          <b>{t('bulk.running', { n: processed, all: total })}</b>
           <span class="gap" />
           <button
             type="button"
@@ -86,23 +86,23 @@ function Progress({ job }: { job: BulkJob }) {
             disabled={status === 'canceling'}
             onClick={() => screen.bulk.cancel()}
           >
-            {say('bulk.cancel')}
+            {t('bulk.cancel')}
           </button>
         </div>
-        <progress max={total} value={processed} aria-label={say('bulk.progress')} />
+        <progress max={total} value={processed} aria-label={t('bulk.progress')} />
       </section>
     )
   }
   return (
-    <section class="bulk" aria-label={say('bulk.progress')}>
+    <section class="bulk" aria-label={t('bulk.progress')}>
       <div class="bulk-line">
         <p role="alert">
-          <b>{say(`bulk.done_${action.kind}`, { n: succeeded })}</b>
-          {failures.length > 0 && ` · ${say('bulk.failed', { n: failures.length })}`}
-          {processed < total && ` · ${say('bulk.canceled', { n: total - processed })}`}
+          <b>{t(`bulk.done_${action.kind}`, { n: succeeded })}</b>
+          {failures.length > 0 && ` · ${t('bulk.failed', { n: failures.length })}`}
+          {processed < total && ` · ${t('bulk.canceled', { n: total - processed })}`}
         </p>
         <span class="gap" />
-        <button type="button" class="ib small" aria-label={say('close')} onClick={() => screen.bulk.dismiss()}>
+        <button type="button" class="ib small" aria-label={t('close')} onClick={() => screen.bulk.dismiss()}>
           <Icon path={close} size={16} />
         </button>
       </div>
@@ -112,7 +112,7 @@ function Progress({ job }: { job: BulkJob }) {
 }
 
 function Failures({ failures }: Pick<BulkJob, 'failures'>) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   return (
     <>
@@ -121,20 +121,18 @@ function Failures({ failures }: Pick<BulkJob, 'failures'>) {
           <li key={failure.session}>
             <button type="button" onClick={() => screen.select(failure.session)}>
               <b class="cut" dir="auto">
-                {visitorName(failure, failure.session, say)}
+                {visitorName(failure, failure.session, t)}
               </b>
               <span>
-                {say(`bulk.why_${failure.reason}`)} <span lang="en">{failure.detail}</span>
+                {t(`bulk.why_${failure.reason}`)} <span lang="en">{failure.detail}</span>
               </span>
             </button>
           </li>
         ))}
-        {failures.length > FAILURES_SHOWN_MAX && (
-          <li>{say('bulk.more', { n: failures.length - FAILURES_SHOWN_MAX })}</li>
-        )}
+        {failures.length > FAILURES_SHOWN_MAX && <li>{t('bulk.more', { n: failures.length - FAILURES_SHOWN_MAX })}</li>}
       </ul>
       <button type="button" class="btn small" onClick={() => screen.bulk.retryFailed()}>
-        {say('bulk.retry')}
+        {t('bulk.retry')}
       </button>
     </>
   )

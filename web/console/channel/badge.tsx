@@ -3,11 +3,11 @@ import { useWords } from '../../ui/console-words.ts'
 
 /** Names the messaging platform of a conversation. Web and app chats have no badge. */
 export function ChannelBadge({ channel, account }: { channel: string; account?: string | undefined }) {
-  const say = useWords()
+  const t = useWords()
   if (!isPlatform(channel)) return null
   return (
     <span class="tag">
-      {say(`channel.${channel}`)}
+      {t(`channel.${channel}`)}
       {account && <span class="on-wide">· {account}</span>}
     </span>
   )

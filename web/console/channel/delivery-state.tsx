@@ -26,20 +26,20 @@ interface DeliveryStateProps {
 
 /** Shows the delivery state of a message that is sent through a messaging platform. */
 export function DeliveryState(props: DeliveryStateProps) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const state = props.item.outbound?.state ?? 'queued'
   if (state === 'failed') return <Failure {...props} />
   const [icon, word] = STATES[state]
   return (
     <p class="meta">
       <Icon path={icon} size={14} />
-      {[say(word), props.author].filter(Boolean).join(' · ')}
+      {[t(word), props.author].filter(Boolean).join(' · ')}
     </p>
   )
 }
 
 function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateProps) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const { me } = useDesk()
   const [isRefused, setRefused] = useState(false)
   const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
@@ -47,13 +47,13 @@ function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateP
   return (
     <p class="meta is-bad undelivered">
       <span title={outbound?.detail}>
-        <b>{say('delivery.failed')}</b> {say(`delivery.${reason}`)}{' '}
+        <b>{t('delivery.failed')}</b> {t(`delivery.${reason}`)}{' '}
         {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
       </span>
-      {isRefused && <span role="alert">{say('delivery.resend_failed')}</span>}
+      {isRefused && <span role="alert">{t('delivery.resend_failed')}</span>}
       {isOpen && seq !== null && me.role !== 'viewer' && (
         <button type="button" onClick={() => void conversation.resend(seq).catch(() => setRefused(true))}>
-          {say('delivery.resend')}
+          {t('delivery.resend')}
         </button>
       )}
     </p>

@@ -20,7 +20,7 @@ export function ReplyWindow({
   link: ChannelLink
   text: string
 }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const [, rerender] = useState(0)
   useEffect(() => {
     const timer = setInterval(() => rerender(count => count + 1), TICK_MS)
@@ -30,40 +30,40 @@ export function ReplyWindow({
   const state = windowState(link, now)
   const isOver = state === 'closed' || state === 'used'
   const n = link.messages_left
-  const time = link.reply_until_ms ? formatFutureTime(link.reply_until_ms, say, now) : ''
-  const left = n ? say(time ? 'window.left_until' : 'window.left', { n, time }) : time && say('window.until', { time })
+  const time = link.reply_until_ms ? formatFutureTime(link.reply_until_ms, t, now) : ''
+  const left = n ? t(time ? 'window.left_until' : 'window.left', { n, time }) : time && t('window.until', { time })
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
     <div class="reply-window" role="status">
       {conversation.state.view?.channel === 'email' && (
         <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
       )}
-      {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? say(`window.${state}`) : left}</p>}
+      {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`window.${state}`) : left}</p>}
       {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
         <TemplateButton conversation={conversation} />
       )}
-      {parts > 1 && <p class="is-ending">{say(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
+      {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
     </div>
   )
 }
 
 /** Replies go to the sender's address, even if an agent has edited the customer's email address. */
 function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; shown: string | null }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const isEdited = shown !== null && shown.toLowerCase() !== address
   return (
     <>
       <p dir="auto">
-        {say('window.to', { address })}
-        {subject && ` · ${say('window.subject', { subject: sanitizeName(subject) })}`}
+        {t('window.to', { address })}
+        {subject && ` · ${t('window.subject', { subject: sanitizeName(subject) })}`}
       </p>
-      {isEdited && <p class="is-ending">{say('window.other_address', { address })}</p>}
+      {isEdited && <p class="is-ending">{t('window.other_address', { address })}</p>}
     </>
   )
 }
 
 function TemplateButton({ conversation }: { conversation: Conversation }) {
-  const say = useChannelWords()
+  const t = useChannelWords()
   const [result, setResult] = useState<'sent' | 'missing' | 'failed' | null>(null)
   const send = () =>
     conversation.sendTemplate().then(
@@ -73,9 +73,9 @@ function TemplateButton({ conversation }: { conversation: Conversation }) {
   return (
     <p>
       <button type="button" class="btn small" onClick={() => void send()}>
-        {say('template.send')}
+        {t('template.send')}
       </button>{' '}
-      {result && say(`template.${result}`)}
+      {result && t(`template.${result}`)}
     </p>
   )
 }

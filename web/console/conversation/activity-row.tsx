@@ -23,14 +23,14 @@ const TEXT_CHARS_MAX = 300
 /** Shows an event other than a message, such as an assignment, in one line. */
 export const ActivityRow = memo((props: ActivityRowProps) => {
   const { item } = props
-  const say = useWords()
+  const t = useWords()
   if (item.handoff) return <HandoffCard handoff={item.handoff} at={item.at} attributes={props.attributes} />
-  const comment = item.event.comment ?? (item.event.reason && say('did.reason', { text: item.event.reason }))
+  const comment = item.event.comment ?? (item.event.reason && t('did.reason', { text: item.event.reason }))
   return (
     <li class="sys">
       <span>
-        <span dir="auto">{describeActivity(props, say)}</span>
-        {` · ${timeFormats(say.locale).clock(item.at)}`}
+        <span dir="auto">{describeActivity(props, t)}</span>
+        {` · ${timeFormats(t.locale).clock(item.at)}`}
         {comment && (
           <span class="comment" dir="auto">
             {truncate(comment, TEXT_CHARS_MAX)}
@@ -41,40 +41,40 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
   )
 })
 
-function describeActivity({ item, people, attributes, me }: ActivityRowProps, say: ConsoleTranslator): string {
+function describeActivity({ item, people, attributes, me }: ActivityRowProps, t: ConsoleTranslator): string {
   const { what, by, agent, before, event } = item
-  const nameOf = (id: string | null) => (id === me ? say('did.you') : personName(people, id))
-  const other = event.bot ? botName(event.bot) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
+  const nameOf = (id: string | null) => (id === me ? t('did.you') : personName(people, id))
+  const other = event.bot ? botName(event.bot) : t(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
   const name = by === 'agent' || agent ? nameOf(agent) : other
   const clean = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
   switch (what) {
     case 'assigned':
-      if (before === me) return say('did.passed_on', { name })
-      if (before) return say(agent === me ? 'did.passed_you' : 'did.passed', { before: nameOf(before), name })
-      return agent === me ? say('did.assigned_you') : say('did.assigned', { name })
+      if (before === me) return t('did.passed_on', { name })
+      if (before) return t(agent === me ? 'did.passed_you' : 'did.passed', { before: nameOf(before), name })
+      return agent === me ? t('did.assigned_you') : t('did.assigned', { name })
     case 'queued':
-      return by === 'agent' ? say('did.queued_by', { name }) : say('did.queued')
+      return by === 'agent' ? t('did.queued_by', { name }) : t('did.queued')
     case 'closed':
-      return by === 'agent' ? say('did.closed_by', { name }) : say(by === 'visitor' ? 'did.left' : 'did.closed')
+      return by === 'agent' ? t('did.closed_by', { name }) : t(by === 'visitor' ? 'did.left' : 'did.closed')
     case 'snoozed':
-      return say('did.snoozed', { name, time: formatFutureTime(event.until ?? 0, say, item.at) })
+      return t('did.snoozed', { name, time: formatFutureTime(event.until ?? 0, t, item.at) })
     case 'reopened':
-      return say(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
+      return t(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
     case 'label':
-      return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: clean(event.label) })
+      return t(event.on === false ? 'did.unlabel' : 'did.label', { name, label: clean(event.label) })
     case 'attribute': {
-      const fact = clean(attributeTitle(event.name ?? '', attributes, say))
+      const fact = clean(attributeTitle(event.name ?? '', attributes, t))
       return event.value === undefined
-        ? say('did.no_attribute', { name, fact })
-        : say('did.attribute', { name, fact, value: clean(event.value) })
+        ? t('did.no_attribute', { name, fact })
+        : t('did.attribute', { name, fact, value: clean(event.value) })
     }
     case 'rated':
-      return say('did.rated', { n: event.score ?? 0 })
+      return t('did.rated', { n: event.score ?? 0 })
     case 'merged':
-      return say('did.merged')
+      return t('did.merged')
     case 'handoff':
-      return say('bot.handoff')
+      return t('bot.handoff')
     case 'declined':
-      return say('did.declined')
+      return t('did.declined')
   }
 }

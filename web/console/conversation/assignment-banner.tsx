@@ -10,16 +10,16 @@ import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Shows the state or assignee of a conversation that is not assigned to this agent. */
 export function AssignmentBanner({ state: { view } }: { state: ConversationState }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { me, people } = useDesk()
   if (!view || view.head === 0 || (view.state === 'open' && view.agent === me.agent)) return null
   const text = {
-    bot: () => say('talk.is_bot', { name: view.bot ? botName(view.bot) : '' }),
-    closed: () => say('talk.is_closed'),
-    waiting: () => say('talk.is_waiting'),
-    snoozed: () => say('talk.is_snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, say) }),
-    open: () => say('talk.is_theirs', { name: personName(people, view.agent) }),
+    bot: () => t('talk.is_bot', { name: view.bot ? botName(view.bot) : '' }),
+    closed: () => t('talk.is_closed'),
+    waiting: () => t('talk.is_waiting'),
+    snoozed: () => t('talk.is_snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, t) }),
+    open: () => t('talk.is_theirs', { name: personName(people, view.agent) }),
   }[view.state]()
   return (
     <p class={`strip ${view.state === 'open' ? 'watched' : ''}`}>
@@ -29,12 +29,12 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
       <span class="gap" />
       {screen.can('take') && (
         <button type="button" class="btn small on-phone" onClick={() => void screen.take()}>
-          {say('do.take')}
+          {t('do.take')}
         </button>
       )}
       {screen.can('takeOver') && (
         <button type="button" class="btn small" onClick={() => screen.takeOver()}>
-          {say('do.take_over')}
+          {t('do.take_over')}
         </button>
       )}
     </p>

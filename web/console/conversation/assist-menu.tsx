@@ -10,23 +10,23 @@ import type { ComposerAssist } from './use-composer-assist.ts'
 export const assistIcon = (task: AssistTask) => (task === 'draft' ? sparkle : task === 'translate' ? globe : pen)
 
 export function AssistMenu({ assist }: { assist: ComposerAssist }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   if (!ASSIST_TASKS.some(assist.can)) return null
   const labelOf = (task: AssistTask) => {
-    if (task !== 'translate' || !assist.language) return say(`assist.${task}`)
-    const language = new Intl.DisplayNames(say.locale, { type: 'language' }).of(assist.language)
-    return say('assist.translate_to', { language: language ?? assist.language })
+    if (task !== 'translate' || !assist.language) return t(`assist.${task}`)
+    const language = new Intl.DisplayNames(t.locale, { type: 'language' }).of(assist.language)
+    return t('assist.translate_to', { language: language ?? assist.language })
   }
   return (
     <MenuRoot
-      label={say('assist.title')}
+      label={t('assist.title')}
       class="assist-menu"
       buttonClass="btn bare small"
       button={
         <>
           <Icon path={sparkle} size={16} />
-          <span class="word">{say('assist.title')}</span>
+          <span class="word">{t('assist.title')}</span>
         </>
       }
     >
@@ -48,15 +48,15 @@ export function AssistMenu({ assist }: { assist: ComposerAssist }) {
 
 /** Shows the text as it streams in. Screen readers announce only that assist is writing. */
 export function AssistPreview({ text, onCancel }: { text: string; onCancel: () => void }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <div class="assist-preview">
       <p class="suggested-title">
         <span class="gap" role="status">
-          {say('assist.running')}
+          {t('assist.running')}
         </span>
         <button type="button" class="btn bare small" onClick={onCancel}>
-          {say('cancel')}
+          {t('cancel')}
         </button>
       </p>
       <div class="assist-text" aria-hidden="true">
@@ -69,10 +69,10 @@ export function AssistPreview({ text, onCancel }: { text: string; onCancel: () =
 }
 
 export function AssistError({ detail }: { detail: string }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <p class="hint bad assist-error" role="alert">
-      {say(detail ? 'assist.failed_because' : 'assist.failed')} <span lang="en">{detail}</span>
+      {t(detail ? 'assist.failed_because' : 'assist.failed')} <span lang="en">{detail}</span>
     </p>
   )
 }

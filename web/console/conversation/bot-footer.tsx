@@ -6,14 +6,14 @@ import { EntryLinks } from './entry-links.tsx'
 
 /** Shows, below a bot's message, which bot answered and which entries it used. */
 export function BotFooter({ bot, record, at }: { bot: Bot; record: BotRecord | undefined; at: string }) {
-  const say = useWords()
+  const t = useWords()
   const percent = typeof record?.confidence === 'number' && Math.round(record.confidence * 100)
   return (
     <div class="meta bot-footer">
       {record?.step && (
         <p>
-          {stepName(record.step, say)}
-          {percent !== false && ` · ${say('bot.confidence', { n: percent })}`}
+          {stepName(record.step, t)}
+          {percent !== false && ` · ${t('bot.confidence', { n: percent })}`}
           {record.entries.length > 0 && ' · '}
           <EntryLinks entries={record.entries} />
         </p>

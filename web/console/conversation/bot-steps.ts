@@ -13,7 +13,7 @@ const STEPS = [
 ] as const
 
 /** A step that this page does not know keeps its API name. */
-export function stepName(step: string, say: ConsoleTranslator): string {
+export function stepName(step: string, t: ConsoleTranslator): string {
   const known = STEPS.find(each => each === step)
-  return known ? say(`tried.${known}`) : step
+  return known ? t(`tried.${known}`) : step
 }

@@ -28,13 +28,13 @@ interface CannedDialogProps {
 
 /** Lists, creates, edits and deletes the agent's personal canned replies. */
 export function CannedDialog({ text, onClose }: CannedDialogProps) {
-  const say = useWords()
+  const t = useWords()
   const { replies } = useScreen().desk
   const [isLoaded, setLoaded] = useState(false)
   const [edited, setEdited] = useState<Reply | null>(text ? { shortcut: '', text } : null)
   useEffect(() => void replies.load(0).then(() => setLoaded(true)), [])
   const mine = replies.known.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
-  const title = say(!edited ? 'saved.title' : edited.shortcut ? 'saved.edit' : 'saved.new')
+  const title = t(!edited ? 'saved.title' : edited.shortcut ? 'saved.edit' : 'saved.new')
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: keys in the dialog must not trigger shortcuts
     <div onKeyDown={event => event.stopPropagation()}>
@@ -42,7 +42,7 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
         <header class="bar">
           <h2>{title}</h2>
           <span class="gap" />
-          <button type="button" class="ib" aria-label={say('close')} onClick={onClose}>
+          <button type="button" class="ib" aria-label={t('close')} onClick={onClose}>
             <Icon path={close} />
           </button>
         </header>
@@ -50,11 +50,11 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
           <CannedForm reply={edited} onDone={text ? onClose : () => setEdited(null)} />
         ) : (
           <div class="form">
-            {mine.length === 0 && isLoaded && <p class="quiet">{say('saved.none')}</p>}
+            {mine.length === 0 && isLoaded && <p class="quiet">{t('saved.none')}</p>}
             {mine.length > 0 && <CannedList replies={mine} onEdit={setEdited} />}
             <p class="form-do">
               <button type="button" class="btn main" data-first onClick={() => setEdited({ shortcut: '', text: '' })}>
-                {say('saved.new')}
+                {t('saved.new')}
               </button>
             </p>
           </div>
@@ -65,14 +65,14 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
 }
 
 function CannedList({ replies, onEdit }: { replies: readonly Reply[]; onEdit: (reply: Reply) => void }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <ul class="canned-list">
       {replies.map(reply => (
         <li key={reply.shortcut}>
           <button
             type="button"
-            aria-label={say('saved.edit_one', { name: reply.shortcut })}
+            aria-label={t('saved.edit_one', { name: reply.shortcut })}
             onClick={() => onEdit(reply)}
           >
             <code class="cut">/{reply.shortcut}</code>
@@ -88,7 +88,7 @@ function CannedList({ replies, onEdit }: { replies: readonly Reply[]; onEdit: (r
 }
 
 function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const { replies } = useScreen().desk
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   const [isDeleting, setDeleting] = useState(false)
@@ -120,7 +120,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
       }}
     >
       <label class="field">
-        <span>{say('saved.shortcut')}</span>
+        <span>{t('saved.shortcut')}</span>
         <input
           class="in"
           name="shortcut"
@@ -134,7 +134,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
         />
       </label>
       <label class="field">
-        <span>{say('saved.text')}</span>
+        <span>{t('saved.text')}</span>
         <textarea
           class="in"
           name="text"
@@ -148,11 +148,11 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
         />
       </label>
       <p class="hint" id="canned-hint">
-        {say('saved.hint', { visitor: `{{visitor.name|${say('saved.fallback')}}}`, agent: '{{agent.name}}' })}
+        {t('saved.hint', { visitor: `{{visitor.name|${t('saved.fallback')}}}`, agent: '{{agent.name}}' })}
       </p>
       {problem && (
         <p class="hint bad" role="alert">
-          {say(problem)}
+          {t(problem)}
         </p>
       )}
       <p class="form-do">
@@ -162,15 +162,15 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
             class="btn danger"
             onClick={() => (isDeleting ? void finish(replies.remove(reply.shortcut)) : setDeleting(true))}
           >
-            {say(isDeleting ? 'saved.confirm_delete' : 'saved.delete')}
+            {t(isDeleting ? 'saved.confirm_delete' : 'saved.delete')}
           </button>
         )}
         <span class="gap" />
         <button type="button" class="btn" onClick={onDone}>
-          {say('cancel')}
+          {t('cancel')}
         </button>
         <button type="submit" class="btn main">
-          {say('write.save')}
+          {t('write.save')}
         </button>
       </p>
     </form>

@@ -9,15 +9,15 @@ import type { ComposerState } from './use-composer-state.ts'
 
 /** Names the message that is being answered or edited. */
 export function TargetBar({ composer: { target, selectTarget }, name }: { composer: ComposerState; name: string }) {
-  const say = useWords()
+  const t = useWords()
   if (!target) return null
   return (
     <p class="target">
       <span class="cut">
-        {target.kind === 'edit' ? say('act.editing') : say('act.replying', { name })}
+        {target.kind === 'edit' ? t('act.editing') : t('act.replying', { name })}
         {target.kind === 'answer' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
       </span>
-      <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => selectTarget(null)}>
+      <button type="button" class="ib small" aria-label={t('cancel')} onClick={() => selectTarget(null)}>
         <Icon path={close} size={14} />
       </button>
     </p>
@@ -32,20 +32,20 @@ interface ComposerProblemsProps {
 }
 
 export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: ComposerProblemsProps) {
-  const say = useWords()
+  const t = useWords()
   const problems = [
-    hasTooManyFiles && say('file.many', { n: FILES_MAX }),
-    unfilled && say('write.unfilled', { variable: unfilled }),
-    composer.problem && say(composer.problem),
+    hasTooManyFiles && t('file.many', { n: FILES_MAX }),
+    unfilled && t('write.unfilled', { variable: unfilled }),
+    composer.problem && t(composer.problem),
   ]
   return (
     <>
       {composer.lostFiles.length > 0 && (
         <p class="target" role="alert">
           <span class="hint bad">
-            {say('write.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
+            {t('write.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
           </span>
-          <button type="button" class="ib small" aria-label={say('write.dismiss')} onClick={composer.dismissLostFiles}>
+          <button type="button" class="ib small" aria-label={t('write.dismiss')} onClick={composer.dismissLostFiles}>
             <Icon path={close} size={14} />
           </button>
         </p>
@@ -61,15 +61,15 @@ export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: Compos
 
 /** Explains why a reply cannot be sent, and offers to reopen the conversation where that helps. */
 export function BlockedReply({ composer, canSend }: { composer: ComposerState; canSend: boolean }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const canReopen = composer.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
   return (
     <p class="hint blocked" role="alert">
-      <span>{say(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
+      <span>{t(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
       {canReopen && (
         <button type="button" class="btn small" disabled={!canSend} onClick={() => void composer.reopenAndSend()}>
-          {say('write.reopen_send')}
+          {t('write.reopen_send')}
         </button>
       )}
     </p>

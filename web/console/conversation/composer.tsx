@@ -49,7 +49,7 @@ interface ComposerProps {
 
 /** The editor for a reply to the visitor, or for a private note. */
 export function Composer({ conversation, state, name, onCanned }: ComposerProps) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { me, people } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
@@ -70,7 +70,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const canSearch = isOwnReply && state.isEncrypted === false
   const replies = useSuggestedReplies(state, text, canSearch && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
-  const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
+  const label = isNote ? t('write.for_team') : t(canInvite ? 'write.first' : 'write.to', { name })
   const files = useComposerFiles(conversation, composer, field)
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
@@ -186,13 +186,13 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       <div class="modes">
         {(composer.canReply || composer.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
-            {say('write.reply')}
+            {t('write.reply')}
           </button>
         )}
         <button type="button" aria-pressed={isNote} onClick={() => screen.write('note')}>
-          {say('write.note')}
+          {t('write.note')}
         </button>
-        {isNote && <span class="only-team cut">{say('write.private')}</span>}
+        {isNote && <span class="only-team cut">{t('write.private')}</span>}
         <FormatBar
           onFormat={format => field.current && applyFormat(field.current, format)}
           hasPreview={hasPreview}
@@ -231,14 +231,14 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       />
       {hasPreview && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
-        <section class="compose-preview" aria-label={say('format.preview')} tabIndex={0}>
-          {text.trim() ? <Markdown text={text.trim()} isTyped /> : <p class="hint">{say('format.empty')}</p>}
+        <section class="compose-preview" aria-label={t('format.preview')} tabIndex={0}>
+          {text.trim() ? <Markdown text={text.trim()} isTyped /> : <p class="hint">{t('format.empty')}</p>}
         </section>
       )}
       {isNote && <MentionHint text={suggestions ? text.slice(0, suggestions.from) : text} people={people} />}
       <p class="sr" role="status">
-        {listed && say('write.how_many', { n: listed.choices.length })}
-        {replies && ` ${say('write.tab_inserts')}`}
+        {listed && t('write.how_many', { n: listed.choices.length })}
+        {replies && ` ${t('write.tab_inserts')}`}
       </p>
       <ReplacementBar replacement={replacement} onUndo={withFocus(replacement.undo)} />
       <div class="tools">
@@ -246,7 +246,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           <button
             type="button"
             class="ib small"
-            aria-label={say('file.add')}
+            aria-label={t('file.add')}
             onClick={() => files.pick('', false, () => field.current?.focus())}
           >
             <Icon path={clip} size={16} />
@@ -255,7 +255,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         <button
           type="button"
           class="ib small"
-          aria-label={say('talk.emoji')}
+          aria-label={t('talk.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
         >
@@ -265,7 +265,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           <button
             type="button"
             class={`ib small ${suggestions?.kind === 'canned' ? 'on' : ''}`}
-            aria-label={say('write.canned')}
+            aria-label={t('write.canned')}
             onClick={() => {
               const isInWord = caret > 0 && !/\s/.test(text[caret - 1] ?? '')
               insertText(isInWord ? ' /' : '/', caret, caret)
@@ -275,14 +275,14 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           </button>
         )}
         {!isNote && (
-          <MenuButton icon={more} label={say('saved.menu')} buttonClass="ib small">
+          <MenuButton icon={more} label={t('saved.menu')} buttonClass="ib small">
             {() => (
               <>
                 <MenuItem icon={plus} isDisabled={!text.trim()} onPick={() => onCanned(text.trim())}>
-                  {say('saved.save_as')}
+                  {t('saved.save_as')}
                 </MenuItem>
                 <MenuItem icon={pen} onPick={() => onCanned()}>
-                  {say('saved.title')}
+                  {t('saved.title')}
                 </MenuItem>
               </>
             )}
@@ -292,15 +292,15 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         <span class="gap room-left" role="status">
           {bytes > COUNTER_FROM_BYTES &&
             (bytes > TEXT_BYTES_MAX
-              ? say('talk.over', { n: bytes - TEXT_BYTES_MAX })
-              : say('talk.left', { n: TEXT_BYTES_MAX - bytes }))}
+              ? t('talk.over', { n: bytes - TEXT_BYTES_MAX })
+              : t('talk.left', { n: TEXT_BYTES_MAX - bytes }))}
         </span>
         <button
           type="submit"
           class={`btn small ${isNote ? 'add' : 'main'}`}
           aria-disabled={isBlocked || (!canSend && !isUploading)}
         >
-          {say(isEditing ? 'write.save' : isNote ? 'write.add' : 'write.send')} <KeyHint of="↵" />
+          {t(isEditing ? 'write.save' : isNote ? 'write.add' : 'write.send')} <KeyHint of="↵" />
         </button>
       </div>
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
@@ -310,7 +310,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     <>
       {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} />}
       {form}
-      {files.isOver && <p class="drop">{say(isNote ? 'note.drop' : 'file.drop')}</p>}
+      {files.isOver && <p class="drop">{t(isNote ? 'note.drop' : 'file.drop')}</p>}
     </>
   )
 }

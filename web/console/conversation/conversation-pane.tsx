@@ -30,7 +30,7 @@ const REFUSED: Record<string, ConsoleKey> = {
 
 /** Shows one conversation: its header, its log and the composer. */
 export function ConversationPane({ session, target = null }: { session: string; target?: MessageTarget }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
@@ -40,7 +40,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const isLocked = device.keyring.size === 0 && state.isEncrypted === true
   const isKnown = state.view !== null || conversation.isMine
   const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
-  const name = visitorName(line, session, say)
+  const name = visitorName(line, session, t)
   const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
@@ -67,9 +67,9 @@ export function ConversationPane({ session, target = null }: { session: string; 
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (
-    <main class="talk" aria-label={say('talk.with', { name })}>
+    <main class="talk" aria-label={t('talk.with', { name })}>
       <header class="bar">
-        <button type="button" class="ib on-phone" aria-label={say('back')} onClick={() => screen.select(null)}>
+        <button type="button" class="ib on-phone" aria-label={t('back')} onClick={() => screen.select(null)}>
           <Icon path={back} flips />
         </button>
         <h2 class="cut" dir="auto" aria-level={isPhone() ? 1 : 2}>
@@ -86,18 +86,18 @@ export function ConversationPane({ session, target = null }: { session: string; 
       </div>
       {refused && (
         <p class="strip warn" role="alert">
-          {say(REFUSED[refused] ?? 'do.failed')}
+          {t(REFUSED[refused] ?? 'do.failed')}
         </p>
       )}
       <AssignmentBanner state={state} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
-      {state.isEncrypted === false && device.status !== 'none' && <p class="strip">{say('e2e.plain')}</p>}
+      {state.isEncrypted === false && device.status !== 'none' && <p class="strip">{t('e2e.plain')}</p>}
       {state.isGone ? (
-        <p class="empty">{say('empty.gone')}</p>
+        <p class="empty">{t('empty.gone')}</p>
       ) : (
         <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
       )}
-      {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
+      {isViewer && <p class="strip reading">{t('talk.reading')}</p>}
       {!isViewer && isKnown && !isLocked && !state.isGone && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
@@ -128,7 +128,7 @@ function usePollUnlessMine(isMine: boolean, poll: () => void) {
 }
 
 function ConversationActions({ state }: { state: ConversationState }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const can = (action: ConversationAction) => screen.can(action)
   const isMine = can('write')
@@ -138,8 +138,8 @@ function ConversationActions({ state }: { state: ConversationState }) {
         <button
           type="button"
           class="ib on-wide"
-          aria-label={say('do.transfer')}
-          title={`${say('do.transfer')} (T)`}
+          aria-label={t('do.transfer')}
+          title={`${t('do.transfer')} (T)`}
           onClick={() => screen.open('transfer')}
         >
           <Icon path={pass} flips />
@@ -149,41 +149,41 @@ function ConversationActions({ state }: { state: ConversationState }) {
         <button
           type="button"
           class="ib on-wide"
-          aria-label={say('do.snooze')}
-          title={`${say('do.snooze')} (S)`}
+          aria-label={t('do.snooze')}
+          title={`${t('do.snooze')} (S)`}
           onClick={() => screen.open('snooze')}
         >
           <Icon path={moon} />
         </button>
       )}
-      <MenuButton icon={more} label={say('do.more')}>
+      <MenuButton icon={more} label={t('do.more')}>
         {() => (
           <>
             {isPhone() && can('transfer') && (
               <MenuItem icon={pass} onPick={() => screen.open('transfer')}>
-                {say(isMine ? 'do.transfer' : 'pane.assign')}
+                {t(isMine ? 'do.transfer' : 'pane.assign')}
               </MenuItem>
             )}
             {isPhone() && can('snooze') && (
               <MenuItem icon={moon} onPick={() => screen.open('snooze')}>
-                {say('do.snooze')}
+                {t('do.snooze')}
               </MenuItem>
             )}
             {can('note') && (
               <MenuItem icon={tag} onPick={() => screen.open('labels')}>
-                {say('do.label')}
+                {t('do.label')}
               </MenuItem>
             )}
             <MenuItem icon={person} onPick={() => screen.toggleVisitor()}>
-              {say('keys.panel')}
+              {t('keys.panel')}
             </MenuItem>
             {can('takeOver') && (
               <MenuItem icon={eye} onPick={() => screen.takeOver()}>
-                {say('do.take_over')}
+                {t('do.take_over')}
               </MenuItem>
             )}
-            <MenuItem icon={save} onPick={() => void downloadTranscript(screen.desk, state.session, say)}>
-              {say('do.transcript')}
+            <MenuItem icon={save} onPick={() => void downloadTranscript(screen.desk, state.session, t)}>
+              {t('do.transcript')}
             </MenuItem>
           </>
         )}
@@ -191,31 +191,31 @@ function ConversationActions({ state }: { state: ConversationState }) {
       {can('transfer') && !isMine && (
         <button type="button" class="btn on-wide" title="T" onClick={() => screen.open('transfer')}>
           <Icon path={pass} size={16} flips />
-          {say('pane.assign')}
+          {t('pane.assign')}
         </button>
       )}
       {can('resolve') && (
         <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
           <Icon path={check} size={16} />
-          <span class="word">{say('do.resolve')}</span>
+          <span class="word">{t('do.resolve')}</span>
         </button>
       )}
       {can('take') && (
         <button type="button" class="btn" onClick={() => void screen.take()}>
           <Icon path={inbox} size={16} />
-          <span class="word">{say('do.take')}</span>
+          <span class="word">{t('do.take')}</span>
         </button>
       )}
       {can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.startConversation()}>
           <Icon path={pen} size={16} />
-          <span class="word">{say('do.write')}</span>
+          <span class="word">{t('do.write')}</span>
         </button>
       )}
       {can('reopen') && !can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.reopen()}>
           <Icon path={undo} size={16} />
-          <span class="word">{say('do.reopen')}</span>
+          <span class="word">{t('do.reopen')}</span>
         </button>
       )}
     </>
@@ -224,14 +224,14 @@ function ConversationActions({ state }: { state: ConversationState }) {
 
 /** The placeholder that is shown while no conversation is open. */
 export function NoConversation() {
-  const say = useWords()
+  const t = useWords()
   usePreload()
   return (
     <main class="talk no-talk">
       <div class="empty">
         <Icon path={deskIcon} />
-        <h2>{say('empty.choose')}</h2>
-        <p>{say('empty.choose_why', { down: 'J', up: 'K' })}</p>
+        <h2>{t('empty.choose')}</h2>
+        <p>{t('empty.choose_why', { down: 'J', up: 'K' })}</p>
       </div>
     </main>
   )

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { eye } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { keysOf } from '../../ui/keys.ts'
+import { keyLabels } from '../../ui/keys.ts'
 import { FORMATS, type Format } from './formatting.ts'
 
 interface FormatBarProps {
@@ -13,7 +13,7 @@ interface FormatBarProps {
 
 /** The formatting buttons. They are one tab stop, and arrows move between them. */
 export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
-  const say = useWords()
+  const t = useWords()
   const [current, setCurrent] = useState(0)
   const onKeyDown = (event: KeyboardEvent) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key]
@@ -27,7 +27,7 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
     <div
       class="format-bar"
       role="toolbar"
-      aria-label={say('format.title')}
+      aria-label={t('format.title')}
       onKeyDown={onKeyDown}
       // The text field keeps the focus and its selection.
       onMouseDown={event => event.preventDefault()}
@@ -38,8 +38,8 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
           type="button"
           class="ib small"
           tabIndex={at === current ? 0 : -1}
-          aria-label={say(format.label)}
-          title={`${say(format.label)} (${keysOf(format.keys).join(' ')})`}
+          aria-label={t(format.label)}
+          title={`${t(format.label)} (${keyLabels(format.keys).join(' ')})`}
           onClick={() => onFormat(format)}
         >
           <Icon path={format.icon} size={16} />
@@ -49,8 +49,8 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
         type="button"
         class={`ib small ${hasPreview ? 'on' : ''}`}
         tabIndex={current === FORMATS.length ? 0 : -1}
-        aria-label={say('format.preview')}
-        title={say('format.preview')}
+        aria-label={t('format.preview')}
+        title={t('format.preview')}
         aria-pressed={hasPreview}
         onClick={() => onPreview(!hasPreview)}
       >

@@ -17,7 +17,7 @@ export interface TextEdit extends TextRange {
 export interface Format {
   label: ConsoleKey
   icon: string
-  /** The shortcut, in the format of `keysOf`. */
+  /** The shortcut, in the format of `keyLabels`. */
   keys: string
   apply(text: string, selection: TextRange): TextEdit
 }

@@ -24,7 +24,7 @@ export function HandoffCard({
   at,
   attributes,
 }: HandoffCardProps) {
-  const say = useWords()
+  const t = useWords()
   const reason = REASONS.find(each => each === record.handoff)
   return (
     <li class="note handoff-card">
@@ -33,29 +33,29 @@ export function HandoffCard({
         <p>
           <b dir="auto">{botName(bot)}</b>{' '}
           <small>
-            {say('bot.handoff')} · {say('talk.only_team')} · {timeFormats(say.locale).clock(at)}
+            {t('bot.handoff')} · {t('talk.only_team')} · {timeFormats(t.locale).clock(at)}
           </small>
         </p>
         <dl>
-          <Fact name={say('bot.reason')}>{reason ? say(`handoff.${reason}`) : record.handoff}</Fact>
-          {question && <Fact name={say('bot.question')}>{truncate(question, TEXT_CHARS_MAX)}</Fact>}
-          {summary && <Fact name={say('bot.summary')}>{summary}</Fact>}
+          <Fact name={t('bot.reason')}>{reason ? t(`handoff.${reason}`) : record.handoff}</Fact>
+          {question && <Fact name={t('bot.question')}>{truncate(question, TEXT_CHARS_MAX)}</Fact>}
+          {summary && <Fact name={t('bot.summary')}>{summary}</Fact>}
           {entities.length > 0 && (
-            <Fact name={say('bot.entities')}>
+            <Fact name={t('bot.entities')}>
               {entities.map(({ name, value }) => (
                 <p key={name}>
-                  {say('con.they_said', { name: attributeTitle(name, attributes, say), text: sanitizeName(value) })}
+                  {t('con.they_said', { name: attributeTitle(name, attributes, t), text: sanitizeName(value) })}
                 </p>
               ))}
             </Fact>
           )}
           {record.entries.length > 0 && (
-            <Fact name={say('bot.entries')}>
+            <Fact name={t('bot.entries')}>
               <EntryLinks entries={record.entries} />
             </Fact>
           )}
           {record.steps.length > 0 && (
-            <Fact name={say('bot.tried')}>{record.steps.map(step => stepName(step, say)).join(' · ')}</Fact>
+            <Fact name={t('bot.tried')}>{record.steps.map(step => stepName(step, t)).join(' · ')}</Fact>
           )}
         </dl>
       </div>

@@ -27,7 +27,7 @@ interface LogProps {
 
 /** Shows the messages and events of a session, oldest first. */
 export function Log({ conversation, state, name, target, onCanned }: LogProps) {
-  const say = useWords()
+  const t = useWords()
   const { me, people, attributes } = useDesk()
   const { items, visitorDraft, botDraft } = state
   const rows = buildThread(items, me.agent)
@@ -50,14 +50,14 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoading}
-      status={visitorDraft !== null && say('talk.hides')}
-      jumpLabel={say('talk.to_end')}
+      status={visitorDraft !== null && t('talk.hides')}
+      jumpLabel={t('talk.to_end')}
     >
-      {state.view && items.length === 0 && <li class="sys">{say('talk.unwritten')}</li>}
+      {state.view && items.length === 0 && <li class="sys">{t('talk.unwritten')}</li>}
       {rows.map(row =>
         row.kind === 'day' ? (
           <li key={row.key} class="day">
-            {timeFormats(say.locale).day(row.at)}
+            {timeFormats(t.locale).day(row.at)}
           </li>
         ) : row.kind === 'activity' ? (
           <ActivityRow
@@ -90,7 +90,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
       {botDraft && (
         <li class="said me is-draft" aria-hidden="true" inert>
           <div class="m">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>
-          <p class="meta">{say('talk.wrote', { name: botName(botDraft.bot) })}</p>
+          <p class="meta">{t('talk.wrote', { name: botName(botDraft.bot) })}</p>
         </li>
       )}
       {visitorDraft !== null && (
@@ -99,7 +99,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             {visitorDraft ? <RichText text={visitorDraft} /> : '…'}
             <i class="caret" />
           </div>
-          <p class="meta">{say('talk.wrote', { name: shortName(name) })}</p>
+          <p class="meta">{t('talk.wrote', { name: shortName(name) })}</p>
         </li>
       )}
     </MessageLog>

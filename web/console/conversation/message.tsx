@@ -45,10 +45,10 @@ interface MessageProps {
 
 export const Message = memo((props: MessageProps) => {
   const { item, isFound } = props
-  const say = useWords()
+  const t = useWords()
   const [isTranslated, setTranslated] = useState(false)
-  const name = authorName(props, say)
-  const at = timeFormats(say.locale).clock(item.at)
+  const name = authorName(props, t)
+  const at = timeFormats(t.locale).clock(item.at)
   const sr = <span class="sr">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     const { conversation, people, me } = props
@@ -91,7 +91,7 @@ export const Message = memo((props: MessageProps) => {
         <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
       <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
-      {props.isPlain && <p class="meta">{say('e2e.plain')}</p>}
+      {props.isPlain && <p class="meta">{t('e2e.plain')}</p>}
       <MessageFooter {...props} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
@@ -105,17 +105,17 @@ export const Message = memo((props: MessageProps) => {
   )
 })
 
-function authorName({ item, people, me, visitor }: MessageProps, say: ConsoleTranslator): string {
+function authorName({ item, people, me, visitor }: MessageProps, t: ConsoleTranslator): string {
   if (item.from === 'visitor') return visitor
-  if (item.bot) return `${botName(item.bot)} (${say('talk.bot')})`
-  if (item.from === 'system') return sanitizeName(item.name ?? '') || say('talk.system')
-  return item.agent === me ? say('did.you') : personName(people, item.agent)
+  if (item.bot) return `${botName(item.bot)} (${t('talk.bot')})`
+  if (item.from === 'system') return sanitizeName(item.name ?? '') || t('talk.system')
+  return item.agent === me ? t('did.you') : personName(people, item.agent)
 }
 
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
-  const say = useWords()
-  if (item.isRecalled) return <p class="m is-recalled">{say('talk.recalled')}</p>
-  if (item.encryption === 'unreadable') return <p class="m is-recalled">{say('e2e.unreadable')}</p>
+  const t = useWords()
+  if (item.isRecalled) return <p class="m is-recalled">{t('talk.recalled')}</p>
+  if (item.encryption === 'unreadable') return <p class="m is-recalled">{t('e2e.unreadable')}</p>
   return (
     <>
       {item.files.length > 0 && (
@@ -137,7 +137,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
           ) : (
             <RichText text={item.text} />
           )}
-          {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
+          {item.isEdited && <small class="edited"> {t('talk.edited')}</small>}
         </div>
       )}
       {item.choices.length > 0 && (
@@ -163,13 +163,13 @@ interface MessageMenuProps {
 }
 
 function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCanned }: MessageMenuProps) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { seq } = item
   if (seq === null) return null
   const isOn = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.byAgent)
   return (
-    <MenuButton label={say('act.more')} icon={more} class="message-menu">
+    <MenuButton label={t('act.more')} icon={more} class="message-menu">
       {() => (
         <>
           {!isMine && !isLinked && (
@@ -180,7 +180,7 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
                   key={emoji}
                   role="menuitemcheckbox"
                   aria-checked={isOn(emoji)}
-                  aria-label={say('act.react', { emoji })}
+                  aria-label={t('act.react', { emoji })}
                   tabIndex={-1}
                   onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !isOn(emoji) } })}
                 >
@@ -190,26 +190,26 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
             </div>
           )}
           <MenuItem icon={reply} onPick={() => screen.composer?.answer(item)}>
-            {say('act.reply')}
+            {t('act.reply')}
           </MenuItem>
           {item.from === 'visitor' && item.text && !item.encryption && screen.desk.assist.availability.isOn && (
             <MenuItem icon={globe} onPick={onTranslate}>
-              {say('assist.translate_message')}
+              {t('assist.translate_message')}
             </MenuItem>
           )}
           {item.from === 'agent' && item.text && (
             <MenuItem icon={bolt} onPick={() => onCanned(item.text)}>
-              {say('saved.save_as')}
+              {t('saved.save_as')}
             </MenuItem>
           )}
           {isMine && !isLinked && item.text && !conversation.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => screen.composer?.edit(item)}>
-              {say('act.edit')}
+              {t('act.edit')}
             </MenuItem>
           )}
           {isMine && !isLinked && canRecall(item) && (
             <MenuItem icon={undo} onPick={() => conversation.sendAction({ recall: { of: seq } })}>
-              {say('act.recall')}
+              {t('act.recall')}
             </MenuItem>
           )}
         </>
@@ -227,7 +227,7 @@ function Reactions({
   conversation: Conversation
   canWrite: boolean
 }) {
-  const say = useWords()
+  const t = useWords()
   const { seq } = item
   if (item.reactions.length === 0 || seq === null) return null
   return (
@@ -238,7 +238,7 @@ function Reactions({
           key={emoji}
           disabled={!canWrite}
           aria-pressed={byAgent}
-          aria-label={say('act.react', { emoji })}
+          aria-label={t('act.react', { emoji })}
           onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
         >
           {emoji}
@@ -251,24 +251,24 @@ function Reactions({
 
 function MessageFooter(props: MessageProps & { name: string; at: string }) {
   const { item, isLast, hasState, name, at, me } = props
-  const say = useWords()
+  const t = useWords()
   if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.conversation} />
   if (item.delivery === 'sending') {
     return (
       <p class="meta comes-late">
         <Icon path={clock} size={14} />
-        {say('talk.sending')}
+        {t('talk.sending')}
       </p>
     )
   }
   if (item.bot) return <BotFooter bot={item.bot} record={item.record} at={at} />
   if (item.outbound || (!isLast && !hasState)) return null
-  const about = item.kind === 'prompt' ? ` · ${say(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
+  const about = item.kind === 'prompt' ? ` · ${t(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
   if (hasState) {
     return (
       <p class="meta">
         <Icon path={item.delivery === 'read' ? checks : check} size={14} />
-        {say(item.delivery === 'read' ? 'talk.read' : item.isReceived ? 'talk.delivered' : 'log.sent')} · {at}
+        {t(item.delivery === 'read' ? 'talk.read' : item.isReceived ? 'talk.delivered' : 'log.sent')} · {at}
       </p>
     )
   }

@@ -17,7 +17,7 @@ interface NoteFormProps {
 
 /** Edits the note, or confirms its deletion. It stays open if the change is rejected. */
 export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) {
-  const say = useWords()
+  const t = useWords()
   const field = useRef<HTMLTextAreaElement>(null)
   const cancel = useRef<HTMLButtonElement>(null)
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
@@ -56,7 +56,7 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
           ref={field}
           class="in"
           dir="auto"
-          aria-label={say('note.edit')}
+          aria-label={t('note.edit')}
           defaultValue={item.text}
           onInput={event => autosize(event.currentTarget)}
           onKeyDown={event => {
@@ -67,13 +67,13 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
         />
       )}
       <span class={`gap hint ${problem ? 'bad' : ''}`} role="alert">
-        {problem ? say(problem) : !isEdit && say('note.confirm')}
+        {problem ? t(problem) : !isEdit && t('note.confirm')}
       </span>
       <button ref={cancel} type="button" class="btn small" onClick={onDone}>
-        {say('cancel')}
+        {t('cancel')}
       </button>
       <button type="submit" class={`btn small ${isEdit ? '' : 'danger'}`}>
-        {say(isEdit ? 'write.save' : 'saved.delete')}
+        {t(isEdit ? 'write.save' : 'saved.delete')}
       </button>
     </form>
   )

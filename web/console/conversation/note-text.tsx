@@ -32,15 +32,15 @@ export function NoteText({ text, people, mentions }: NoteTextProps) {
 
 /** Shows who will be notified of the note that is being written, and which names match nobody. */
 export function MentionHint({ text, people }: Omit<NoteTextProps, 'mentions'>) {
-  const say = useWords()
+  const t = useWords()
   const mentions = findMentions(text, people)
-  const list = (names: string[]) => truncate([...new Set(names)].join(say('write.comma')), 200)
+  const list = (names: string[]) => truncate([...new Set(names)].join(t('write.comma')), 200)
   const known = list(mentions.flatMap(({ person }) => person?.name ?? []))
   const unknown = list(mentions.flatMap(({ from, to, person }) => (person ? [] : text.slice(from, to))))
   return (
     <p class="hint mention-hint" role="status">
-      {known && <span>{say('write.notifies', { names: known })}</span>}
-      {unknown && <b>{say('write.no_teammate', { names: unknown })}</b>}
+      {known && <span>{t('write.notifies', { names: known })}</span>}
+      {unknown && <b>{t('write.no_teammate', { names: unknown })}</b>}
     </p>
   )
 }

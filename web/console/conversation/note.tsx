@@ -26,7 +26,7 @@ interface NoteProps {
 
 /** A private note. Its author edits it in place, so its text never enters the composer. */
 export function Note({ item, conversation, people, author, time, isMine, isFound, isPlain }: NoteProps) {
-  const say = useWords()
+  const t = useWords()
   const root = useRef<HTMLLIElement>(null)
   const [action, setAction] = useState<'edit' | 'delete' | null>(null)
   const canChange = isMine && item.seq !== null && !item.isRecalled
@@ -43,13 +43,13 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         <p>
           <b dir="auto">{author}</b>{' '}
           <small>
-            {say('talk.a_note')} · {say('talk.only_team')} · {time}
-            {isPlain && ` · ${say('e2e.plain')}`}
-            {item.isEdited && !item.isRecalled && ` · ${say('talk.edited')}`}
+            {t('talk.a_note')} · {t('talk.only_team')} · {time}
+            {isPlain && ` · ${t('e2e.plain')}`}
+            {item.isEdited && !item.isRecalled && ` · ${t('talk.edited')}`}
           </small>
         </p>
-        {item.isRecalled && <small>{say('note.deleted')}</small>}
-        {isUnreadable && <small>{say('e2e.unreadable')}</small>}
+        {item.isRecalled && <small>{t('note.deleted')}</small>}
+        {isUnreadable && <small>{t('e2e.unreadable')}</small>}
         {item.text && !isUnreadable && action !== 'edit' && (
           <NoteText text={item.text} people={people} mentions={item.mentions} />
         )}
@@ -63,20 +63,20 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         {action && canChange && (
           <NoteForm item={item} conversation={conversation} isEdit={action === 'edit'} onDone={done} />
         )}
-        {item.delivery === 'sending' && <small class="comes-late">{say('talk.sending')}</small>}
+        {item.delivery === 'sending' && <small class="comes-late">{t('talk.sending')}</small>}
         {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}
       </div>
       {canChange && !action && (
-        <MenuButton label={say('note.actions')} icon={more} buttonClass="ib small">
+        <MenuButton label={t('note.actions')} icon={more} buttonClass="ib small">
           {() => (
             <>
               {!item.encryption && !isPlain && (
                 <MenuItem icon={pen} onPick={() => setAction('edit')}>
-                  {say('act.edit')}
+                  {t('act.edit')}
                 </MenuItem>
               )}
               <MenuItem icon={close} onPick={() => setAction('delete')}>
-                {say('saved.delete')}
+                {t('saved.delete')}
               </MenuItem>
             </>
           )}

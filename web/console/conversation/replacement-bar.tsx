@@ -6,19 +6,19 @@ import type { ReplacementState } from './use-replacement.ts'
 
 /** Names the sources of an inserted text, and offers to restore the agent's own. */
 export function ReplacementBar({ replacement, onUndo }: { replacement: ReplacementState; onUndo: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const { current, canUndo } = replacement
   if (!current || (!canUndo && current.sources.length === 0)) return null
   return (
     <p class="replacement">
       <span class="gap" role="status">
-        {current.sources.length > 0 ? `${say('write.sources')} ` : say('write.replaced')}
+        {current.sources.length > 0 ? `${t('write.sources')} ` : t('write.replaced')}
         <EntryLinks entries={current.sources} />
       </span>
       {canUndo && (
         <button type="button" class="btn bare small" onClick={onUndo}>
           <Icon path={undo} size={14} />
-          {say('do.undo')}
+          {t('do.undo')}
         </button>
       )}
     </p>

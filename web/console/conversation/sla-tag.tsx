@@ -34,17 +34,17 @@ export function SlaTag({ state: { session, view } }: { state: ConversationState 
 }
 
 function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_ms: number }) {
-  const say = useWords()
+  const t = useWords()
   const now = useNow(TICK_MS) + skew_ms
   const isBreached = now > sla.due_ms
-  const time = isBreached ? formatWait(sla.due_ms, now, say) : formatWait(now, sla.due_ms, say)
+  const time = isBreached ? formatWait(sla.due_ms, now, t) : formatWait(now, sla.due_ms, t)
   return (
     <span
       class={`tag sla-tag ${isBreached ? 'danger' : now >= sla.warn_ms ? 'warn' : ''}`}
-      title={say(`pane.${sla.target}`, { time: formatFutureTime(sla.due_ms, say) })}
+      title={t(`pane.${sla.target}`, { time: formatFutureTime(sla.due_ms, t) })}
     >
       <Icon path={clock} size={14} />
-      <span class="cut">{say(isBreached ? 'pane.overdue' : 'pane.due', { time })}</span>
+      <span class="cut">{t(isBreached ? 'pane.overdue' : 'pane.due', { time })}</span>
     </span>
   )
 }

@@ -14,19 +14,19 @@ interface SuggestedReplyListProps {
 
 /** These appear automatically, so they are part of the composer: a popup would cover the visitor's question. */
 export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyListProps) {
-  const say = useWords()
+  const t = useWords()
   return (
     <div class="suggested-replies">
       <p class="suggested-title">
-        <span class="gap">{say('write.suggested')}</span>
+        <span class="gap">{t('write.suggested')}</span>
         <span class="suggested-key" aria-hidden="true">
-          <kbd>Tab</kbd> {say('write.insert')}
+          <kbd>Tab</kbd> {t('write.insert')}
         </span>
-        <button type="button" class="ib small" aria-label={say('write.hide_suggested')} onClick={onHide}>
+        <button type="button" class="ib small" aria-label={t('write.hide_suggested')} onClick={onHide}>
           <Icon path={close} size={14} />
         </button>
       </p>
-      <div role="listbox" id="suggestions" aria-label={say('write.suggested')}>
+      <div role="listbox" id="suggestions" aria-label={t('write.suggested')}>
         {replies.choices.map((reply, at) => (
           // biome-ignore lint/a11y/useKeyWithClickEvents: the text field handles the keys
           // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus

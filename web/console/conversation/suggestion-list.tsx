@@ -22,21 +22,21 @@ export function SuggestionList({
   suggestions: Suggestions
   onPick: (choice: Suggestion) => void
 }) {
-  const say = useWords()
+  const t = useWords()
   const { site } = useDesk()
   useLayoutEffect(() => {
     document.getElementById(`suggestion-${suggestions.at}`)?.scrollIntoView({ block: 'nearest' })
   }, [suggestions.at])
   const tagOf = ({ canned }: Suggestion) => {
     if (!canned) return null
-    if (canned.mine) return say('write.mine')
-    return site?.teams.find(({ team }) => team === canned.team)?.name ?? say('write.all')
+    if (canned.mine) return t('write.mine')
+    return site?.teams.find(({ team }) => team === canned.team)?.name ?? t('write.all')
   }
   return (
     <div class="suggestions">
-      {suggestions.choices.length === 0 && <p class="none">{say('write.none')}</p>}
+      {suggestions.choices.length === 0 && <p class="none">{t('write.none')}</p>}
       {suggestions.choices.length > 0 && (
-        <div role="listbox" id="suggestions" aria-label={say(TITLES[suggestions.kind])}>
+        <div role="listbox" id="suggestions" aria-label={t(TITLES[suggestions.kind])}>
           {suggestions.choices.map((choice, at) => (
             // biome-ignore lint/a11y/useKeyWithClickEvents: the text field handles the keys
             // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus
@@ -72,11 +72,11 @@ export function SuggestionList({
       <KeyboardHints enter={suggestions.kind === 'macro' ? 'write.run' : 'write.insert'}>
         <span>
           <kbd>Esc</kbd>
-          {say('write.close')}
+          {t('write.close')}
         </span>
         <span class="gap" />
         {suggestions.kind === 'canned' && suggestions.canRunMacros && (
-          <span>{say('write.macros_with', { key: '\\' })}</span>
+          <span>{t('write.macros_with', { key: '\\' })}</span>
         )}
       </KeyboardHints>
     </div>
@@ -98,17 +98,17 @@ function CannedText({ text }: { text: string }) {
 
 /** Lists every step on its own line, because a macro runs without confirmation. */
 function MacroSteps({ macro }: { macro: MacroView }) {
-  const say = useWords()
+  const t = useWords()
   const { site, people } = useDesk()
   const describe = ([kind, value]: [string, unknown]) => {
     const step = STEPS.find(each => each === kind)
     if (!step) return kind
-    if (step === 'snooze') return say('step.snooze', { n: Math.round(Number(value) / 60) })
-    if (step !== 'transfer') return say(`step.${step}`, { text: String(value).slice(0, 200) })
+    if (step === 'snooze') return t('step.snooze', { n: Math.round(Number(value) / 60) })
+    if (step !== 'transfer') return t(`step.${step}`, { text: String(value).slice(0, 200) })
     const { agent, team } = value as { agent?: string; team?: string }
     const teamName = site?.teams.find(each => each.team === team)?.name ?? team
     const name = agent ? personName(people, agent) || agent : teamName
-    return name ? say('give.named', { name }) : say('give.queue')
+    return name ? t('give.named', { name }) : t('give.queue')
   }
   return (
     <span class="macro-steps">

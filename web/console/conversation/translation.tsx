@@ -5,9 +5,9 @@ import { AssistError } from './assist-menu.tsx'
 
 /** A visitor's message in the agent's language. It is not stored. */
 export function Translation({ session, text, onClose }: { session: string; text: string; onClose: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const { call, start } = useAssistCall(session)
-  useEffect(() => void start({ task: 'translate', text, language: say.language }), [text])
+  useEffect(() => void start({ task: 'translate', text, language: t.language }), [text])
   const isRunning = !call || call.status === 'running'
   return (
     <div class="translation">
@@ -22,9 +22,9 @@ export function Translation({ session, text, onClose }: { session: string; text:
         </p>
       )}
       <p class="meta">
-        {call?.status !== 'failed' && `${say(isRunning ? 'assist.translating' : 'assist.translated')} · `}
+        {call?.status !== 'failed' && `${t(isRunning ? 'assist.translating' : 'assist.translated')} · `}
         <button type="button" onClick={onClose}>
-          {say(isRunning ? 'cancel' : 'assist.hide')}
+          {t(isRunning ? 'cancel' : 'assist.hide')}
         </button>
       </p>
     </div>

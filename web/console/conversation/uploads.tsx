@@ -25,7 +25,7 @@ export function Uploads(props: {
   /** The URLs of image previews, by upload key. */
   previews: ReadonlyMap<string, string>
 }) {
-  const say = useWords()
+  const t = useWords()
   if (props.uploads.length === 0) return null
   return (
     <ul class="uploads">
@@ -42,17 +42,17 @@ export function Uploads(props: {
               </span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
               {upload.state === 'waiting' && (
-                <small>{say(upload.isLimited ? 'file.limited' : isOffline() ? 'file.waiting' : 'net.unsent')}</small>
+                <small>{t(upload.isLimited ? 'file.limited' : isOffline() ? 'file.waiting' : 'net.unsent')}</small>
               )}
-              {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
+              {upload.state === 'done' && <small>{fileSize(upload.bytes, t.locale)}</small>}
               {upload.failure && (
-                <small role="alert">{say(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure])}</small>
+                <small role="alert">{t(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure])}</small>
               )}
             </span>
             <button
               type="button"
               class="ib small"
-              aria-label={say(upload.state === 'done' ? 'file.remove' : 'file.cancel', { name })}
+              aria-label={t(upload.state === 'done' ? 'file.remove' : 'file.cancel', { name })}
               onClick={() => props.conversation.cancelUpload(upload.key)}
             >
               <Icon path={close} size={14} />

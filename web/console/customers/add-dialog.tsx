@@ -6,7 +6,7 @@ import type { Customer } from './customer.ts'
 import { useCustomerWords } from './words.ts'
 
 export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => void; onClose: () => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { api } = useScreen().desk
   const add = async (data: FormData) => {
     const body = Object.fromEntries(CONTACT_FIELDS.map(name => [name, normalizeContact(name, String(data.get(name)))]))
@@ -14,10 +14,10 @@ export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => 
     onAdded((await api.write<Customer>('POST', 'customers', body)).session)
   }
   return (
-    <FormDialog title={say('cust.add')} action={say('cust.add')} onSubmit={add} onClose={onClose}>
+    <FormDialog title={t('cust.add')} action={t('cust.add')} onSubmit={add} onClose={onClose}>
       {CONTACT_FIELDS.map(field => (
         <label key={field} class="field">
-          <span>{say(`contact.${field}`)}</span>
+          <span>{t(`contact.${field}`)}</span>
           <input
             class="in"
             name={field}
@@ -29,7 +29,7 @@ export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => 
           />
         </label>
       ))}
-      <p class="hint">{say('cust.add_why')}</p>
+      <p class="hint">{t('cust.add_why')}</p>
     </FormDialog>
   )
 }

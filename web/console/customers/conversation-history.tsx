@@ -41,12 +41,12 @@ interface Props {
 
 /** Links to the conversations of a session. */
 export function ConversationHistory({ session, title, empty }: Props) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const conversation = useScreen().desk.conversation(session)
   const { view, items, hasEarlier } = useStore(conversation)
   if (!view) return null
   const all = summarize(items)
-  const date = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'short' })
+  const date = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' })
   if (all.length === 0 && !hasEarlier) return empty ? <p class="quiet">{empty}</p> : null
   return (
     <>
@@ -60,8 +60,8 @@ export function ConversationHistory({ session, title, empty }: Props) {
                 <span class="cut" dir="auto">
                   {sanitizeName(text.slice(0, PREVIEW_CHARS_MAX))}
                 </span>
-                {score !== null && <span class="tag">{say('con.rated', { n: score })}</span>}
-                <span class={state === 'closed' ? 'tag' : 'tag ok'}>{stateName(state, say)}</span>
+                {score !== null && <span class="tag">{t('con.rated', { n: score })}</span>}
+                <span class={state === 'closed' ? 'tag' : 'tag ok'}>{stateName(state, t)}</span>
                 <span class="hint num">{date.format(at)}</span>
               </a>
             </li>
@@ -70,7 +70,7 @@ export function ConversationHistory({ session, title, empty }: Props) {
       </ul>
       {hasEarlier && (
         <button type="button" class="btn small" onClick={() => void conversation.loadEarlier()}>
-          {say('who.earlier')}
+          {t('who.earlier')}
         </button>
       )}
     </>

@@ -20,7 +20,7 @@ interface Props {
 
 /** One customer's details and conversations. */
 export function CustomerDetail({ session, onSelect, onOpenConversation }: Props) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const isSupervisor = useIsSupervisor()
   const conversation = useScreen().desk.conversation(session)
   const state = useStore(conversation)
@@ -38,20 +38,20 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   return (
     <div class="customers">
       <header class="bar">
-        <button type="button" class="ib" aria-label={say('cust.back')} onClick={() => onSelect(null)}>
+        <button type="button" class="ib" aria-label={t('cust.back')} onClick={() => onSelect(null)}>
           <Icon path={back} flips />
         </button>
         <h1 class="cut" dir="auto">
-          {view ? visitorName({ session, name: nameOf(view) }, session, say) : say('con.customers')}
+          {view ? visitorName({ session, name: nameOf(view) }, session, t) : t('con.customers')}
         </h1>
         <span class="gap" />
         {view && (
           <button type="button" class="btn" onClick={() => onOpenConversation(session)}>
-            {say('cust.open')}
+            {t('cust.open')}
           </button>
         )}
       </header>
-      {state.isGone && <p class="empty">{say('cust.gone')}</p>}
+      {state.isGone && <p class="empty">{t('cust.gone')}</p>}
       {view && (
         <div class="customer">
           <div class="who">
@@ -61,18 +61,18 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
               actions={
                 isSupervisor && (
                   <button type="button" class="btn small" onClick={() => setMerging(true)}>
-                    {say('merge.go')}
+                    {t('merge.go')}
                   </button>
                 )
               }
             />
             <Details view={view} online={online} conversation={conversation} />
           </div>
-          <section class="customer-history" aria-label={say('con.list')}>
-            <h2>{say('con.list')}</h2>
-            <ConversationHistory session={session} empty={view.merged?.length ? null : say('cust.no_conversations')} />
+          <section class="customer-history" aria-label={t('con.list')}>
+            <h2>{t('con.list')}</h2>
+            <ConversationHistory session={session} empty={view.merged?.length ? null : t('cust.no_conversations')} />
             {view.merged?.map(merged => (
-              <ConversationHistory key={merged} session={merged} title={say('cust.merged')} />
+              <ConversationHistory key={merged} session={merged} title={t('cust.merged')} />
             ))}
           </section>
         </div>

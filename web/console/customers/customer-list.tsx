@@ -19,7 +19,7 @@ import { useCustomerWords } from './words.ts'
 const PAGE_SIZE = 50
 
 export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSelect: (session: string) => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const canAdd = useDesk().me.role !== 'viewer'
   const isSupervisor = useIsSupervisor()
   const [query, setQuery] = useState('')
@@ -49,14 +49,14 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
   return (
     <div class="customers" hidden={isHidden}>
       <header class="bar">
-        <h1>{say('con.customers')}</h1>
+        <h1>{t('con.customers')}</h1>
       </header>
       <div class="customer-tools">
         <input
           class="in"
           type="search"
-          aria-label={say('cust.find')}
-          placeholder={say('cust.find')}
+          aria-label={t('cust.find')}
+          placeholder={t('cust.find')}
           dir="auto"
           value={query}
           onInput={event => {
@@ -64,12 +64,12 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
             goTo([])
           }}
         />
-        {isSupervisor && dialogButton('import', say('import.go'))}
-        {isSupervisor && dialogButton('export', say('export.go'))}
-        {mailboxes.length > 0 && dialogButton('email', say('email.new'))}
-        {canAdd && dialogButton('add', say('cust.add'))}
+        {isSupervisor && dialogButton('import', t('import.go'))}
+        {isSupervisor && dialogButton('export', t('export.go'))}
+        {mailboxes.length > 0 && dialogButton('email', t('email.new'))}
+        {canAdd && dialogButton('add', t('cust.add'))}
       </div>
-      <div role="status">{results.isPartial && <p class="strip warn">{say('cust.partial')}</p>}</div>
+      <div role="status">{results.isPartial && <p class="strip warn">{t('cust.partial')}</p>}</div>
       <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
         {results.customers.length > 0 ? (
           <CustomerTable customers={results.customers} />
@@ -99,14 +99,14 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
 }
 
 const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) => {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const now = Date.now()
   return (
     <table class="customer-table">
       <thead>
         <tr>
           {(['contact.name', 'contact.email', 'contact.phone', 'cust.count', 'filter.when'] as const).map(key => (
-            <th key={key}>{say(key)}</th>
+            <th key={key}>{t(key)}</th>
           ))}
         </tr>
       </thead>
@@ -117,16 +117,16 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
               <a href={`#customers/${customer.session}`}>
                 <CustomerAvatar customer={customer} />
                 <span class="cut" dir="auto">
-                  {customerName(customer, say)}
+                  {customerName(customer, t)}
                 </span>
-                {customer.identified && <span class="tag ok">{say('who.proved')}</span>}
+                {customer.identified && <span class="tag ok">{t('who.proved')}</span>}
                 <BlockedTag until={customer.blocked_until_ms} />
               </a>
             </td>
             <td>{sanitizeName(customer.email ?? '')}</td>
             <td class="num">{sanitizeName(customer.phone ?? '')}</td>
             <td class="num">{customer.conversations}</td>
-            <td class="num">{formatTimestamp(customer.at_ms, now, say)}</td>
+            <td class="num">{formatTimestamp(customer.at_ms, now, t)}</td>
           </tr>
         ))}
       </tbody>
@@ -139,17 +139,17 @@ const CustomerAvatar = ({ customer: { name, email, session, visitor } }: { custo
 )
 
 function Empty({ status, isFiltered, onRetry }: { status: Results['status']; isFiltered: boolean; onRetry(): void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   if (status === 'loading') return null
   const isFailed = status === 'failed'
   return (
     <div class="empty">
       <Icon path={person} />
-      <h2>{say(isFailed ? 'empty.failed' : isFiltered ? 'empty.found' : 'cust.none')}</h2>
-      {!isFailed && !isFiltered && <p>{say('cust.none_why')}</p>}
+      <h2>{t(isFailed ? 'empty.failed' : isFiltered ? 'empty.found' : 'cust.none')}</h2>
+      {!isFailed && !isFiltered && <p>{t('cust.none_why')}</p>}
       {isFailed && (
         <button type="button" class="btn" onClick={onRetry}>
-          {say('again')}
+          {t('again')}
         </button>
       )}
     </div>
@@ -158,7 +158,7 @@ function Empty({ status, isFiltered, onRetry }: { status: Results['status']; isF
 
 function Pager(props: { results: Results; cursors: readonly string[]; onChange(cursors: readonly string[]): void }) {
   const { results, cursors, onChange } = props
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const isLoading = results.status === 'loading'
   const skipped = cursors.length * PAGE_SIZE
   const { length } = results.customers
@@ -177,11 +177,11 @@ function Pager(props: { results: Results; cursors: readonly string[]; onChange(c
   return (
     <div class="customer-pager">
       <p class="gap quiet num" role="status">
-        {isLoading && <span class="comes-late">{say('cust.searching')}</span>}
-        {!isLoading && length > 0 && say('cust.range', { from: skipped + 1, to: skipped + length })}
+        {isLoading && <span class="comes-late">{t('cust.searching')}</span>}
+        {!isLoading && length > 0 && t('cust.range', { from: skipped + 1, to: skipped + length })}
       </p>
-      {button(say('cust.previous'), previous)}
-      {button(say('cust.next'), next)}
+      {button(t('cust.previous'), previous)}
+      {button(t('cust.next'), next)}
     </div>
   )
 }

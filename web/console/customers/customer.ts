@@ -10,8 +10,8 @@ export type CustomerPage = SiteResponse<'Customers'>
 
 const QUERY_BYTES_MAX = 128
 
-export const customerName = ({ session, name, email, phone, user }: Customer, say: ConsoleTranslator) =>
-  visitorName({ session, name: name ?? email ?? phone ?? user }, session, say)
+export const customerName = ({ session, name, email, phone, user }: Customer, t: ConsoleTranslator) =>
+  visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
 
 /** The site's own visitor attributes. Sites could define `phone` before it was built in. */
 export async function fetchAttributes(api: Pick<SiteApi, 'get'>): Promise<AttributeView[]> {

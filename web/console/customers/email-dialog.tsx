@@ -26,7 +26,7 @@ export function useMailboxes(): Mailboxes {
 
 /** Asks for the recipient and the subject, and opens a conversation in which the agent writes the email. */
 export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onClose: () => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const screen = useScreen()
   const start = async (data: FormData) => {
     const path = `mailboxes/${encodeURIComponent(String(data.get('from')))}/sessions`
@@ -37,17 +37,17 @@ export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onCl
     await screen.startConversation()
   }
   return (
-    <FormDialog title={say('email.new')} action={say('email.write')} onSubmit={start} onClose={onClose}>
+    <FormDialog title={t('email.new')} action={t('email.write')} onSubmit={start} onClose={onClose}>
       <label class="field">
-        <span>{say('email.to')}</span>
+        <span>{t('email.to')}</span>
         <input class="in" name="to" inputMode="email" required autocomplete="off" data-first />
       </label>
       <label class="field">
-        <span>{say('email.subject')}</span>
+        <span>{t('email.subject')}</span>
         <input class="in" name="subject" maxLength={SUBJECT_MAX} required autocomplete="off" dir="auto" />
       </label>
       <label class="field">
-        <span>{say('email.from')}</span>
+        <span>{t('email.from')}</span>
         <select class="in" name="from">
           {mailboxes.map(({ name, address }) => (
             <option key={name} value={name}>
@@ -56,7 +56,7 @@ export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onCl
           ))}
         </select>
       </label>
-      <p class="hint">{say('email.why')}</p>
+      <p class="hint">{t('email.why')}</p>
     </FormDialog>
   )
 }

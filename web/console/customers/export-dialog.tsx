@@ -9,7 +9,7 @@ import { useCustomerWords } from './words.ts'
 
 /** Downloads the customers that match `query`. Closing the dialog cancels the export. */
 export function ExportDialog({ query, onClose }: { query: string; onClose: () => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { api } = useScreen().desk
   const [count, setCount] = useState(0)
   const [isDone, setDone] = useState(false)
@@ -18,27 +18,27 @@ export function ExportDialog({ query, onClose }: { query: string; onClose: () =>
     const canceler = new AbortController()
     void run(async () => {
       const attributes = await fetchAttributes(api)
-      const file = await customersCsv(await collectCustomers(api, query, canceler.signal, setCount), attributes, say)
+      const file = await customersCsv(await collectCustomers(api, query, canceler.signal, setCount), attributes, t)
       if (!canceler.signal.aborted) saveFile(`customers-${localTime(Date.now()).slice(0, 10)}.csv`, file)
     }).then(setDone)
     return () => canceler.abort()
   }, [])
   const isRunning = !isDone && !problem
   return (
-    <Dialog title={say('export.title')} onClose={onClose}>
+    <Dialog title={t('export.title')} onClose={onClose}>
       <div class="form">
-        {query && <p>{say('export.only', { text: query })}</p>}
+        {query && <p>{t('export.only', { text: query })}</p>}
         {isRunning && (
           <label class="transfer-progress num">
-            {say('export.progress', { n: count })}
+            {t('export.progress', { n: count })}
             <progress />
           </label>
         )}
-        <p role="status">{isDone && say('export.done', { n: count })}</p>
+        <p role="status">{isDone && t('export.done', { n: count })}</p>
         <ProblemAlert problem={problem} />
         <p class="form-do">
           <button type="button" class="btn" data-first onClick={onClose}>
-            {say(isRunning ? 'cancel' : 'close')}
+            {t(isRunning ? 'cancel' : 'close')}
           </button>
         </p>
       </div>

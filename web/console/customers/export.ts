@@ -44,25 +44,25 @@ export async function collectCustomers(
 export function customersCsv(
   customers: readonly Customer[],
   attributes: readonly AttributeView[],
-  say: CustomerTranslator,
+  t: CustomerTranslator,
 ): Promise<Blob> {
   const now = Date.now()
   const columns: [string, (customer: Customer) => unknown][] = [
-    [say('contact.name'), ({ name }) => name],
-    [say('contact.email'), ({ email }) => email],
-    [say('contact.phone'), ({ phone }) => phone],
-    [say('contact.user'), ({ user }) => user],
+    [t('contact.name'), ({ name }) => name],
+    [t('contact.email'), ({ email }) => email],
+    [t('contact.phone'), ({ phone }) => phone],
+    [t('contact.user'), ({ user }) => user],
     ...attributes.map(({ name, title, type }): (typeof columns)[number] => [
       title || name,
       // As text, a negative number would get the apostrophe that guards against formulas.
       ({ attributes: { [name]: value } }) =>
         type === 'number' && String(Number(value)) === value ? Number(value) : value,
     ]),
-    [say('who.proved'), ({ identified }) => say(identified ? 'who.yes' : 'who.no')],
-    [say('block.is'), ({ blocked_until_ms }) => say((blocked_until_ms ?? 0) > now ? 'who.yes' : 'who.no')],
-    [say('cust.count'), ({ conversations }) => conversations],
-    [say('filter.when'), ({ at_ms }) => localTime(at_ms)],
-    [say('cust.session'), ({ session }) => session],
+    [t('who.proved'), ({ identified }) => t(identified ? 'who.yes' : 'who.no')],
+    [t('block.is'), ({ blocked_until_ms }) => t((blocked_until_ms ?? 0) > now ? 'who.yes' : 'who.no')],
+    [t('cust.count'), ({ conversations }) => conversations],
+    [t('filter.when'), ({ at_ms }) => localTime(at_ms)],
+    [t('cust.session'), ({ session }) => session],
   ]
   return writeCsv(
     columns.map(([title]) => title),

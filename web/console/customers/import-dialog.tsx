@@ -14,7 +14,7 @@ import { useCustomerWords } from './words.ts'
 
 /** Previews a CSV file, and imports it with a progress bar. */
 export function ImportDialog({ onClose }: { onClose: () => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { api } = useScreen().desk
   const { file, encoding, isReading, problem: readProblem, choose, setEncoding } = useImportFile()
   const importer = useMemo(() => new Importer(api, file?.rows ?? []), [api, file])
@@ -30,27 +30,27 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
     }
   }, [importer])
   const messages = {
-    ready: isReading ? say('import.reading') : all > 0 && say('import.ready', { n: all }),
+    ready: isReading ? t('import.reading') : all > 0 && t('import.ready', { n: all }),
     running: null,
-    retrying: say('import.retrying'),
-    stopped: say('import.stopped', { n: processed, all }),
-    done: say('import.done', { n: processed - rejected.length }),
+    retrying: t('import.retrying'),
+    stopped: t('import.stopped', { n: processed, all }),
+    done: t('import.done', { n: processed - rejected.length }),
   }
   const stopOrClose = () => (importer.isRunning ? importer.stop() : onClose())
   return (
-    <Dialog title={say('import.title')} isWide onClose={stopOrClose}>
+    <Dialog title={t('import.title')} isWide onClose={stopOrClose}>
       <div class="form import-form">
         {status === 'ready' && (
           <>
-            <p>{say('import.why')}</p>
-            <FileDrop label={say('csv.choose')} accept={TABLE_FILE_TYPES} onFile={choose} />
+            <p>{t('import.why')}</p>
+            <FileDrop label={t('csv.choose')} accept={TABLE_FILE_TYPES} onFile={choose} />
             {encoding && <EncodingField value={encoding} onChange={setEncoding} />}
             {file && <ImportPreview file={file} />}
           </>
         )}
         {isRunning && (
           <label class="transfer-progress num">
-            {say('import.progress', { n: processed, all })}
+            {t('import.progress', { n: processed, all })}
             <progress value={processed} max={all} />
           </label>
         )}
@@ -66,10 +66,10 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
             class={isRunning ? 'btn' : 'btn main'}
             onClick={() => (isRunning || status === 'done' ? stopOrClose() : void importer.run())}
           >
-            {isRunning && say('import.stop')}
-            {status === 'ready' && say('import.start', { n: all })}
-            {status === 'stopped' && say('import.resume')}
-            {status === 'done' && say('import.finish')}
+            {isRunning && t('import.stop')}
+            {status === 'ready' && t('import.start', { n: all })}
+            {status === 'stopped' && t('import.resume')}
+            {status === 'done' && t('import.finish')}
           </button>
         )}
       </p>
@@ -79,7 +79,7 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
 
 /** Reads the chosen file, and reads it again when another encoding is chosen. */
 function useImportFile() {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { api } = useScreen().desk
   const [source, setSource] = useState<{ bytes: Uint8Array; encoding: Encoding } | null>(null)
   const [file, setFile] = useState<ImportFile | null>(null)
@@ -91,7 +91,7 @@ function useImportFile() {
     setFile(null)
     setProblem(null)
     fetchAttributes(api)
-      .then(attributes => readCustomers(decode(source.bytes, source.encoding), attributes, say))
+      .then(attributes => readCustomers(decode(source.bytes, source.encoding), attributes, t))
       .then(read => isWanted && setFile(read), fail)
     return () => {
       isWanted = false
@@ -114,10 +114,10 @@ function useImportFile() {
 }
 
 function EncodingField({ value, onChange }: { value: Encoding; onChange: (encoding: Encoding) => void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   return (
     <label class="import-encoding">
-      <span class="label">{say('csv.letters')}</span>
+      <span class="label">{t('csv.letters')}</span>
       <select class="in" value={value} onChange={event => onChange(event.currentTarget.value as Encoding)}>
         {ENCODINGS.map(encoding => (
           <option key={encoding} value={encoding}>
@@ -125,7 +125,7 @@ function EncodingField({ value, onChange }: { value: Encoding; onChange: (encodi
           </option>
         ))}
       </select>
-      <span class="hint">{say('csv.letters_why')}</span>
+      <span class="hint">{t('csv.letters_why')}</span>
     </label>
   )
 }

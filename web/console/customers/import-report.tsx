@@ -12,13 +12,13 @@ const REJECTED_SHOWN_MAX = 50
 
 /** The first customers as they will be stored, and the columns that are left out. */
 export function ImportPreview({ file: { rows, preview, ignored } }: { file: ImportFile }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   if (rows.length === 0) return null
   const names = truncate(sanitizeName(ignored.join(', ')), IGNORED_CHARS_MAX)
   return (
     <>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
-      <section class="import-preview" aria-label={say('import.preview')} tabIndex={0}>
+      <section class="import-preview" aria-label={t('import.preview')} tabIndex={0}>
         <table class="preview-table">
           <thead>
             <tr>
@@ -40,46 +40,46 @@ export function ImportPreview({ file: { rows, preview, ignored } }: { file: Impo
           </tbody>
         </table>
       </section>
-      {names && <p class="hint">{say('import.ignored', { names })}</p>}
+      {names && <p class="hint">{t('import.ignored', { names })}</p>}
     </>
   )
 }
 
 /** The rows that were rejected while reading the file, and those that the server has `refused`. */
 export function RejectedRows({ file, refused }: { file: ImportFile; refused: readonly Rejection[] }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const all = useMemo(() => [...file.rejected, ...refused].sort((a, b) => (a.row ?? 0) - (b.row ?? 0)), [file, refused])
   const [first] = all
   if (!first) return null
   if (first.row === null) {
     return (
       <p class="alarm" role="alert">
-        {say(first.text, first.places)}
+        {t(first.text, first.places)}
       </p>
     )
   }
   const download = async () => {
-    const header = [...file.headers.values(), say('import.row'), say('import.reason')]
+    const header = [...file.headers.values(), t('import.row'), t('import.reason')]
     const keys = [...file.headers.keys()]
     const cellsOf = ({ row, cells, text, places }: Rejection) => [
       ...keys.map(key => cells?.[key]),
       row,
-      say(text, places),
+      t(text, places),
     ]
     saveFile('rejected-customers.csv', await writeCsv(header, all, cellsOf))
   }
-  const title = say('import.rejected', { n: all.length })
+  const title = t('import.rejected', { n: all.length })
   return (
     <div class="import-rejected">
       <b>{title}</b>
       <button type="button" class="btn small" onClick={() => void download()}>
-        {say('import.download')}
+        {t('import.download')}
       </button>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
       <ul class="faults" aria-label={title} tabIndex={0}>
         {all.slice(0, REJECTED_SHOWN_MAX).map(({ row, text, places }) => (
           <li key={row}>
-            <b>{say('csv.row', { n: row ?? 0 })}</b> {say(text, places)}
+            <b>{t('csv.row', { n: row ?? 0 })}</b> {t(text, places)}
           </li>
         ))}
       </ul>

@@ -70,7 +70,7 @@ const keyOf = ({ name }: AttributeView) => `attribute ${name}`
 export async function readCustomers(
   text: string,
   attributes: readonly AttributeView[],
-  say: (key: CustomerKey) => string,
+  t: (key: CustomerKey) => string,
 ): Promise<ImportFile> {
   const ownColumns = attributes.map(attribute => ({
     key: keyOf(attribute),
@@ -99,7 +99,7 @@ export async function readCustomers(
   }
   const hasField = (field: string) => headers.has(field) || (field === 'name' && rows.some(row => row.customer.name))
   const preview: ImportFile['preview'] = [
-    ...FIELDS.filter(hasField).map(field => ({ title: say(TITLES[field]), read: (each: NewCustomer) => each[field] })),
+    ...FIELDS.filter(hasField).map(field => ({ title: t(TITLES[field]), read: (each: NewCustomer) => each[field] })),
     ...used.map(({ name, title }) => ({ title: title || name, read: (each: NewCustomer) => each.attributes?.[name] })),
   ]
   return { rows, rejected, headers, ignored, preview }

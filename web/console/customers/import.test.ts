@@ -127,8 +127,8 @@ describe('exporting', () => {
   ])('writes a file in %s without formulas that imports unchanged', async (language, words) => {
     const details = { name: '=1+"2", 王', email: 'mei@home.example', phone: '+86 138', user: 'u1' }
     const attributes = { plan: 'Pro', balance: '-7.5' }
-    const say = createTranslator(words, language) as CustomerTranslator
-    const text = await (await customersCsv([customer('s1', { ...details, attributes })], ATTRIBUTES, say)).text()
+    const t = createTranslator(words, language) as CustomerTranslator
+    const text = await (await customersCsv([customer('s1', { ...details, attributes })], ATTRIBUTES, t)).text()
     expect(text).toContain(`"'=1+""2"", 王",mei@home.example,"'+86 138",u1,Pro,-7.5,`)
     expect((await read(text)).customers).toEqual([{ ...details, attributes, session: 's1' }])
   })

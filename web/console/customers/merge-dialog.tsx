@@ -35,7 +35,7 @@ export function MergeDialog({ session, onClose }: { session: string; onClose: ()
 }
 
 function CandidatePicker({ session, onPick, onClose }: { session: string; onPick(pair: Pair): void; onClose(): void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { api } = useScreen().desk
   const [query, setQuery] = useState('')
   const { customers, status, isPartial } = useCustomers(query, null, CANDIDATES_MAX)
@@ -53,7 +53,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
     .filter(customer => customer.session !== session)
     .map(customer => ({
       key: customer.session,
-      text: customerName(customer, say),
+      text: customerName(customer, t),
       icon: person,
       hint: sanitizeName(customer.email ?? customer.phone ?? ''),
       pick: () => void run(() => pick(customer)),
@@ -61,7 +61,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
   const empty = ({ loading: 'cust.searching', done: 'empty.found', failed: 'empty.failed' } as const)[status]
   return (
     <Picker
-      label={say('merge.find')}
+      label={t('merge.find')}
       icon={search}
       groups={[{ options }]}
       query={query}
@@ -69,15 +69,15 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       onPick={option => option.pick()}
       onClose={onClose}
     >
-      {options.length === 0 && !isPartial && <p class="empty">{say(empty)}</p>}
-      <div role="status">{isPartial && <p class="strip warn">{say('cust.partial')}</p>}</div>
+      {options.length === 0 && !isPartial && <p class="empty">{t(empty)}</p>}
+      <div role="status">{isPartial && <p class="strip warn">{t('cust.partial')}</p>}</div>
       <ProblemAlert problem={problem} />
     </Picker>
   )
 }
 
 function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; onClose(): void }) {
-  const say = useCustomerWords()
+  const t = useCustomerWords()
   const { desk } = useScreen()
   const { attributes } = useDesk()
   const [removed, kept] = pair
@@ -94,19 +94,19 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
     [title, read(removed) ?? '', read(kept) ?? '', stored ?? read(kept) ?? read(removed) ?? ''].map(sanitizeName)
   const rows = [
     ...CONTACT_FIELDS.map(field =>
-      row(say(`contact.${field}`), customer => customer[field], kept.stored[field] ?? removed.stored[field]),
+      row(t(`contact.${field}`), customer => customer[field], kept.stored[field] ?? removed.stored[field]),
     ),
-    row(say('contact.user'), ({ user }) => user),
+    row(t('contact.user'), ({ user }) => user),
     ...Object.keys({ ...kept.attributes, ...removed.attributes }).map(name =>
-      row(attributeTitle(name, attributes, say), customer => customer.attributes[name]),
+      row(attributeTitle(name, attributes, t), customer => customer.attributes[name]),
     ),
-    row(say('block.is'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? say('who.yes') : null)),
-    [say('cust.count'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
+    row(t('block.is'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? t('who.yes') : null)),
+    [t('cust.count'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
   ].filter(([, , , result]) => result !== '')
   return (
     <FormDialog
-      title={say('merge.title')}
-      action={obstacle ? null : say('merge.title')}
+      title={t('merge.title')}
+      action={obstacle ? null : t('merge.title')}
       isDanger
       isWide
       onSubmit={merge}
@@ -116,7 +116,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
         <thead>
           <tr>
             {(['merge.field', 'merge.removed', 'merge.kept', 'merge.result'] as const).map(key => (
-              <th key={key}>{say(key)}</th>
+              <th key={key}>{t(key)}</th>
             ))}
           </tr>
         </thead>
@@ -133,11 +133,11 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
       </table>
       <p>
         <button type="button" class="btn small" onClick={onSwap}>
-          {say('merge.swap')}
+          {t('merge.swap')}
         </button>
       </p>
       <p class={obstacle ? 'alarm' : ''} role="status">
-        {obstacle ? say(obstacle, { name: customerName(removed, say) }) : say('merge.why')}
+        {obstacle ? t(obstacle, { name: customerName(removed, t) }) : t('merge.why')}
       </p>
     </FormDialog>
   )

@@ -109,7 +109,7 @@ export class Conversation extends Observable<ConversationState> {
       onAck: (entry, ack) => this.#handleAck(entry, ack),
       onChange: () => this.#changed(),
       // A socket would have to authenticate again here. Over HTTP, the outbox can continue immediately.
-      onSpeaker: () => queueMicrotask(() => this.#outbox.restart()),
+      onSenderChange: () => queueMicrotask(() => this.#outbox.restart()),
     })
     const gate: SendGate = new SendGate({
       outbox: this.#outbox,

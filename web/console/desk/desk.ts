@@ -135,7 +135,7 @@ export class Desk extends Observable<DeskState> {
       for (const conversation of this.#conversations.values()) void conversation.decryptAgain()
     })
     this.drafts = new Drafts(this.#store, this.#accountKey)
-    const fallback = new Fallback({ mayStore: () => true, onBetter: () => this.#connection.restartWhenIdle() })
+    const fallback = new Fallback({ mayStore: () => true, onBetterTransport: () => this.#connection.restartWhenIdle() })
     this.#connection = new Connection(options.nodes, options.connect ?? fallback.connect, {
       hello: () => {
         this.#token = this.api.token

@@ -27,18 +27,18 @@ import './account.css'
 
 /** Manages the agent's own name, photo, sign-in methods and logins. */
 export function AccountDialog() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { me } = useDesk()
   const [methods, setMethods] = useState<SignInMethods | null>(null)
   const loadMethods = () => screen.desk.api.get<SignInMethods>('me/sign-in').then(setMethods, () => {})
   useEffect(() => void loadMethods(), [])
   return (
-    <Modal label={say('you.title')} class="sheet small-sheet">
+    <Modal label={t('you.title')} class="sheet small-sheet">
       <header class="bar">
-        <h2>{say('you.title')}</h2>
+        <h2>{t('you.title')}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={() => screen.open(null)}>
+        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
@@ -58,16 +58,16 @@ type SaveResult = { is: 'done' | 'bad'; text: ConsoleKey } | null
 
 /** Shows the result of saving a form, next to its button. */
 function Outcome({ result }: { result: SaveResult }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <p class={`hint ${result?.is === 'bad' ? 'bad' : ''}`} role={result?.is === 'bad' ? 'alert' : 'status'}>
-      {result && say(result.text)}
+      {result && t(result.text)}
     </p>
   )
 }
 
 function Profile() {
-  const say = useWords()
+  const t = useWords()
   const { desk } = useScreen()
   const { me } = useDesk()
   const [profile, setProfile] = useState<ProfileView | null>(null)
@@ -90,11 +90,11 @@ function Profile() {
       <div class="you-picture">
         <AgentAvatar agent={me.agent} size={44} />
         <button type="button" class="btn small" onClick={() => file.current?.click()}>
-          {say('you.picture')}
+          {t('you.picture')}
         </button>
         {profile?.picture && (
           <button type="button" class="btn bare small" onClick={() => void setPicture(new Blob())}>
-            {say('you.remove')}
+            {t('you.remove')}
           </button>
         )}
         <input
@@ -118,7 +118,7 @@ function Profile() {
         }}
       >
         <label class="field">
-          <span>{say('you.name')}</span>
+          <span>{t('you.name')}</span>
           <input
             class="in"
             name="name"
@@ -132,7 +132,7 @@ function Profile() {
           />
         </label>
         <button type="submit" class="btn">
-          {say('who.save')}
+          {t('who.save')}
         </button>
       </form>
       <Outcome result={result} />
@@ -144,7 +144,7 @@ const NOT_ALLOWED = { on: null, off: null, blocked: 'notice.blocked', none: 'not
 
 /** Turns push notifications on or off. A browser that does not support them gets no button. */
 function BrowserNotifications() {
-  const say = useWords()
+  const t = useWords()
   const { api } = useScreen().desk
   const [status, setStatus] = useState<NotificationStatus>('none')
   const [result, setResult] = useState<SaveResult>(null)
@@ -153,7 +153,7 @@ function BrowserNotifications() {
   }, [])
   const change = async () => {
     try {
-      const next = await (status === 'on' ? disableNotifications(api) : enableNotifications(api, say))
+      const next = await (status === 'on' ? disableNotifications(api) : enableNotifications(api, t))
       const text = NOT_ALLOWED[next]
       setStatus(next)
       setResult(text && { is: 'bad', text })
@@ -164,17 +164,17 @@ function BrowserNotifications() {
   if (status === 'none') {
     return needsInstall() ? (
       <section>
-        <h3>{say('notice.title')}</h3>
-        <p class="hint">{say('notice.install')}</p>
+        <h3>{t('notice.title')}</h3>
+        <p class="hint">{t('notice.install')}</p>
       </section>
     ) : null
   }
   return (
     <section>
-      <h3>{say('notice.title')}</h3>
-      <p class="hint">{say('notice.why')}</p>
+      <h3>{t('notice.title')}</h3>
+      <p class="hint">{t('notice.why')}</p>
       <button type="button" class="btn" onClick={() => void change()}>
-        {say(status === 'on' ? 'notice.off' : 'notice.on')}
+        {t(status === 'on' ? 'notice.off' : 'notice.on')}
       </button>
       <Outcome result={result} />
     </section>
@@ -184,7 +184,7 @@ function BrowserNotifications() {
 const PASSWORD_ERRORS: Record<number, ConsoleKey> = { 403: 'in.sso_required', 422: 'you.wrong', 429: 'in.many' }
 
 function Password() {
-  const say = useWords()
+  const t = useWords()
   const { desk } = useScreen()
   const [result, setResult] = useState<SaveResult>(null)
   const change = async (form: HTMLFormElement) => {
@@ -193,7 +193,7 @@ function Password() {
       await desk.setPassword(old, next)
       form.reset()
       // The push subscription belonged to the login that the password change has ended.
-      renewSubscription(desk.api, say).catch(() => {})
+      renewSubscription(desk.api, t).catch(() => {})
       setResult({ is: 'done', text: 'you.changed' })
     } catch (error) {
       setResult({
@@ -212,27 +212,27 @@ function Password() {
         void change(event.currentTarget)
       }}
     >
-      <h3>{say('in.password')}</h3>
+      <h3>{t('in.password')}</h3>
       <input type="text" name="name" autocomplete="username" defaultValue={desk.account.name} hidden />
       <label class="field">
-        <span>{say('you.old')}</span>
+        <span>{t('you.old')}</span>
         <input class="in" type="password" name="old" autocomplete="current-password" required />
       </label>
       <label class="field">
-        <span>{say('you.new')}</span>
+        <span>{t('you.new')}</span>
         <input class="in" type="password" name="next" autocomplete="new-password" minLength={8} required />
       </label>
-      <p class="hint">{say('you.new_why')}</p>
+      <p class="hint">{t('you.new_why')}</p>
       <Outcome result={result} />
       <button type="submit" class="btn">
-        {say('you.change')}
+        {t('you.change')}
       </button>
     </form>
   )
 }
 
 function Logins() {
-  const say = useWords()
+  const t = useWords()
   const { api } = useScreen().desk
   const [logins, setLogins] = useState<readonly LoginView[]>([])
   const load = () =>
@@ -248,24 +248,24 @@ function Logins() {
   const others = logins.filter(({ current }) => !current)
   return (
     <section>
-      <h3>{say('you.logins')}</h3>
+      <h3>{t('you.logins')}</h3>
       <ul class="logins">
         {[...logins].reverse().map(each => (
           <Login key={each.login} login={each}>
             <button
               type="button"
               class="btn bare small"
-              aria-label={say('you.end_one', { name: deviceName(each.device) })}
+              aria-label={t('you.end_one', { name: deviceName(each.device) })}
               onClick={() => void end([each])}
             >
-              {say('you.end')}
+              {t('you.end')}
             </button>
           </Login>
         ))}
       </ul>
       {others.length > 1 && (
         <button type="button" class="btn" onClick={() => void end(others)}>
-          {say('you.end_others')}
+          {t('you.end_others')}
         </button>
       )}
     </section>
@@ -273,14 +273,14 @@ function Logins() {
 }
 
 function Login({ login, children }: { login: LoginView; children: ComponentChildren }) {
-  const say = useWords()
+  const t = useWords()
   const at = login.used_ms ?? login.created_ms
   return (
     <li>
       <span class="cut" dir="auto">
-        {deviceName(login.device) || say('you.unknown')}
+        {deviceName(login.device) || t('you.unknown')}
       </span>
-      <span class="quiet">{login.current ? say('you.here') : at && timeFormats(say.locale).ago(at, say('now'))}</span>
+      <span class="quiet">{login.current ? t('you.here') : at && timeFormats(t.locale).ago(at, t('now'))}</span>
       {!login.current && children}
     </li>
   )

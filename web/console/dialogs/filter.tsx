@@ -31,7 +31,7 @@ const OPTIONS_MAX = 8
 
 /** Filters the current list. The dialog stays open, so that the agent can choose several filters. */
 export function Filter() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { view, saved } = useStore(screen.lists)
   const { people, site, me } = useDesk()
@@ -51,8 +51,8 @@ export function Filter() {
       key: `filter ${Object.entries(part).join(' ')}`,
       text,
       ...more,
-      ...(isOn && { icon: check, face: undefined }),
-      hint: isOn ? say('filter.is_on') : undefined,
+      ...(isOn && { icon: check, avatar: undefined }),
+      hint: isOn ? t('filter.is_on') : undefined,
       staysOpen: true,
       pick: () => {
         screen.applyFilters(
@@ -64,34 +64,32 @@ export function Filter() {
     }
   }
   const group = (title: ConsoleKey, options: readonly Option[]): Group => ({
-    title: say(title),
+    title: t(title),
     options: options
-      .filter(({ text }) => matchesQuery(text, query) || matchesQuery(say(title), query))
+      .filter(({ text }) => matchesQuery(text, query) || matchesQuery(t(title), query))
       .slice(0, OPTIONS_MAX),
   })
   const groups = [
     group(
       'filter.state',
       // Queued conversations have no agent, so choosing them also clears the agent filter.
-      STATES.map(state =>
-        option(stateName(state, say), { state }, state === 'waiting' ? ['state', 'agent'] : ['state']),
-      ),
+      STATES.map(state => option(stateName(state, t), { state }, state === 'waiting' ? ['state', 'agent'] : ['state'])),
     ),
     group(
       'con.ratings',
       RATINGS.map(([low, high]) =>
-        option(ratingRange(low, high, say), { rating_min: low, rating_max: high }, ['rating_min', 'rating_max']),
+        option(ratingRange(low, high, t), { rating_min: low, rating_max: high }, ['rating_min', 'rating_max']),
       ),
     ),
     group(
       'filter.when',
-      DAYS.map(([days, word]) => option(say(word), { from: midnight(days) }, ['from'])),
+      DAYS.map(([days, word]) => option(t(word), { from: midnight(days) }, ['from'])),
     ),
     group(
       'give.people',
       people.map(({ agent, name }) =>
         option(sanitizeName(name), { agent }, ['agent'], {
-          face: <AgentAvatar agent={agent} size={20} />,
+          avatar: <AgentAvatar agent={agent} size={20} />,
         }),
       ),
     ),
@@ -105,11 +103,11 @@ export function Filter() {
     ),
     group(
       'who.channel',
-      CHANNELS.map(channel => option(channelName(channel, say), { channel }, ['channel'])),
+      CHANNELS.map(channel => option(channelName(channel, t), { channel }, ['channel'])),
     ),
   ]
   return (
-    <Picker isNarrow label={say('filter.title')} icon={filterIcon} groups={groups} query={query} onQuery={setQuery}>
+    <Picker isNarrow label={t('filter.title')} icon={filterIcon} groups={groups} query={query} onQuery={setQuery}>
       <KeyboardHints />
     </Picker>
   )

@@ -24,7 +24,7 @@ export function newLabel(query: string, known: readonly string[]): string {
 }
 
 function LabelsOf({ session }: { session: string }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const { view } = useStore(conversation)
@@ -55,13 +55,11 @@ function LabelsOf({ session }: { session: string }) {
   if (fresh) {
     options.push({
       key: 'new',
-      text: say('label.new', { label: fresh }),
+      text: t('label.new', { label: fresh }),
       icon: plus,
       staysOpen: true,
       pick: () => set(fresh, true),
     })
   }
-  return (
-    <Picker isNarrow label={say('label.title')} icon={tag} query={query} onQuery={setQuery} groups={[{ options }]} />
-  )
+  return <Picker isNarrow label={t('label.title')} icon={tag} query={query} onQuery={setQuery} groups={[{ options }]} />
 }

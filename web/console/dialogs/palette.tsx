@@ -5,7 +5,7 @@ import { search, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
-import { keysOf } from '../../ui/keys.ts'
+import { keyLabels } from '../../ui/keys.ts'
 import { personName, visitorName } from '../../ui/names.ts'
 import type { Group, Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
@@ -27,7 +27,7 @@ const isSelectionCommand = (command: string) => command.startsWith('bulk.')
 
 /** Searches commands, views, customers and messages. */
 export function CommandPalette() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { people, site, me } = useDesk()
   const { saved } = useStore(screen.lists)
@@ -37,9 +37,9 @@ export function CommandPalette() {
 
   const optionOf = (command: Command): Option => ({
     key: command.name,
-    text: say(command.name),
+    text: t(command.name),
     icon: command.icon,
-    hint: command.key && keysOf(command.key).map(key => <kbd key={key}>{key}</kbd>),
+    hint: command.key && keyLabels(command.key).map(key => <kbd key={key}>{key}</kbd>),
     pick: () => command.run(screen),
   })
   const can = (group: Command['group']) =>
@@ -61,19 +61,19 @@ export function CommandPalette() {
     })),
   ]
   // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
-  const verb = say('do.transfer').toLowerCase()
+  const verb = t('do.transfer').toLowerCase()
   const recipient = searchText.toLowerCase().startsWith(verb) ? searchText.slice(verb.length).trim() : ''
   const transfers: Option[] =
     !recipient || !screen.can('transfer')
       ? []
       : people
           .filter(({ agent, suspended }) => agent !== me.agent && !suspended)
-          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(say('give.named', { name }), searchText))
+          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(t('give.named', { name }), searchText))
           .slice(0, OTHERS_MAX)
           .map(({ agent, name }) => ({
             key: `person ${agent}`,
-            text: say('give.named', { name }),
-            face: <AgentAvatar agent={agent} size={20} />,
+            text: t('give.named', { name }),
+            avatar: <AgentAvatar agent={agent} size={20} />,
             pick: () => screen.transfer({ agent, ...(isSupervisor(me.role) && { force: true }) }),
           }))
   // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
@@ -88,13 +88,13 @@ export function CommandPalette() {
       .map(({ text }) => text)
       .join(''),
     icon: bubble,
-    hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, say)} · ${timeFormats(say.locale).ago(hit.ts, say('now'))}`,
+    hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, t)} · ${timeFormats(t.locale).ago(hit.ts, t('now'))}`,
     pick: () => screen.select(hit.session, hit.seq),
   }))
   if (searchText) {
     found.push({
       key: 'all',
-      text: say('find.all', { text: searchText }),
+      text: t('find.all', { text: searchText }),
       icon: search,
       pick: () => screen.openView(filterView({ q: searchText })),
     })
@@ -103,30 +103,30 @@ export function CommandPalette() {
   const open = (session: string) => (isPhone() ? screen.select(session) : screen.selectAndFocus(session))
   const customers: Option[] = visitors.map(({ session, visitor, name, email, phone, conversations, at_ms }) => ({
     key: `visitor ${session}`,
-    text: visitorName({ session, name: name ?? email ?? phone }, session, say),
-    face: <Avatar name={name} id={visitor} size={20} />,
-    hint: [email ?? phone, timeFormats(say.locale).ago(at_ms, say('now'))].filter(Boolean).join(' · '),
+    text: visitorName({ session, name: name ?? email ?? phone }, session, t),
+    avatar: <Avatar name={name} id={visitor} size={20} />,
+    hint: [email ?? phone, timeFormats(t.locale).ago(at_ms, t('now'))].filter(Boolean).join(' · '),
     pick: () => (conversations > 0 ? open(session) : screen.openPage('customers', session)),
   }))
   const matching = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
-    { title: say('find.this'), options: [...commands, ...transfers] },
-    { title: say('find.go'), options: matching([...can('go'), ...views], 12) },
-    { title: say('con.customers'), options: customers },
-    { title: say('find.said'), options: found },
+    { title: t('find.this'), options: [...commands, ...transfers] },
+    { title: t('find.go'), options: matching([...can('go'), ...views], 12) },
+    { title: t('con.customers'), options: customers },
+    { title: t('find.said'), options: found },
     {
-      title: say('find.you'),
+      title: t('find.you'),
       options: matching([...can('other'), ...can('list').filter(({ key }) => isSelectionCommand(key))], 8),
     },
   ]
   return (
-    <Picker label={say('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
+    <Picker label={t('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
       <SearchNotice status={status} onRetry={retry} />
       <KeyboardHints>
         <span>
           <kbd>?</kbd>
-          {say('find.keys')}
+          {t('find.keys')}
         </span>
       </KeyboardHints>
     </Picker>

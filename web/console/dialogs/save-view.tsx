@@ -12,24 +12,24 @@ const NAME_CHARS_MAX = 60
 
 /** Saves the current filters as a personal or shared view. */
 export function SaveView() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { view, saved } = useStore(screen.lists)
   const { people, site, me } = useDesk()
   const [isRefused, setRefused] = useState(false)
   const filters = filtersOf(view, saved) ?? {}
-  const chipTexts = chipsOf(filters, { people, teams: site?.teams ?? [], say }).map(({ text }) => text)
+  const chipTexts = chipsOf(filters, { people, teams: site?.teams ?? [], t }).map(({ text }) => text)
   const save = async (form: HTMLFormElement) => {
     const data = new FormData(form)
     const isDone = await screen.saveView(String(data.get('name')), filters, data.get('whose') !== 'all')
     setRefused(!isDone)
   }
   return (
-    <Modal label={say('view.save')} class="sheet small-sheet">
+    <Modal label={t('view.save')} class="sheet small-sheet">
       <header class="bar">
-        <h2>{say('view.save')}</h2>
+        <h2>{t('view.save')}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={() => screen.open(null)}>
+        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
@@ -44,7 +44,7 @@ export function SaveView() {
           {chipTexts.join(' · ')}
         </p>
         <label class="field">
-          <span>{say('view.name')}</span>
+          <span>{t('view.name')}</span>
           <input
             class="in"
             name="name"
@@ -59,25 +59,25 @@ export function SaveView() {
         </label>
         {me.role !== 'agent' && (
           <fieldset class="either">
-            <legend class="sr">{say('view.whose')}</legend>
+            <legend class="sr">{t('view.whose')}</legend>
             <label>
               <input type="radio" name="whose" value="mine" defaultChecked />
-              {say('view.mine')}
+              {t('view.mine')}
             </label>
             <label>
               <input type="radio" name="whose" value="all" />
-              {say('view.all')}
+              {t('view.all')}
             </label>
           </fieldset>
         )}
         {isRefused && (
           <p class="hint bad" role="alert">
-            {say('view.refused')}
+            {t('view.refused')}
           </p>
         )}
         <p class="form-do">
           <button type="submit" class="btn main">
-            {say('view.go')}
+            {t('view.go')}
           </button>
         </p>
       </form>

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { keysOf } from '../../ui/keys.ts'
+import { keyLabels } from '../../ui/keys.ts'
 import { COMMANDS, type Command } from '../commands.ts'
 import { FORMATS } from '../conversation/formatting.ts'
 import { useScreen } from '../use-screen.ts'
@@ -22,31 +22,31 @@ const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
 
 /** Lists the keyboard shortcuts, and lets the agent turn off those with a single key. */
 export function ShortcutsDialog() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const [isOn, setOn] = useState(hasSingleKeyShortcuts)
   const rowsOf = (...groups: Command['group'][]) =>
-    COMMANDS.flatMap(({ group, name, key }) => (key && groups.includes(group) ? [[name, keysOf(key)] as const] : []))
+    COMMANDS.flatMap(({ group, name, key }) => (key && groups.includes(group) ? [[name, keyLabels(key)] as const] : []))
   return (
-    <Modal label={say('keys.title')} class="sheet">
+    <Modal label={t('keys.title')} class="sheet">
       <header class="bar">
-        <h2>{say('keys.title')}</h2>
+        <h2>{t('keys.title')}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={() => screen.open(null)}>
+        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard */}
       <div class="sheet-groups" tabIndex={0}>
         <ShortcutGroup
-          title={say('keys.list')}
+          title={t('keys.list')}
           rows={[['keys.next', ['J', 'K', '↓', '↑']], ['bulk.extend', ['Shift', '↓', '↑']], ...rowsOf('list', 'other')]}
         />
-        <ShortcutGroup title={say('keys.talk')} rows={rowsOf('talk')} />
-        <ShortcutGroup title={say('keys.go')} rows={rowsOf('go')} />
+        <ShortcutGroup title={t('keys.talk')} rows={rowsOf('talk')} />
+        <ShortcutGroup title={t('keys.go')} rows={rowsOf('go')} />
         <ShortcutGroup
-          title={say('keys.write')}
-          rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keysOf(keys)] as const)]}
+          title={t('keys.write')}
+          rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keyLabels(keys)] as const)]}
         />
       </div>
       <label class="single">
@@ -59,8 +59,8 @@ export function ShortcutsDialog() {
           }}
         />
         <span>
-          <b>{say('keys.single')}</b>
-          <small>{say('keys.single_why')}</small>
+          <b>{t('keys.single')}</b>
+          <small>{t('keys.single_why')}</small>
         </span>
       </label>
     </Modal>
@@ -74,14 +74,14 @@ function ShortcutGroup({
   title: string
   rows: readonly (readonly [ConsoleKey, readonly string[]])[]
 }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <section>
       <h3>{title}</h3>
       <dl>
         {rows.map(([name, keys]) => (
           <div key={name}>
-            <dt>{say(name)}</dt>
+            <dt>{t(name)}</dt>
             <dd>
               {keys.map(key => (
                 <kbd key={key}>{key}</kbd>

@@ -17,7 +17,7 @@ export function Snooze() {
 }
 
 export function SnoozePicker({ label, onPick }: { label: string; onPick(until: number): void }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const [query, setQuery] = useState('')
   const [now] = useState(Date.now)
@@ -25,14 +25,14 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
     key,
     text,
     icon: clock,
-    hint: formatFutureTime(at, say, now),
+    hint: formatFutureTime(at, t, now),
     pick: () => onPick(at),
   })
   const options = [
-    option('hour', say('later.hour'), now + HOUR_MS),
-    option('hours', say('later.hours', { n: 3 }), now + 3 * HOUR_MS),
-    option('tomorrow', say('later.tomorrow'), morningIn(1, now)),
-    option('monday', say('later.monday'), morningIn(daysToMonday(now), now)),
+    option('hour', t('later.hour'), now + HOUR_MS),
+    option('hours', t('later.hours', { n: 3 }), now + 3 * HOUR_MS),
+    option('tomorrow', t('later.tomorrow'), morningIn(1, now)),
+    option('monday', t('later.monday'), morningIn(daysToMonday(now), now)),
   ]
   return (
     <Picker
@@ -55,11 +55,11 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
         }}
       >
         <label>
-          <span>{say('later.own')}</span>
+          <span>{t('later.own')}</span>
           <input class="in" type="datetime-local" name="at" required min={localTime(now)} />
         </label>
         <button type="submit" class="btn">
-          {say('later.go')}
+          {t('later.go')}
         </button>
       </form>
     </Picker>

@@ -15,7 +15,7 @@ interface TransferNoteProps {
  * Until the summary is complete it is only the placeholder, so a transfer never waits for it or sends half of it.
  */
 export function TransferNote({ session, note, canSummarize, onChange }: TransferNoteProps) {
-  const say = useWords()
+  const t = useWords()
   const hasAssist = useHasAssist() && canSummarize
   const { call, start, cancel } = useAssistCall(session)
   const hasTyped = useRef(false)
@@ -28,8 +28,8 @@ export function TransferNote({ session, note, canSummarize, onChange }: Transfer
         class="in"
         rows={hasAssist ? 4 : 2}
         dir="auto"
-        aria-label={say('give.note')}
-        placeholder={(call?.status === 'running' && call.text) || say('give.note')}
+        aria-label={t('give.note')}
+        placeholder={(call?.status === 'running' && call.text) || t('give.note')}
         value={note}
         onInput={event => {
           hasTyped.current = true
@@ -39,7 +39,7 @@ export function TransferNote({ session, note, canSummarize, onChange }: Transfer
       />
       {hasAssist && (
         <p class="hint summary-status" role="status">
-          {call && say(`assist.summary_${call.status}`)}
+          {call && t(`assist.summary_${call.status}`)}
         </p>
       )}
     </div>

@@ -25,14 +25,14 @@ export function Transfer() {
 }
 
 function TransferPicker({ session }: { session: string }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const { view, isEncrypted } = useStore(conversation)
   const [note, setNote] = useState('')
   return (
     <RecipientPicker
-      label={say(conversation.isMine ? 'give.to' : 'give.assign')}
+      label={t(conversation.isMine ? 'give.to' : 'give.assign')}
       hasMe={!conversation.isMine}
       hasTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
@@ -52,7 +52,7 @@ interface RecipientPickerProps {
 }
 
 export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: RecipientPickerProps) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { site, people, me } = useDesk()
   const [query, setQuery] = useState('')
@@ -69,7 +69,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
   const person = (agent: string, text: string): Option => ({
     key: `agent ${agent}`,
     text,
-    face: <AgentAvatar agent={agent} size={20} />,
+    avatar: <AgentAvatar agent={agent} size={20} />,
     pick: () => onPick({ agent, ...(canForce && { force: true }) }),
   })
   const colleagues: Option[] = (site?.seats ?? [])
@@ -77,11 +77,11 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
     .sort((a, b) => Number(isFree(b)) - Number(isFree(a)))
     .map(seat => ({
       ...person(seat.agent, personName(people, seat.agent)),
-      hint: describeCapacity(seat, say),
+      hint: describeCapacity(seat, t),
       isDisabled: canForce ? isOffline(seat) : !isFree(seat),
     }))
-  if (hasMe) colleagues.unshift(person(me.agent, say('do.take')))
-  const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => onPick({}) }
+  if (hasMe) colleagues.unshift(person(me.agent, t('do.take')))
+  const queue: Option = { key: 'queue', text: t('give.queue'), icon: clock, pick: () => onPick({}) }
   const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
     <Picker
@@ -91,8 +91,8 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: say('give.teams'), options: hasTeams ? matching(teams) : [] },
-        { title: say('give.people'), options: matching(colleagues) },
+        { title: t('give.teams'), options: hasTeams ? matching(teams) : [] },
+        { title: t('give.people'), options: matching(colleagues) },
         { options: hasTeams ? matching([queue]) : [] },
       ]}
     >
@@ -105,9 +105,9 @@ const isOffline = ({ state, reachable }: SeatView) => state === 'offline' || rea
 const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away'
 const isFree = (seat: SeatView) => isPresent(seat) && seat.open < seat.capacity
 
-function describeCapacity(seat: SeatView, say: ConsoleTranslator): string {
+function describeCapacity(seat: SeatView, t: ConsoleTranslator): string {
   const { open, capacity } = seat
-  if (!isPresent(seat)) return say(isOffline(seat) ? 'give.offline' : 'give.away')
-  if (open >= capacity) return say('give.full')
-  return say(capacity === CAPACITY_MAX ? 'seat.count' : 'give.room', { n: open, all: capacity })
+  if (!isPresent(seat)) return t(isOffline(seat) ? 'give.offline' : 'give.away')
+  if (open >= capacity) return t('give.full')
+  return t(capacity === CAPACITY_MAX ? 'seat.count' : 'give.room', { n: open, all: capacity })
 }

@@ -6,7 +6,7 @@ import { useEncryptionWords } from './words.ts'
 
 /** Shown above an encrypted conversation. `isLocked`: this browser has no site key. */
 export function EncryptionBanner({ state, isLocked }: { state: ConversationState; isLocked: boolean }) {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const screen = useScreen()
   const { session, unacceptedKey } = state
   const canInvite = screen.can('invite')
@@ -19,14 +19,14 @@ export function EncryptionBanner({ state, isLocked }: { state: ConversationState
   return (
     <p class={`strip ${warning ? 'warn' : ''}`} role="status">
       <Icon path={warning ? warn : lock} size={16} />
-      <span class="gap">{say(warning || 'e2e.on')}</span>
+      <span class="gap">{t(warning || 'e2e.on')}</span>
       {unacceptedKey && !isLocked && (
         <button
           type="button"
           class="btn small"
           onClick={() => screen.desk.conversation(session).acceptKey(unacceptedKey)}
         >
-          {say('device.accept')}
+          {t('device.accept')}
         </button>
       )}
     </p>

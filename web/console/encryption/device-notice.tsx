@@ -8,7 +8,7 @@ import { useEncryptionWords } from './words.ts'
 
 /** Guides the agent through the approval of this browser. */
 export function DeviceNotice() {
-  const say = useEncryptionWords()
+  const t = useEncryptionWords()
   const { encryption } = useScreen().desk
   const { status, fingerprint } = useStore(encryption)
   const [problem, setProblem] = useState<'device.too_many' | 'end.later' | null>(null)
@@ -21,14 +21,14 @@ export function DeviceNotice() {
   }
   return (
     <div class="strip warn stacked" role="status">
-      <p>{say(`device.${status}`)}</p>
+      <p>{t(`device.${status}`)}</p>
       {fingerprint && <code class="device-fingerprint">{fingerprint}</code>}
       {(status === 'unregistered' || status === 'changed') && (
         <button type="button" class="btn small" onClick={request}>
-          {say('device.request')}
+          {t('device.request')}
         </button>
       )}
-      {problem && <b>{say(problem)}</b>}
+      {problem && <b>{t(problem)}</b>}
     </div>
   )
 }

@@ -23,47 +23,47 @@ const STATES: Record<string, ConsoleKey> = {
   closed: 'state.closed',
 }
 
-export const stateName = (state: string, say: ConsoleTranslator) => {
+export const stateName = (state: string, t: ConsoleTranslator) => {
   const word = STATES[state]
-  return word ? say(word) : state
+  return word ? t(word) : state
 }
 
-export const channelName = (channel: string, say: ConsoleTranslator) =>
-  isChannel(channel) ? say(`channel.${channel}`) : channel
+export const channelName = (channel: string, t: ConsoleTranslator) =>
+  isChannel(channel) ? t(`channel.${channel}`) : channel
 
 /** Describes a range of ratings, such as `1 or 2`, `3` or `4 or 5`. */
-export function ratingRange(low: number, high: number, say: ConsoleTranslator): string {
-  if (low === 1 && high === 5) return say('filter.rated')
-  const list = new Intl.ListFormat(say.locale, { type: 'disjunction' })
-  return say('filter.rated_so', { list: list.format(Array.from({ length: high - low + 1 }, (_, at) => `${low + at}`)) })
+export function ratingRange(low: number, high: number, t: ConsoleTranslator): string {
+  if (low === 1 && high === 5) return t('filter.rated')
+  const list = new Intl.ListFormat(t.locale, { type: 'disjunction' })
+  return t('filter.rated_so', { list: list.format(Array.from({ length: high - low + 1 }, (_, at) => `${low + at}`)) })
 }
 
 export function chipsOf(
   filters: Filters,
-  { people, teams, say }: { people: readonly Person[]; teams: readonly TeamView[]; say: ConsoleTranslator },
+  { people, teams, t }: { people: readonly Person[]; teams: readonly TeamView[]; t: ConsoleTranslator },
 ): Chip[] {
   const { q, state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
   const chips: Chip[] = []
   const add = (text: string | undefined, ...names: Chip['names']) => {
     if (text) chips.push({ names, text: truncate(sanitizeName(text), TEXT_CHARS_MAX) })
   }
-  const day = (at: number) => timeFormats(say.locale).ago(at, say('now'))
+  const day = (at: number) => timeFormats(t.locale).ago(at, t('now'))
   add(q && `“${q}”`, 'q')
   add(
     state
       ?.split(',')
-      .map(each => stateName(each, say))
+      .map(each => stateName(each, t))
       .join(', '),
     'state',
   )
-  if (low ?? high) add(ratingRange(low ?? 1, high ?? 5, say), 'rating_min', 'rating_max')
+  if (low ?? high) add(ratingRange(low ?? 1, high ?? 5, t), 'rating_min', 'rating_max')
   add(agent && personName(people, agent), 'agent')
   add(team && (teams.find(each => each.team === team)?.name ?? team), 'team')
-  add(filters.sla && say('con.risk'), 'sla')
+  add(filters.sla && t('con.risk'), 'sla')
   add(label, 'label')
-  add(channel && channelName(channel, say), 'channel')
-  add(from ? say('filter.since', { day: day(from) }) : undefined, 'from')
-  add(to ? say('filter.before', { day: day(to) }) : undefined, 'to')
+  add(channel && channelName(channel, t), 'channel')
+  add(from ? t('filter.since', { day: day(from) }) : undefined, 'from')
+  add(to ? t('filter.before', { day: day(to) }) : undefined, 'to')
   return chips
 }
 

@@ -7,7 +7,7 @@ import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Explains that the list is empty, and offers the next useful action. */
 export function EmptyState() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { view } = useStore(screen.lists)
   const { site, me, seat: state } = useDesk()
@@ -15,31 +15,31 @@ export function EmptyState() {
   const waiting = site?.queued ?? 0
   if (view === 'mine' && state !== 'online') {
     return (
-      <Card title={say('empty.mine')}>
-        {say('empty.mine_away')}
+      <Card title={t('empty.mine')}>
+        {t('empty.mine_away')}
         <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>
-          {say('seat.back')}
+          {t('seat.back')}
         </button>
       </Card>
     )
   }
   if (view === 'mine' && waiting > 0 && seat) {
     return (
-      <Card title={say('empty.mine')}>
-        {say('empty.waiting_for', { n: waiting })}
+      <Card title={t('empty.mine')}>
+        {t('empty.waiting_for', { n: waiting })}
         <button type="button" class="btn small" onClick={() => void screen.takeNext()}>
-          {say('empty.next')}
+          {t('empty.next')}
         </button>
       </Card>
     )
   }
-  if (view === 'mine') return <Card title={say('empty.mine')}>{say('empty.mine_why')}</Card>
+  if (view === 'mine') return <Card title={t('empty.mine')}>{t('empty.mine_why')}</Card>
   if (view === 'mentions') {
-    return <Card title={say('empty.mentions')}>{say('empty.mentions_why', { name: me.name })}</Card>
+    return <Card title={t('empty.mentions')}>{t('empty.mentions_why', { name: me.name })}</Card>
   }
-  if (view === 'risk') return <Card title={say('empty.risk')} />
+  if (view === 'risk') return <Card title={t('empty.risk')} />
   const isKnown = view === 'waiting' || view === 'bot' || view === 'snoozed' || view === 'all' || view === 'visitors'
-  return <Card title={say(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.found')} />
+  return <Card title={t(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.found')} />
 }
 
 function Card({ title, children }: { title: string; children?: ComponentChildren }) {

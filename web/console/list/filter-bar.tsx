@@ -8,7 +8,7 @@ import { chipsOf, withoutFilters } from './chips.ts'
 
 /** Shows the current filters, with a button that saves or deletes the view. */
 export function FilterBar() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { view, saved } = useStore(screen.lists)
   const { people, site, me } = useDesk()
@@ -18,12 +18,12 @@ export function FilterBar() {
   const canRemove = known && me.role !== 'viewer' && (known.mine || me.role !== 'agent')
   return (
     <div class="filters">
-      {chipsOf(filters, { people, teams: site?.teams ?? [], say }).map(({ names, text }) => (
+      {chipsOf(filters, { people, teams: site?.teams ?? [], t }).map(({ names, text }) => (
         <button
           type="button"
           key={names.join()}
           class="tag"
-          aria-label={say('filter.drop', { name: text })}
+          aria-label={t('filter.drop', { name: text })}
           onClick={() => screen.applyFilters(withoutFilters(filters, names))}
         >
           <span class="cut" dir="auto">
@@ -35,12 +35,12 @@ export function FilterBar() {
       <span class="gap" />
       {!known && !filters.sla && me.role !== 'viewer' && (
         <button type="button" class="btn bare small" onClick={() => screen.open('view')}>
-          {say('view.save')}
+          {t('view.save')}
         </button>
       )}
       {canRemove && (
         <button type="button" class="btn bare small" onClick={() => void screen.removeView(known)}>
-          {say('view.remove')}
+          {t('view.remove')}
         </button>
       )}
     </div>

@@ -25,7 +25,7 @@ const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.l
 
 /** The list column: its header, notices, the current offer and the conversations of the view. */
 export function ConversationList() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const hasSiteKeys = useStore(screen.desk.encryption).status !== 'none'
   const { view, order, saved } = useStore(screen.lists)
@@ -33,13 +33,13 @@ export function ConversationList() {
   const { offers, site, hasMissed, me, mine } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const isFull = site && seat && mine.length >= seat.capacity
-  const title = titleOf(view, say, site?.teams ?? [])
+  const title = titleOf(view, t, site?.teams ?? [])
   const filters = filtersOf(view, saved)
   const canOrder = view === 'mine' || (filters !== null && !isSearch(filters) && hasOrder(filters))
   return (
     <section class="list" role={isPhone() && !chosen ? 'main' : undefined} aria-label={title}>
       <header class="bar">
-        <button type="button" class="ib to-side" aria-label={say('con.side')} onClick={() => screen.showCover('side')}>
+        <button type="button" class="ib to-side" aria-label={t('con.side')} onClick={() => screen.showCover('side')}>
           <Icon path={menu} />
         </button>
         <h1 class="cut" dir="auto">
@@ -50,10 +50,10 @@ export function ConversationList() {
           <MenuRoot
             class="list-order"
             buttonClass="btn bare small"
-            label={say('con.order', { order: say(ORDERS[order]) })}
+            label={t('con.order', { order: t(ORDERS[order]) })}
             button={
               <>
-                <span class="cut">{say(ORDERS[order])}</span>
+                <span class="cut">{t(ORDERS[order])}</span>
                 <Icon path={down} size={14} />
               </>
             }
@@ -61,7 +61,7 @@ export function ConversationList() {
             {() =>
               (Object.keys(ORDERS) as Order[]).map(each => (
                 <MenuItem key={each} icon={each === order ? check : ''} onPick={() => screen.lists.setOrder(each)}>
-                  {say(ORDERS[each])}
+                  {t(ORDERS[each])}
                 </MenuItem>
               ))
             }
@@ -70,13 +70,13 @@ export function ConversationList() {
         <button
           type="button"
           class="ib"
-          aria-label={say('filter.title')}
-          title={`${say('filter.title')} (F)`}
+          aria-label={t('filter.title')}
+          title={`${t('filter.title')} (F)`}
           onClick={() => screen.open('filter')}
         >
           <Icon path={filter} />
         </button>
-        <button type="button" class="ib on-phone" aria-label={say('con.find')} onClick={() => screen.open('palette')}>
+        <button type="button" class="ib on-phone" aria-label={t('con.find')} onClick={() => screen.open('palette')}>
           <Icon path={search} />
         </button>
       </header>
@@ -88,30 +88,26 @@ export function ConversationList() {
       <InstallHint />
       {hasMissed && (
         <p class="strip warn" role="status">
-          <span class="gap">{say('seat.missed')}</span>
+          <span class="gap">{t('seat.missed')}</span>
           <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>
-            {say('seat.back')}
+            {t('seat.back')}
           </button>
         </p>
       )}
       {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} moreCount={offers.length - 1} />}
       <Rows key={view} title={title} />
       {/* Below the rows, so that they do not move under the pointer. */}
-      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{say('seat.full')}</p>}
+      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{t('seat.full')}</p>}
       <SlaWarning />
       <BulkPanel />
     </section>
   )
 }
 
-export function titleOf(
-  view: ViewId,
-  say: ConsoleTranslator,
-  teams: readonly { team: string; name: string }[],
-): string {
+export function titleOf(view: ViewId, t: ConsoleTranslator, teams: readonly { team: string; name: string }[]): string {
   const [, kind, name = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
-  if (kind === 'filter') return say('con.filtered')
+  if (kind === 'filter') return t('con.filtered')
   if (kind === 'saved') return name
-  return say(`con.${view as Exclude<ViewId, `${string}:${string}`>}`)
+  return t(`con.${view as Exclude<ViewId, `${string}:${string}`>}`)
 }

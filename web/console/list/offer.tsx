@@ -12,7 +12,7 @@ const PREVIEW_CHARS_MAX = 300
 
 /** Shows an offered conversation with a countdown. It never takes the focus. */
 export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: number }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const conversation = screen.desk.conversation(offer.session)
   // Subscribing renders the offer again when the conversation has loaded.
@@ -22,14 +22,14 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
   const total_ms = useRef(Math.max(left_ms, 1))
   const left = Math.ceil(left_ms / 1000)
   const { row: line } = conversation
-  const name = visitorName(line, offer.session, say)
+  const name = visitorName(line, offer.session, t)
   return (
-    <section class="offer" aria-label={say('offer.for', { name })}>
+    <section class="offer" aria-label={t('offer.for', { name })}>
       <p class="sr" role="alert">
-        {line && say('offer.told', { name })}
+        {line && t('offer.told', { name })}
       </p>
       <p class="sr" role="status">
-        {left <= LAST_SECONDS && left > 0 && say('offer.left', { n: LAST_SECONDS })}
+        {left <= LAST_SECONDS && left > 0 && t('offer.left', { n: LAST_SECONDS })}
       </p>
       <div class="offer-top">
         <span class="ring" aria-hidden="true">
@@ -47,13 +47,13 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
         </span>
         <div class="offer-who">
           <h2 class="cut" dir="auto">
-            {say('offer.for', { name })}
+            {t('offer.for', { name })}
           </h2>
           <p class="cut">
             {[
               screen.lists.teamOf(offer.session),
-              line?.waitsSince && say('con.waits', { time: formatWait(line.waitsSince, now, say) }),
-              moreCount > 0 && say('offer.more', { n: moreCount }),
+              line?.waitsSince && t('con.waits', { time: formatWait(line.waitsSince, now, t) }),
+              moreCount > 0 && t('offer.more', { n: moreCount }),
             ]
               .filter(Boolean)
               .join(' · ')}
@@ -67,10 +67,10 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
       )}
       <div class="offer-do">
         <button type="button" class="btn main" onClick={() => void screen.accept()}>
-          {say('offer.accept')} <KeyHint of="A" />
+          {t('offer.accept')} <KeyHint of="A" />
         </button>
         <button type="button" class="btn" onClick={() => screen.decline()}>
-          {say('offer.pass')}
+          {t('offer.pass')}
         </button>
       </div>
     </section>

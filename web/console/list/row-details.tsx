@@ -9,13 +9,13 @@ const LABELS_SHOWN_MAX = 2
 
 /** The third line of a row in a shared list: the assignee, the team and the labels. */
 export function RowDetails({ line }: { line: InboxRow }) {
-  const say = useWords()
+  const t = useWords()
   const { people, site } = useDesk()
   const { state, labels } = line
   const agent =
-    state === 'waiting' ? say('con.unassigned') : state === 'bot' ? say('con.bot') : personName(people, line.agent)
+    state === 'waiting' ? t('con.unassigned') : state === 'bot' ? t('con.bot') : personName(people, line.agent)
   const team = site?.teams.find(({ team }) => team === line.team)?.name
-  const owner = [state === 'closed' && say('state.closed'), agent, team].filter(Boolean).join(' · ')
+  const owner = [state === 'closed' && t('state.closed'), agent, team].filter(Boolean).join(' · ')
   return (
     <span class="row-details">
       <span class="cut" dir="auto" title={owner}>

@@ -42,11 +42,11 @@ interface RowProps {
 
 export const Row = memo((props: RowProps) => {
   const { entry, isChosen, isDone, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
-  const say = useWords()
+  const t = useWords()
   const { people, me, hasSla } = useDesk()
   const { session, line, online, hit, isGone } = entry
   const hasDraft = useHasDraft(session) && !isChosen
-  const name = visitorName(line, session, say)
+  const name = visitorName(line, session, t)
   const since = line?.waitsSince ?? null
   const isWaiting = !isDone && !isGone && !online
   const status = line && isWaiting ? slaStatus(line, now) : null
@@ -69,7 +69,7 @@ export const Row = memo((props: RowProps) => {
     >
       <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={props.isOnline} />
       {isCheckable && (
-        <span class="check" title={say('bulk.check')} aria-hidden="true">
+        <span class="check" title={t('bulk.check')} aria-hidden="true">
           <span>{isChecked && <Icon path={check} size={14} />}</span>
         </span>
       )}
@@ -78,9 +78,9 @@ export const Row = memo((props: RowProps) => {
       </b>
       <span
         class={`at ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
-        title={sla ? say(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, say, now) }) : undefined}
+        title={sla ? t(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, t, now) }) : undefined}
       >
-        {sla ? formatSla(sla.due_ms, now, say) : timeOf(entry, since, isDone, now, say)}
+        {sla ? formatSla(sla.due_ms, now, t) : timeOf(entry, since, isDone, now, t)}
       </span>
       <span class="words cut" dir="auto">
         {hit ? (
@@ -88,23 +88,23 @@ export const Row = memo((props: RowProps) => {
         ) : online ? (
           pageOf(entry)
         ) : isRating ? (
-          commentOf(entry, people, say)
+          commentOf(entry, people, t)
         ) : (
-          previewText(entry, people, me.agent, say)
+          previewText(entry, people, me.agent, t)
         )}
       </span>
       <span class="end">
-        {props.isOnline && <span class="sr">{say('who.here')}</span>}
+        {props.isOnline && <span class="sr">{t('who.here')}</span>}
         {line && <ChannelBadge channel={line.channel} />}
-        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && <span class="tag">{say('con.left')}</span>}
-        {hasDraft && <span class="draft-mark">{say('con.draft')}</span>}
+        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && <span class="tag">{t('con.left')}</span>}
+        {hasDraft && <span class="draft-mark">{t('con.draft')}</span>}
         {isNew && line && (
           <span class="count">
             <span aria-hidden="true">{line.unread}</span>
-            <span class="sr">{say('con.unread', { n: line.unread })}</span>
+            <span class="sr">{t('con.unread', { n: line.unread })}</span>
           </span>
         )}
-        {(isDone || isRating) && line?.score && <span class="quiet">{say('con.rated', { n: line.score })}</span>}
+        {(isDone || isRating) && line?.score && <span class="quiet">{t('con.rated', { n: line.score })}</span>}
       </span>
       {hasDetails && line && <RowDetails line={line} />}
     </div>
@@ -126,23 +126,23 @@ function timeOf(
   since: number | null,
   isDone: boolean,
   now: number,
-  say: ConsoleTranslator,
+  t: ConsoleTranslator,
 ): string {
-  if (line?.state === 'snoozed' && line.snoozedUntil) return formatFutureTime(line.snoozedUntil, say, now)
-  if (online) return formatTimestamp(online.since_ms, now, say)
-  if (since !== null && !isDone) return now - since < 60_000 ? say('now') : formatWait(since, now, say)
-  return line?.at ? formatTimestamp(line.at, now, say) : ''
+  if (line?.state === 'snoozed' && line.snoozedUntil) return formatFutureTime(line.snoozedUntil, t, now)
+  if (online) return formatTimestamp(online.since_ms, now, t)
+  if (since !== null && !isDone) return now - since < 60_000 ? t('now') : formatWait(since, now, t)
+  return line?.at ? formatTimestamp(line.at, now, t) : ''
 }
 
 function previewText(
   { line, mention }: ListEntry,
   people: readonly Person[],
   me: string,
-  say: ConsoleTranslator,
+  t: ConsoleTranslator,
 ): string {
   const note = mention?.note
   if (note?.from?.kind === 'agent') {
-    return say('con.they_said', {
+    return t('con.they_said', {
       name: personName(people, note.from.id),
       text: toPlainText((note.text ?? '').slice(0, PREVIEW_CHARS_MAX), true),
     })
@@ -153,13 +153,13 @@ function previewText(
   if (line.by === 'system') return toPlainText(closeOpenMarks(text))
   if (line.by !== 'agent') return text
   const plain = toPlainText(text, true)
-  if (line.author === me) return say('con.you_said', { text: plain })
-  return say('con.they_said', { name: personName(people, line.author), text: plain })
+  if (line.author === me) return t('con.you_said', { text: plain })
+  return t('con.they_said', { name: personName(people, line.author), text: plain })
 }
 
 /** Returns the rated agent's name and the visitor's comment. */
-function commentOf({ line }: ListEntry, people: readonly Person[], say: ConsoleTranslator): string {
-  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : say('con.no_comment')
+function commentOf({ line }: ListEntry, people: readonly Person[], t: ConsoleTranslator): string {
+  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : t('con.no_comment')
   return [personName(people, line?.agent ?? null), comment].filter(Boolean).join(' · ')
 }
 
@@ -170,17 +170,17 @@ function pageOf({ online }: ListEntry): string {
 
 /** Replaces a resolved or snoozed row while the action can be undone. */
 export function UndoRow({ undo }: { undo: Undo }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   return (
     <div class="undo">
       <span class="cut" role="status">
-        {say(`do.${undo.what}`)}
+        {t(`do.${undo.what}`)}
         {undo.name && <span class="quiet"> · {undo.name}</span>}
       </span>
       <button type="button" class="btn small" onClick={() => screen.undo()}>
         <Icon path={undoIcon} size={14} />
-        {say('do.undo')}
+        {t('do.undo')}
         <kbd>Z</kbd>
       </button>
     </div>

@@ -49,7 +49,7 @@ function rowsOf({ entries, total, done, undoAt }: RowSource) {
 
 /** A virtual list, which renders only the visible rows. */
 export function Rows({ title }: { title: string }) {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const lists = useStore(screen.lists)
   const { chosen, undo: undoable } = useStore(screen)
@@ -114,7 +114,7 @@ export function Rows({ title }: { title: string }) {
       {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
         <p class="strip" role="status">
-          {say('empty.failed')}
+          {t('empty.failed')}
         </p>
       )}
       <div
@@ -162,7 +162,7 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'shape' && <RowSkeleton />}
                   {row.kind === 'title' && (
                     <p class="day" role="presentation">
-                      {say('con.done')}
+                      {t('con.done')}
                     </p>
                   )}
                 </div>

@@ -7,7 +7,7 @@ const CHECK_EVERY_MS = 5000
 
 /** Warns in every view while one of the agent's own conversations is close to its response target, or past it. */
 export function SlaWarning() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { ownRows } = useStore(screen.lists)
   const now = useNow(CHECK_EVERY_MS) + screen.desk.api.skewMs
@@ -17,10 +17,10 @@ export function SlaWarning() {
   return (
     <p class="strip warn sla-warning">
       <span class="gap" role="status">
-        {say('sla.warning', { n: atRisk.length })}
+        {t('sla.warning', { n: atRisk.length })}
       </span>
       <button type="button" class="btn small" onClick={() => screen.selectAndFocus(first.session)}>
-        {say('sla.open')}
+        {t('sla.open')}
       </button>
     </p>
   )

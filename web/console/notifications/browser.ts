@@ -35,12 +35,12 @@ export const currentBrowser = (): Browser => ({
 type PushView = SiteResponse<'PushView'>
 
 /** The worker's URL carries its texts, so it uses the language of the page that registered it last. */
-function workerUrl(address: string, say: ConsoleTranslator): string {
+function workerUrl(address: string, t: ConsoleTranslator): string {
   const url = new URL('notices.js', address)
   url.search = new URLSearchParams({
-    visitor: say('con.visitor', { id: '{id}' }),
-    offer: say('offer.for', { name: '{name}' }),
-    mention: say('notice.mention', { name: '{name}' }),
+    visitor: t('con.visitor', { id: '{id}' }),
+    offer: t('offer.for', { name: '{name}' }),
+    mention: t('notice.mention', { name: '{name}' }),
   }).toString()
   return url.href
 }
@@ -67,14 +67,14 @@ export async function notificationStatus(api: SiteApi, browser = currentBrowser(
 /** Requests the permission and subscribes. Rejects if the push service or the node refuses. */
 export async function enableNotifications(
   api: SiteApi,
-  say: ConsoleTranslator,
+  t: ConsoleTranslator,
   browser = currentBrowser(),
 ): Promise<NotificationStatus> {
   if (!browser.workers) return 'none'
   // Without a click, Safari answers "denied" even if the permission was granted before.
   const permission = browser.permission() === 'default' ? await browser.requestPermission() : browser.permission()
   if (permission !== 'granted') return permission === 'denied' ? 'blocked' : 'off'
-  await browser.workers.register(workerUrl(browser.address, say))
+  await browser.workers.register(workerUrl(browser.address, t))
   const { pushManager } = await browser.workers.ready
   const { key } = await api.get<PushView>('me/push')
   let subscription = await pushManager.getSubscription()
@@ -95,13 +95,9 @@ export async function enableNotifications(
  * Subscribes again, because the login, the site's key or the language may have changed, or the browser may have ended
  * the subscription.
  */
-export async function renewSubscription(
-  api: SiteApi,
-  say: ConsoleTranslator,
-  browser = currentBrowser(),
-): Promise<void> {
+export async function renewSubscription(api: SiteApi, t: ConsoleTranslator, browser = currentBrowser()): Promise<void> {
   if (!browser.workers || browser.permission() !== 'granted') return
-  if (browser.isEnabled() || (await subscriptionOf(browser))) await enableNotifications(api, say, browser)
+  if (browser.isEnabled() || (await subscriptionOf(browser))) await enableNotifications(api, t, browser)
 }
 
 /**

@@ -48,7 +48,7 @@ export interface WorkerScope {
 export function registerHandlers(worker: WorkerScope): void {
   // The page that registered the worker passed the translated texts in the query string.
   const texts = new URL(worker.location.href).searchParams
-  const say = (word: string, name: string, value: string) =>
+  const t = (word: string, name: string, value: string) =>
     (texts.get(word) ?? `{${name}}`).replace(`{${name}}`, () => value)
   const pages = async () => {
     const all = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
@@ -57,8 +57,8 @@ export function registerHandlers(worker: WorkerScope): void {
 
   // Every push is shown, even over a focused console: Safari ends a subscription after three silent ones.
   const show = async ({ kind, session, name, text }: PushPayload) => {
-    const visitor = sanitizeName(name ?? '') || say('visitor', 'id', session.slice(0, 4).toUpperCase())
-    const title = kind === 'message' ? visitor : say(kind, 'name', visitor)
+    const visitor = sanitizeName(name ?? '') || t('visitor', 'id', session.slice(0, 4).toUpperCase())
+    const title = kind === 'message' ? visitor : t(kind, 'name', visitor)
     // Without `renotify`, a notification that replaces one with the same tag makes no sound.
     await worker.registration.showNotification(title, { body: text, tag: session, renotify: true })
   }

@@ -12,7 +12,7 @@ import {
 import { type ClickEvent, type PushEvent, type PushPayload, registerHandlers, type WorkerScope } from './handlers.ts'
 
 const SESSION = '0a1b2c3d4e5f60718293a4b5c6d7e8f9'
-const say = await loadConsoleTranslator('en')
+const t = await loadConsoleTranslator('en')
 
 /** A fake browser with one service worker, and a fake node that stores the subscription. */
 class FakeBrowser {
@@ -91,7 +91,7 @@ beforeEach(() => {
 it('enabling subscribes with the site key, and disabling unsubscribes', async () => {
   const { api, browser } = fake
   expect(await notificationStatus(api, browser)).toBe('off')
-  expect(await enableNotifications(api, say, browser)).toBe('on')
+  expect(await enableNotifications(api, t, browser)).toBe('on')
   expect(fake.worker).toMatch(/^https:\/\/chat\.example\/desk\/console\/notices\.js\?visitor=/)
   expect(fake.stored).toEqual({ endpoint: 'https://push.example/AQID', keys: { p256dh: 'p', auth: 'a' } })
   expect(await notificationStatus(api, browser)).toBe('on')
@@ -101,32 +101,32 @@ it('enabling subscribes with the site key, and disabling unsubscribes', async ()
 
 it('a denied permission or an unsupported browser does not subscribe', async () => {
   fake.answer = 'denied'
-  expect(await enableNotifications(fake.api, say, fake.browser)).toBe('blocked')
+  expect(await enableNotifications(fake.api, t, fake.browser)).toBe('blocked')
   expect(await notificationStatus(fake.api, fake.browser)).toBe('blocked')
   expect(await notificationStatus(fake.api, { ...fake.browser, workers: undefined })).toBe('none')
   expect([fake.worker, fake.stored]).toEqual(['', null])
 })
 
 it('a new login renews the subscription, even if the site key changed', async () => {
-  await renewSubscription(fake.api, say, fake.browser)
+  await renewSubscription(fake.api, t, fake.browser)
   expect(fake.stored).toBeNull()
-  await enableNotifications(fake.api, say, fake.browser)
+  await enableNotifications(fake.api, t, fake.browser)
   fake.stored = null
   fake.siteKey = 'BAUG'
-  await renewSubscription(fake.api, say, fake.browser)
+  await renewSubscription(fake.api, t, fake.browser)
   expect(fake.stored).toMatchObject({ endpoint: 'https://push.example/BAUG' })
   await disableNotifications(fake.api, fake.browser)
-  await renewSubscription(fake.api, say, fake.browser)
+  await renewSubscription(fake.api, t, fake.browser)
   expect(fake.stored).toBeNull()
 })
 
 it('a subscription that the browser ended is renewed without a prompt', async () => {
-  await enableNotifications(fake.api, say, fake.browser)
+  await enableNotifications(fake.api, t, fake.browser)
   await dropSubscription(fake.browser)
   fake.stored = null
   // Safari's answer to a prompt without a click.
   fake.answer = 'denied'
-  await renewSubscription(fake.api, say, fake.browser)
+  await renewSubscription(fake.api, t, fake.browser)
   expect(fake.stored).toMatchObject({ endpoint: 'https://push.example/AQID' })
 })
 

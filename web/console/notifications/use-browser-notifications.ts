@@ -6,13 +6,13 @@ import type { ClickMessage } from './handlers.ts'
 
 /** Renews this browser's push subscription, and opens the conversation whose notification was clicked. */
 export function useBrowserNotifications(screen: Screen): void {
-  const say = useWords()
+  const t = useWords()
   useEffect(() => {
     // Viewers have no conversations. If the renewal fails, the next page load retries it.
     const stop = screen.desk.subscribe(({ isSeated, me }) => {
       if (!isSeated) return
       stop()
-      if (me.role !== 'viewer') renewSubscription(screen.desk.api, say).catch(() => {})
+      if (me.role !== 'viewer') renewSubscription(screen.desk.api, t).catch(() => {})
     })
     const open = ({ data }: MessageEvent<Partial<ClickMessage> | null>) => {
       if (typeof data?.open === 'string') screen.select(data.open)

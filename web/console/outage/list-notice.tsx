@@ -5,7 +5,7 @@ import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Warns that the list is incomplete or out of date. `Lists` keeps retrying, so the notice needs no button. */
 export function ListNotice() {
-  const say = useWords()
+  const t = useWords()
   const { view, saved, entries, isPartial, hasFailed } = useStore(useScreen().lists)
   const { connection } = useDesk()
   const missing =
@@ -13,5 +13,5 @@ export function ListNotice() {
   // `Rows` reports a failure while the list is empty, and `ConnectionBanner` reports a lost connection.
   const isStale = hasFailed && entries.length > 0 && connection !== 'offline'
   const kind = isPartial ? missing : isStale ? 'stale' : null
-  return <div role="status">{kind && <p class="strip warn">{say(`outage.${kind}`)}</p>}</div>
+  return <div role="status">{kind && <p class="strip warn">{t(`outage.${kind}`)}</p>}</div>
 }

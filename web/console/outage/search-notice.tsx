@@ -3,7 +3,7 @@ import type { QuickSearchStatus } from '../desk/quick-search.ts'
 
 /** Reports a search that is slow, incomplete or failed, below the palette's options. */
 export function SearchNotice({ status, onRetry }: { status: QuickSearchStatus; onRetry: () => void }) {
-  const say = useWords()
+  const t = useWords()
   const retry = ({ currentTarget }: Event) => {
     // The button is about to disappear, so the focus returns to the search field.
     ;(currentTarget as Element).closest('dialog')?.querySelector('input')?.focus()
@@ -11,12 +11,12 @@ export function SearchNotice({ status, onRetry }: { status: QuickSearchStatus; o
   }
   return (
     <div role="status">
-      {status === 'slow' && <p class="strip">{say('outage.search_slow')}</p>}
+      {status === 'slow' && <p class="strip">{t('outage.search_slow')}</p>}
       {(status === 'partial' || status === 'failed') && (
         <p class="strip warn">
-          <span class="gap">{say(status === 'failed' ? 'outage.search_failed' : 'outage.results')}</span>
+          <span class="gap">{t(status === 'failed' ? 'outage.search_failed' : 'outage.results')}</span>
           <button type="button" class="btn small" onClick={retry}>
-            {say('again')}
+            {t('again')}
           </button>
         </p>
       )}

@@ -16,7 +16,7 @@ interface ChangeFormProps {
 
 /** Confirms the agent's password and makes one change. An authenticator app takes a second step, for its first code. */
 export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProps) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const { api, account } = useScreen().desk
   const [setup, setSetup] = useState<Confirmation | null>(null)
   const [error, setError] = useState('')
@@ -39,17 +39,17 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
         setBusy(true)
         setError('')
         const values = Object.fromEntries(new FormData(event.currentTarget)) as Record<string, string>
-        await submit(values).catch(async cause => setError(await explain(say, cause)))
+        await submit(values).catch(async cause => setError(await explain(t, cause)))
         setBusy(false)
       }}
     >
       <h4>{change.title}</h4>
-      {change.kind === 'recovery' && <p class="hint">{say('recovery.renew_why')}</p>}
+      {change.kind === 'recovery' && <p class="hint">{t('recovery.renew_why')}</p>}
       {setup && <TotpSetup {...setup.totp} />}
       {setup && <CodeField />}
       {change.kind === 'passkey' && (
         <label class="field">
-          <span>{say('passkey.name')}</span>
+          <span>{t('passkey.name')}</span>
           <input
             class="in"
             name="name"
@@ -62,7 +62,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       )}
       {methods.has_password && !setup && (
         <label class="field">
-          <span>{say('own.password')}</span>
+          <span>{t('own.password')}</span>
           <input class="in" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
@@ -71,10 +71,10 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       </p>
       <p class="button-row">
         <button type="submit" class="btn main" aria-disabled={isBusy}>
-          {say(setup ? 'step.verify' : change.kind === 'remove' ? 'own.confirm' : 'own.continue')}
+          {t(setup ? 'step.verify' : change.kind === 'remove' ? 'own.confirm' : 'own.continue')}
         </button>
         <button type="button" class="btn" onClick={onCancel}>
-          {say('cancel')}
+          {t('cancel')}
         </button>
       </p>
     </form>

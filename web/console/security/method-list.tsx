@@ -5,27 +5,27 @@ import type { Change, SignInMethods } from './changes.ts'
 
 /** The agent's sign-in methods, each with its actions. */
 export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick: (change: Change) => void }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const { totp, passkeys, sso_label, sso_linked } = methods
-  const day = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium' })
+  const day = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium' })
   const button = (text: string, change: Change) => (
     <button type="button" class="btn small" aria-label={change.title} onClick={() => onPick(change)}>
       {text}
     </button>
   )
-  const remove = (method: string, title: string, text = say('you.remove')) =>
+  const remove = (method: string, title: string, text = t('you.remove')) =>
     button(text, { kind: 'remove', method, title })
   return (
     <ul>
-      <Row name={say('totp.title')} state={say(totp ? 'own.on' : 'own.off')}>
-        {button(say(totp ? 'own.replace' : 'own.add'), {
+      <Row name={t('totp.title')} state={t(totp ? 'own.on' : 'own.off')}>
+        {button(t(totp ? 'own.replace' : 'own.add'), {
           kind: 'totp',
-          title: say(totp ? 'totp.replace' : 'totp.add'),
+          title: t(totp ? 'totp.replace' : 'totp.add'),
         })}
-        {totp && remove('totp', say('totp.remove'))}
+        {totp && remove('totp', t('totp.remove'))}
       </Row>
-      <Row name={say('passkey.title')} state={say(canUsePasskeys() ? 'passkey.why' : 'passkey.unavailable')}>
-        {canUsePasskeys() && button(say('own.add'), { kind: 'passkey', title: say('passkey.add') })}
+      <Row name={t('passkey.title')} state={t(canUsePasskeys() ? 'passkey.why' : 'passkey.unavailable')}>
+        {canUsePasskeys() && button(t('own.add'), { kind: 'passkey', title: t('passkey.add') })}
       </Row>
       {passkeys.map(({ id, name, origin, created_ms, used_ms }) => (
         <Row
@@ -34,23 +34,23 @@ export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick
           isNested
           state={
             origin === location.origin
-              ? say(used_ms ? 'passkey.used' : 'passkey.added', { day: day.format(used_ms ?? created_ms) })
-              : say('passkey.elsewhere', { origin })
+              ? t(used_ms ? 'passkey.used' : 'passkey.added', { day: day.format(used_ms ?? created_ms) })
+              : t('passkey.elsewhere', { origin })
           }
         >
-          {remove(id, say('passkey.remove', { name }))}
+          {remove(id, t('passkey.remove', { name }))}
         </Row>
       ))}
       {(totp || passkeys.length > 0) && (
-        <Row name={say('recovery.title')} state={say('recovery.left', { n: methods.recovery_codes_left })}>
-          {button(say('own.replace'), { kind: 'recovery', title: say('recovery.renew') })}
+        <Row name={t('recovery.title')} state={t('recovery.left', { n: methods.recovery_codes_left })}>
+          {button(t('own.replace'), { kind: 'recovery', title: t('recovery.renew') })}
         </Row>
       )}
       {sso_label && (
-        <Row name={say('sso.title')} state={say(sso_linked ? 'sso.on' : 'sso.off', { name: sso_label })}>
+        <Row name={t('sso.title')} state={t(sso_linked ? 'sso.on' : 'sso.off', { name: sso_label })}>
           {sso_linked
-            ? remove('sso', say('sso.unlink_from', { name: sso_label }), say('sso.unlink'))
-            : button(say('sso.link'), { kind: 'sso', title: say('sso.link_to', { name: sso_label }) })}
+            ? remove('sso', t('sso.unlink_from', { name: sso_label }), t('sso.unlink'))
+            : button(t('sso.link'), { kind: 'sso', title: t('sso.link_to', { name: sso_label }) })}
         </Row>
       )}
     </ul>

@@ -8,7 +8,7 @@ import './security.css'
 
 /** The section of the profile in which agents manage their second factors and single sign-on. */
 export function Security({ methods, onChanged }: { methods: SignInMethods; onChanged: () => Promise<void> }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const [change, setChange] = useState<Change | null>(null)
   const [codes, setCodes] = useState<readonly string[]>([])
   const heading = useRef<HTMLHeadingElement>(null)
@@ -21,7 +21,7 @@ export function Security({ methods, onChanged }: { methods: SignInMethods; onCha
   return (
     <section class="security">
       <h3 ref={heading} tabIndex={-1}>
-        {say('own.title')}
+        {t('own.title')}
       </h3>
       {change ? (
         <ChangeForm
@@ -32,15 +32,15 @@ export function Security({ methods, onChanged }: { methods: SignInMethods; onCha
         />
       ) : codes.length > 0 ? (
         <>
-          <h4>{say('recovery.save')}</h4>
+          <h4>{t('recovery.save')}</h4>
           <RecoveryCodes codes={codes} />
           <button type="button" class="btn main" onClick={() => close()}>
-            {say('recovery.saved')}
+            {t('recovery.saved')}
           </button>
         </>
       ) : (
         <>
-          <p class="hint">{say(methods.second_factor_required ? 'own.required' : 'own.why')}</p>
+          <p class="hint">{t(methods.second_factor_required ? 'own.required' : 'own.why')}</p>
           <MethodList methods={methods} onPick={setChange} />
         </>
       )}

@@ -4,7 +4,7 @@ import { clock, moon, robot, warn } from '../../ui/action-icons.ts'
 import { eye, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { keysOf } from '../../ui/keys.ts'
+import { keyLabels } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
 import { type Count, siteCount } from '../desk/counts.ts'
 import type { ViewId } from '../desk/views.ts'
@@ -17,7 +17,7 @@ import './sidebar.css'
 
 /** Lists the views and pages with their counts, and shows how much of the agent's capacity is in use. */
 export function Sidebar() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { site, mine, mentions, me, isSeated, hasSla } = useDesk()
   const { saved, viewCounts } = useStore(screen.lists)
@@ -29,50 +29,50 @@ export function Sidebar() {
       return found && found.open + found.waiting
     })
   return (
-    <nav class="side" aria-label={say('con.views')}>
+    <nav class="side" aria-label={t('con.views')}>
       <StatusMenu />
       <button type="button" class="find" onClick={() => screen.open('palette')}>
         <Icon path={search} size={16} />
-        <span>{say('con.find')}</span>
-        <kbd>{keysOf('ctrl k').join(' ')}</kbd>
+        <span>{t('con.find')}</span>
+        <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {!isViewer && (
         <NavItem view="mine" icon={inbox} count={{ value: mine.length, accuracy: 'exact' }}>
-          {say('con.mine')}
+          {t('con.mine')}
         </NavItem>
       )}
       <NavItem view="waiting" icon={clock} count={siteCount(viewCounts, ({ waiting }) => waiting, site?.queued)} isHot>
-        {say('con.waiting')}
+        {t('con.waiting')}
       </NavItem>
       {hasSla && (
         <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isHot>
-          {say('con.risk')}
+          {t('con.risk')}
         </NavItem>
       )}
       <NavItem view="bot" icon={robot} count={siteCount(viewCounts, ({ bot }) => bot)}>
-        {say('con.bot')}
+        {t('con.bot')}
       </NavItem>
       {!isViewer && (
         <NavItem view="mentions" icon={note} count={{ value: mentions.length, accuracy: 'exact' }} isNew>
-          {say('con.mentions')}
+          {t('con.mentions')}
         </NavItem>
       )}
       <NavItem view="snoozed" icon={moon} count={siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)}>
-        {say('con.snoozed')}
+        {t('con.snoozed')}
       </NavItem>
       <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
-        {say('con.all')}
+        {t('con.all')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
-        {say('con.ratings')}
+        {t('con.ratings')}
       </NavItem>
-      {site && site.teams.length > 0 && <h3>{say('con.teams')}</h3>}
+      {site && site.teams.length > 0 && <h3>{t('con.teams')}</h3>}
       {site?.teams.map(({ team, name }) => (
         <NavItem key={team} view={`team:${team}`} icon={users} count={countOf(team)}>
           {name}
         </NavItem>
       ))}
-      {saved.length > 0 && <h3>{say('con.saved')}</h3>}
+      {saved.length > 0 && <h3>{t('con.saved')}</h3>}
       {saved.map(({ name }) => (
         <NavItem key={name} view={`saved:${name}`} icon={search} count={viewCounts.saved[name] ?? null}>
           {name}
@@ -81,14 +81,14 @@ export function Sidebar() {
       <span class="gap" />
       {isSupervisor(me.role) && (
         <NavItem view="team" icon={eye} count={null}>
-          {say('con.team')}
+          {t('con.team')}
         </NavItem>
       )}
       <NavItem view="customers" icon={person} count={null}>
-        {say('con.customers')}
+        {t('con.customers')}
       </NavItem>
       <NavItem view="visitors" icon={globe} count={viewCounts.onSite}>
-        {say('con.visitors')}
+        {t('con.visitors')}
       </NavItem>
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
     </nav>
@@ -127,10 +127,10 @@ function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
 const MARKS_MAX = 12
 
 function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
-  const say = useWords()
+  const t = useWords()
   return (
     <div class="room">
-      <span>{say(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.room', { n: open, all: capacity })}</span>
+      <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.room', { n: open, all: capacity })}</span>
       {capacity <= MARKS_MAX && (
         <span class="marks" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (

@@ -16,16 +16,16 @@ const LANGUAGES = Object.entries({ en: 'English', 'zh-CN': '简体中文' })
 
 /** Shows the signed-in agent and their status, and opens their menu. */
 export function StatusMenu() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { me, seat } = useDesk()
   const isViewer = me.role === 'viewer'
-  const state = say(isViewer ? 'seat.viewer' : `seat.${seat}`)
+  const state = t(isViewer ? 'seat.viewer' : `seat.${seat}`)
   return (
     <MenuRoot
       class="seat"
       buttonClass="self"
-      label={say('seat.label', { state })}
+      label={t('seat.label', { state })}
       button={
         <>
           <span class="face">
@@ -54,8 +54,8 @@ export function StatusMenu() {
               >
                 <span class={`dot ${each}`} />
                 <span class="two-lines">
-                  {say(`seat.${each}`)}
-                  <small>{say(`seat.${each}_why`)}</small>
+                  {t(`seat.${each}`)}
+                  <small>{t(`seat.${each}_why`)}</small>
                 </span>
                 {each === seat && <Icon path={check} size={16} />}
               </button>
@@ -63,30 +63,30 @@ export function StatusMenu() {
           {!isViewer && <hr />}
           {!isViewer && (
             <MenuItem icon={bell} onPick={() => setSound(!hasSound())}>
-              {say(hasSound() ? 'seat.quiet' : 'seat.loud')}
+              {t(hasSound() ? 'seat.quiet' : 'seat.loud')}
             </MenuItem>
           )}
           <MenuItem icon={person} onPick={() => screen.open('you')}>
-            {say('you.title')}
+            {t('you.title')}
           </MenuItem>
           <MenuItem icon={theme} onPick={toggleTheme}>
-            {say(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+            {t(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
           </MenuItem>
-          {LANGUAGES.filter(([language]) => language !== say.language).map(([language, name]) => (
+          {LANGUAGES.filter(([language]) => language !== t.language).map(([language, name]) => (
             <MenuItem key={language} icon={globe} onPick={() => switchLanguage(language)}>
               <span lang={language}>{name}</span>
             </MenuItem>
           ))}
           <MenuItem icon={keys} onPick={() => screen.open('keys')}>
-            {say('keys.all')}
+            {t('keys.all')}
           </MenuItem>
           {isSupervisor(me.role) && (
             <MenuItem icon={shield} onPick={() => location.assign(`../admin/${location.search}`)}>
-              {say(me.role === 'supervisor' ? 'do.reports' : 'do.admin')}
+              {t(me.role === 'supervisor' ? 'do.reports' : 'do.admin')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void screen.desk.logout()}>
-            {say('in.out')}
+            {t('in.out')}
           </MenuItem>
         </>
       )}

@@ -16,7 +16,7 @@ const TABS = [
 
 /** The tab bar at the bottom of a phone's screen. */
 export function Tabs() {
-  const say = useWords()
+  const t = useWords()
   const screen = useScreen()
   const { view: listView, viewCounts } = useStore(screen.lists)
   const view = useStore(screen).page ? null : listView
@@ -27,7 +27,7 @@ export function Tabs() {
     waiting: siteCount(viewCounts, ({ waiting }) => waiting, site?.queued),
   }
   return (
-    <nav class="tabs" aria-label={say('con.list')}>
+    <nav class="tabs" aria-label={t('con.list')}>
       {TABS.map(([place, name, icon]) => (
         <button
           type="button"
@@ -37,13 +37,13 @@ export function Tabs() {
           onClick={() => screen.openView(place)}
         >
           <Icon path={icon} />
-          <span class="cut">{say(name)}</span>
+          <span class="cut">{t(name)}</span>
           {counts[place] && <CountBadge count={counts[place]} class="count" />}
         </button>
       ))}
       <button type="button" onClick={() => screen.showCover('side')}>
         <Icon path={more} />
-        <span class="cut">{say('more')}</span>
+        <span class="cut">{t('more')}</span>
       </button>
     </nav>
   )

@@ -38,10 +38,10 @@ async function show(state: State) {
     onLogout: () => {},
   })
   const screen = new Screen(desk, new Lists(desk))
-  const say = await loadConsoleTranslator(locale)
-  setTranslator(say)
-  root.lang = say.language
-  root.dir = say.direction
+  const t = await loadConsoleTranslator(locale)
+  setTranslator(t)
+  root.lang = t.language
+  root.dir = t.direction
   // Tests use these to simulate visitors and network faults.
   Object.assign(window, { site, screen })
   void desk.start()

@@ -1,6 +1,13 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, harmIn, Screens, tooWide, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
+import {
+  axeViolations,
+  findInjections,
+  findOverflow,
+  findOverflowInBothDirections,
+  Screens,
+  WIDE_VARIANTS,
+} from '../../e2e/screens.ts'
 import { harmful } from './harmful.ts'
 import { states } from './states.ts'
 
@@ -16,15 +23,15 @@ const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile
 const names = ['login', ...Object.keys(states).filter(name => name !== 'many')]
 
 it.each(WIDE_VARIANTS)('no screen has an axe violation (%s, %s)', async (theme, locale) => {
-  expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
+  expect(await screens.checkStates(names, { ...WIDE, shown: { theme, locale } }, axeViolations)).toEqual({})
 })
 
 it('screens fit the narrowest phone, without axe violations', async () => {
-  const check = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
-  expect(await screens.onEach(names, NARROW, check)).toEqual({})
+  const check = async (page: Page) => [...(await axeViolations(page)), ...(await findOverflowInBothDirections(page))]
+  expect(await screens.checkStates(names, NARROW, check)).toEqual({})
 })
 
 it.each([WIDE, NARROW])('malicious text is escaped and breaks no layout (%o)', async size => {
-  const check = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
-  expect(await screens.onEach(Object.keys(harmful), size, check)).toEqual({})
+  const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
+  expect(await screens.checkStates(Object.keys(harmful), size, check)).toEqual({})
 })

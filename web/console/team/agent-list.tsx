@@ -11,20 +11,20 @@ import { useTeamWords } from './words.ts'
 
 /** Every agent's status and load. One agent at a time can be expanded, so that one more list is polled at most. */
 export function AgentList({ agents, revision }: { agents: readonly Agent[]; revision: number }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const [query, setQuery] = useState('')
   const [expanded, setExpanded] = useState<string | null>(null)
   const toggle = useCallback((agent: string) => setExpanded(before => (before === agent ? null : agent)), [])
   const shown = agents.filter(({ name }) => matchesQuery(name, query))
   return (
-    <section class="live-card" aria-label={say('live.agents')}>
+    <section class="live-card" aria-label={t('live.agents')}>
       <div class="live-head">
-        <h2>{say('live.agents')}</h2>
+        <h2>{t('live.agents')}</h2>
         <input
           class="in"
           type="search"
-          aria-label={say('live.find')}
-          placeholder={say('live.find')}
+          aria-label={t('live.find')}
+          placeholder={t('live.find')}
           value={query}
           onInput={event => setQuery(event.currentTarget.value)}
         />
@@ -35,7 +35,7 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
           return count > 0 && <StatusLabel key={status} status={status} count={count} />
         })}
       </p>
-      {shown.length === 0 && <p class="live-empty quiet">{say('live.no_agents')}</p>}
+      {shown.length === 0 && <p class="live-empty quiet">{t('live.no_agents')}</p>}
       <ul>
         {shown.map(agent => (
           <li key={agent.agent}>
@@ -49,18 +49,18 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
 }
 
 function StatusLabel({ status, count }: { status: Status; count?: number }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   return (
     <span class={`live-status is-${status}`}>
       <span class={`dot ${status}`} />
-      {say(status === 'offline' || status === 'unreachable' ? `live.${status}` : `seat.${status}`)} {count}
+      {t(status === 'offline' || status === 'unreachable' ? `live.${status}` : `seat.${status}`)} {count}
     </span>
   )
 }
 
 const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: string) => void }) => {
   const { agent, name, picture, status, open, capacity } = props
-  const say = useTeamWords()
+  const t = useTeamWords()
   return (
     <button type="button" class="live-agent" aria-expanded={props.isExpanded} onClick={() => props.onToggle(agent)}>
       <Avatar name={name} id={agent} picture={picture} size={24} />
@@ -71,19 +71,19 @@ const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: s
       <span class={`live-load ${open >= capacity ? 'is-full' : ''}`}>
         <span style={{ width: `${Math.min(100, (100 * open) / Math.max(1, capacity))}%` }} />
       </span>
-      <span class="num">{say('give.room', { n: open, all: capacity })}</span>
+      <span class="num">{t('give.room', { n: open, all: capacity })}</span>
       <Icon path={down} size={14} />
     </button>
   )
 })
 
 function AgentConversations({ agent, status, revision }: Agent & { revision: number }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const list = useLiveList({ state: 'open', agent }, revision)
   return (
     <div class="live-nested">
-      {status === 'unreachable' && <p class="strip warn">{say('live.unreachable_why')}</p>}
-      <ConversationRows list={list} empty={say('live.no_open')} />
+      {status === 'unreachable' && <p class="strip warn">{t('live.unreachable_why')}</p>}
+      <ConversationRows list={list} empty={t('live.no_open')} />
     </div>
   )
 }

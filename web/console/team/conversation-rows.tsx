@@ -22,11 +22,11 @@ export const useServerNow = () => useNow(TICK_MS) + useScreen().desk.api.skewMs
 
 /** The first conversations of a list, with a link to all of them in the inbox. */
 export function ConversationRows({ list, empty }: { list: LiveList; empty: string }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const now = useServerNow()
   const { lines, total, query, isStale } = list
   if (!lines) return null
-  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? say('empty.failed') : empty}</p>
+  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? t('empty.failed') : empty}</p>
   return (
     <>
       <ul>
@@ -36,7 +36,7 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
       </ul>
       {total > lines.length && (
         <a class="live-more" href={`#${encodeURIComponent(`filter:${query}`)}`}>
-          {say('live.view_all', { n: total })}
+          {t('live.view_all', { n: total })}
         </a>
       )}
     </>
@@ -44,16 +44,16 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
 }
 
 function Row({ line, now }: { line: Line; now: number }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const actions = useContext(RowActionsContext)
   const { people, site } = useDesk()
   const { session, waits_since_ms: since, sla } = line
-  const name = visitorName({ session, name: line.name ?? line.email }, session, say)
+  const name = visitorName({ session, name: line.name ?? line.email }, session, t)
   const facts = [
-    line.state === 'waiting' ? say('live.unassigned') : personName(people, line.agent),
+    line.state === 'waiting' ? t('live.unassigned') : personName(people, line.agent),
     site?.teams.find(({ team }) => team === line.team)?.name,
-    line.state === 'snoozed' && say('state.snoozed'),
-    since !== null && say('con.waits', { time: formatWait(since, now, say) }),
+    line.state === 'snoozed' && t('state.snoozed'),
+    since !== null && t('con.waits', { time: formatWait(since, now, t) }),
   ]
   return (
     <li class="live-row">
@@ -62,12 +62,12 @@ function Row({ line, now }: { line: Line; now: number }) {
           <b class="cut" dir="auto">
             {name}
           </b>
-          {line.left_ms && <span class="tag">{say('live.left')}</span>}
+          {line.left_ms && <span class="tag">{t('live.left')}</span>}
           {sla && now > sla.due_ms && (
-            <span class="tag danger">{say('live.overdue', { time: formatWait(sla.due_ms, now, say) })}</span>
+            <span class="tag danger">{t('live.overdue', { time: formatWait(sla.due_ms, now, t) })}</span>
           )}
           {sla && now >= sla.warn_ms && now <= sla.due_ms && (
-            <span class="tag warn">{say('live.due', { time: formatWait(now, sla.due_ms, say) })}</span>
+            <span class="tag warn">{t('live.due', { time: formatWait(now, sla.due_ms, t) })}</span>
           )}
         </span>
         <span class="cut" dir="auto">
@@ -78,18 +78,18 @@ function Row({ line, now }: { line: Line; now: number }) {
       <button
         type="button"
         class="btn small"
-        aria-label={say('live.assign_one', { name })}
+        aria-label={t('live.assign_one', { name })}
         onClick={() => actions?.assign(session)}
       >
-        {say('live.assign')}
+        {t('live.assign')}
       </button>
       <button
         type="button"
         class="btn small"
-        aria-label={say('live.resolve_one', { name })}
+        aria-label={t('live.resolve_one', { name })}
         onClick={() => actions?.resolve(session, name)}
       >
-        {say('do.resolve')}
+        {t('do.resolve')}
       </button>
     </li>
   )

@@ -19,7 +19,7 @@ interface Props {
 
 /** The live view for supervisors: agents and their load, the queue, and the conversations that are at risk. */
 export function TeamPage({ onOpenConversation, onAssign }: Props) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const { desk } = useScreen()
   const { site, people } = useDesk()
   const [chosenTeam, setTeam] = useState(lastTeam)
@@ -30,7 +30,7 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   const queue = useLiveList({ state: 'waiting', team }, revision)
   const risk = useLiveList({ sla: 'at_risk', team }, revision)
   const seats = site?.seats
-  const agents = useMemo(() => listAgents(seats ?? [], people, team, say.locale), [seats, people, team, say])
+  const agents = useMemo(() => listAgents(seats ?? [], people, team, t.locale), [seats, people, team, t])
   const actions: RowActions = {
     open: onOpenConversation,
     assign: onAssign,
@@ -44,19 +44,19 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   return (
     <RowActionsContext.Provider value={actions}>
       <header class="bar">
-        <h1>{say('con.team')}</h1>
+        <h1>{t('con.team')}</h1>
         <span class="gap" />
         {teams.length > 0 && (
           <select
             class="in live-filter"
-            aria-label={say('live.filter')}
+            aria-label={t('live.filter')}
             value={team}
             onChange={event => {
               lastTeam = event.currentTarget.value
               setTeam(lastTeam)
             }}
           >
-            <option value="">{say('live.all_teams')}</option>
+            <option value="">{t('live.all_teams')}</option>
             {teams.map(each => (
               <option key={each.team} value={each.team}>
                 {each.name}
@@ -65,23 +65,23 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
           </select>
         )}
       </header>
-      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{say('live.stale')}</p>}</div>
+      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{t('live.stale')}</p>}</div>
       <div class="live">
         <Summary agents={agents} queue={queue} risk={risk} />
         <div class="live-lists">
-          <ListCard title={say('live.risk')} list={risk} empty={say('live.no_risk')} />
-          <ListCard title={say('con.waiting')} list={queue} empty={say('empty.waiting')} />
+          <ListCard title={t('live.risk')} list={risk} empty={t('live.no_risk')} />
+          <ListCard title={t('con.waiting')} list={queue} empty={t('empty.waiting')} />
         </div>
         {site && <AgentList agents={agents} revision={revision} />}
       </div>
       {resolving && (
         <FormDialog
-          title={say('live.resolve_ask', { name: resolving.name })}
-          action={say('do.resolve')}
+          title={t('live.resolve_ask', { name: resolving.name })}
+          action={t('do.resolve')}
           onSubmit={() => resolve(resolving.session)}
           onClose={() => setResolving(null)}
         >
-          <p>{say('live.resolve_why')}</p>
+          <p>{t('live.resolve_why')}</p>
         </FormDialog>
       )}
     </RowActionsContext.Provider>
@@ -104,17 +104,17 @@ function useRevision(): [number, () => void] {
 }
 
 function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: LiveList; risk: LiveList }) {
-  const say = useTeamWords()
+  const t = useTeamWords()
   const now = useServerNow()
   const { open, capacity } = totalLoad(agents)
   const since = queue.lines?.[0]?.waits_since_ms
-  const count = ({ lines, total }: LiveList) => (lines ? total.toLocaleString(say.locale) : '–')
+  const count = ({ lines, total }: LiveList) => (lines ? total.toLocaleString(t.locale) : '–')
   const metrics = [
-    [say('live.online'), agents.filter(({ status }) => status === 'online').length],
-    [say('live.load'), say('give.room', { n: open, all: capacity })],
-    [say('state.waiting'), count(queue)],
-    [say('live.longest'), since ? formatWait(since, now, say) : '–'],
-    [say('live.risk'), count(risk)],
+    [t('live.online'), agents.filter(({ status }) => status === 'online').length],
+    [t('live.load'), t('give.room', { n: open, all: capacity })],
+    [t('state.waiting'), count(queue)],
+    [t('live.longest'), since ? formatWait(since, now, t) : '–'],
+    [t('live.risk'), count(risk)],
   ] as const
   return (
     <dl class="live-figures">

@@ -15,19 +15,19 @@ type BlockEnd = number | null | undefined
 const isBlocked = (until: BlockEnd): until is number => (until ?? 0) > Date.now()
 
 export function BlockedTag({ until }: { until: BlockEnd }) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   if (!isBlocked(until)) return null
   const isPermanent = until > Date.now() + DURATION_MS_MAX
   return (
     <span class="tag danger">
-      {isPermanent ? say('block.is') : say('block.until', { time: formatFutureTime(until, say) })}
+      {isPermanent ? t('block.is') : t('block.until', { time: formatFutureTime(until, t) })}
     </span>
   )
 }
 
 /** Blocks a visitor after a confirmation, or unblocks them. */
 export function BlockButton({ session, name, until }: { session: string; name: string; until: BlockEnd }) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const { desk } = useScreen()
   const [isAsking, setAsking] = useState(false)
   const { run, problem } = useAction()
@@ -42,25 +42,25 @@ export function BlockButton({ session, name, until }: { session: string; name: s
         class="btn small"
         onClick={() => (isBlocked(until) ? void run(() => write('DELETE')) : setAsking(true))}
       >
-        {say(isBlocked(until) ? 'block.undo' : 'block.go')}
+        {t(isBlocked(until) ? 'block.undo' : 'block.go')}
       </button>
       <ProblemAlert problem={problem} />
       {isAsking && (
         <FormDialog
-          title={say('block.ask', { name })}
-          action={say('block.go')}
+          title={t('block.ask', { name })}
+          action={t('block.go')}
           isDanger
           onSubmit={data => write('PUT', { for_s: Number(data.get('days')) * DAY_S || null })}
           onClose={() => setAsking(false)}
         >
-          <p>{say('block.why')}</p>
+          <p>{t('block.why')}</p>
           <label class="field">
-            <span>{say('block.for')}</span>
+            <span>{t('block.for')}</span>
             <select class="in" name="days" data-first>
-              <option value="">{say('block.forever')}</option>
+              <option value="">{t('block.forever')}</option>
               {DAYS.map(days => (
                 <option key={days} value={days}>
-                  {say('block.days', { n: days })}
+                  {t('block.days', { n: days })}
                 </option>
               ))}
             </select>

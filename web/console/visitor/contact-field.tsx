@@ -18,7 +18,7 @@ interface Props {
 
 /** A name, email address or phone number that is edited in place. Enter or leaving the field saves, Escape cancels. */
 export function ContactField({ session, field, value, children }: Props) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const { desk } = useScreen()
   const canEdit = useDesk().me.role !== 'viewer'
   const [isEditing, setEditing] = useState(false)
@@ -61,9 +61,9 @@ export function ContactField({ session, field, value, children }: Props) {
           class="in"
           type="text"
           inputMode={INPUT_MODES[field]}
-          aria-label={say(`contact.${field}`)}
+          aria-label={t(`contact.${field}`)}
           aria-invalid={problem !== null}
-          placeholder={say(`contact.${field}`)}
+          placeholder={t(`contact.${field}`)}
           maxLength={VALUE_BYTES_MAX}
           autocomplete="off"
           dir="auto"
@@ -78,7 +78,7 @@ export function ContactField({ session, field, value, children }: Props) {
         />
         {problem && (
           <p class="hint bad" role="alert">
-            {say(problem.text)} {problem.detail}
+            {t(problem.text)} {problem.detail}
           </p>
         )}
       </div>
@@ -88,7 +88,7 @@ export function ContactField({ session, field, value, children }: Props) {
   if (!value && field !== 'name') {
     return canEdit ? (
       <button {...edit} class="contact-add quiet">
-        {say(`contact.add_${field}`)}
+        {t(`contact.add_${field}`)}
       </button>
     ) : null
   }
@@ -96,7 +96,7 @@ export function ContactField({ session, field, value, children }: Props) {
     <div class="contact">
       {children}
       {canEdit && (
-        <button {...edit} class="ib" aria-label={say(`contact.edit_${field}`)}>
+        <button {...edit} class="ib" aria-label={t(`contact.edit_${field}`)}>
           <Icon path={pen} size={14} />
         </button>
       )}

@@ -19,20 +19,20 @@ const FACT_TITLES = new Map<string, VisitorKey>([
 /** Shows the details of the visitor and the conversation. Attributes can be edited in place. */
 export function Details(props: { view: ConversationView; online: OnlineView | null; conversation: Conversation }) {
   const { view, online, conversation } = props
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const { attributes: defined, me } = useDesk()
   const attributes = defined.filter(({ whose, name }) => whose !== 'visitor' || name !== 'phone')
   const fields = useFormFields()
   const [isEditing, setEditing] = useState(false)
-  const rows = rowsOf(view, online, attributes, fields, say)
+  const rows = rowsOf(view, online, attributes, fields, t)
   const canEdit = attributes.length > 0 && me.role !== 'viewer'
   return (
     <section>
       <h3>
-        {say('who.details')}
+        {t('who.details')}
         {canEdit && !isEditing && (
           <button type="button" class="quiet" onClick={() => setEditing(true)}>
-            {say('who.edit')}
+            {t('who.edit')}
           </button>
         )}
       </h3>
@@ -55,7 +55,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
           ))}
         </dl>
       ) : (
-        <p class="quiet">{say('who.nothing')}</p>
+        <p class="quiet">{t('who.nothing')}</p>
       )}
     </section>
   )
@@ -68,11 +68,11 @@ function rowsOf(
   online: OnlineView | null,
   attributes: readonly AttributeView[],
   fields: readonly FormField[],
-  say: ReturnType<typeof useVisitorWords>,
+  t: ReturnType<typeof useVisitorWords>,
 ): (readonly [string, string])[] {
   const fact = (name: string) => view.facts.find(each => each.name === name)?.value
   const region = online?.country ?? fact('country')
-  const place = [online?.city, region && languageName('region', region, say)].filter(Boolean).join(', ')
+  const place = [online?.city, region && languageName('region', region, t)].filter(Boolean).join(', ')
   const device = [online?.browser, online?.system].filter(Boolean).join(' · ')
   const language = fact('language')
   const own = (['visitor', 'conversation'] as const).flatMap(whose =>
@@ -80,8 +80,8 @@ function rowsOf(
       .filter(([name]) => !KNOWN.has(name))
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
-        const shown = known?.type === 'boolean' ? say(value === 'true' ? 'who.yes' : 'who.no') : sanitizeName(value)
-        return [known ? titleOf(known) : attributeTitle(name, [], say), shown] as const
+        const shown = known?.type === 'boolean' ? t(value === 'true' ? 'who.yes' : 'who.no') : sanitizeName(value)
+        return [known ? titleOf(known) : attributeTitle(name, [], t), shown] as const
       }),
   )
   const reported = view.facts
@@ -90,16 +90,16 @@ function rowsOf(
       const field = fields.find(each => each.name === name)
       const option = field?.options?.find(each => each.value === value)
       const key = FACT_TITLES.get(name)
-      const title = inLanguage(field?.label, say.language) ?? (key ? say(key) : attributeTitle(name, [], say))
-      const shown = inLanguage(option?.label, say.language) ?? value
+      const title = inLanguage(field?.label, t.language) ?? (key ? t(key) : attributeTitle(name, [], t))
+      const shown = inLanguage(option?.label, t.language) ?? value
       return [sanitizeName(title), shown.split('\n').map(sanitizeName).join('\n')] as const
     })
   const rows = [
-    [say('contact.user'), sanitizeName(view.attributes.visitor.user ?? '')],
-    [say('who.place'), place],
-    [say('who.device'), device],
-    [say('who.language'), language ? languageName('language', language, say) : ''],
-    [say('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, say)],
+    [t('contact.user'), sanitizeName(view.attributes.visitor.user ?? '')],
+    [t('who.place'), place],
+    [t('who.device'), device],
+    [t('who.language'), language ? languageName('language', language, t) : ''],
+    [t('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, t)],
     ...own,
     ...reported,
   ] as const
@@ -107,9 +107,9 @@ function rowsOf(
 }
 
 /** Returns the name of a language or region in the agent's language, such as "English" for `en`. */
-function languageName(type: 'region' | 'language', code: string, say: ConsoleTranslator): string {
+function languageName(type: 'region' | 'language', code: string, t: ConsoleTranslator): string {
   try {
-    return new Intl.DisplayNames(say.locale, { type }).of(code) ?? code
+    return new Intl.DisplayNames(t.locale, { type }).of(code) ?? code
   } catch {
     return sanitizeName(code)
   }
@@ -123,7 +123,7 @@ interface FormProps {
 }
 
 function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const { api } = useScreen().desk
   const [isRefused, setRefused] = useState(false)
   const save = async (form: HTMLFormElement) => {
@@ -168,15 +168,15 @@ function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
         ))}
       {isRefused && (
         <p class="hint bad" role="alert">
-          {say('who.refused')}
+          {t('who.refused')}
         </p>
       )}
       <p class="do">
         <button type="button" class="btn bare small" onClick={onClose}>
-          {say('cancel')}
+          {t('cancel')}
         </button>
         <button type="submit" class="btn small">
-          {say('who.save')}
+          {t('who.save')}
         </button>
       </p>
     </form>
@@ -190,15 +190,15 @@ function parseValue({ type }: AttributeView, text: string): string | number | bo
 }
 
 function Value({ attribute: { whose, name, type, options }, value }: { attribute: AttributeView; value: string }) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const field = `${whose} ${name}`
   if (type === 'choice' || type === 'boolean') {
     const choices =
       type === 'choice'
         ? options.map(each => [each, each])
         : [
-            ['true', say('who.yes')],
-            ['false', say('who.no')],
+            ['true', t('who.yes')],
+            ['false', t('who.no')],
           ]
     return (
       <select class="in" name={field} defaultValue={value}>

@@ -15,13 +15,13 @@ interface DialogProps {
 
 /** A dialog with a title bar. */
 export function Dialog({ title, isWide, onClose, children }: DialogProps) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   return (
     <Modal label={title} class={isWide ? 'sheet' : 'sheet small-sheet'} onClose={onClose}>
       <div class="bar">
         <h2 class="cut">{title}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={onClose}>
+        <button type="button" class="ib" aria-label={t('close')} onClick={onClose}>
           <Icon path={close} />
         </button>
       </div>
@@ -40,7 +40,7 @@ interface FormDialogProps extends DialogProps {
 
 /** A dialog that asks for a confirmation or a few values, and then sends a request. */
 export function FormDialog({ action, isDanger, onSubmit, children, ...dialog }: FormDialogProps) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const { run, problem } = useAction()
   const submit = async (data: FormData) => {
     if (await run(() => onSubmit(data))) dialog.onClose()
@@ -58,7 +58,7 @@ export function FormDialog({ action, isDanger, onSubmit, children, ...dialog }: 
         <ProblemAlert problem={problem} />
         <p class="form-do">
           <button type="button" class="btn" data-first onClick={dialog.onClose}>
-            {say('cancel')}
+            {t('cancel')}
           </button>
           {action && (
             <button type="submit" class={isDanger ? 'btn danger' : 'btn main'}>
@@ -72,6 +72,6 @@ export function FormDialog({ action, isDanger, onSubmit, children, ...dialog }: 
 }
 
 export function ProblemAlert({ problem }: { problem: Problem | null }) {
-  const say = useVisitorWords()
-  return problem && <Alert text={say(problem.text)} detail={problem.detail} />
+  const t = useVisitorWords()
+  return problem && <Alert text={t(problem.text)} detail={problem.detail} />
 }

@@ -29,10 +29,10 @@ interface Props {
 
 /** A visitor's contact details and status, at the top of the visitor panel and of a customer's page. */
 export function Profile({ view, isOnline, corner, tags, actions }: Props) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const canBlock = useIsSupervisor()
   const { session } = view
-  const name = visitorName({ session, name: nameOf(view) }, session, say)
+  const name = visitorName({ session, name: nameOf(view) }, session, t)
   return (
     <section>
       <div class="id">
@@ -60,10 +60,10 @@ export function Profile({ view, isOnline, corner, tags, actions }: Props) {
         {view.identified ? (
           <span class="tag ok">
             <Icon path={shield} size={14} />
-            {say('who.proved')}
+            {t('who.proved')}
           </span>
         ) : (
-          <span class="tag">{say('who.unproved')}</span>
+          <span class="tag">{t('who.unproved')}</span>
         )}
         <BlockedTag until={view.blocked_until_ms} />
         {tags}

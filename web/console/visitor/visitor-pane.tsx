@@ -17,7 +17,7 @@ import { useVisitorWords } from './words.ts'
 
 /** The visitor's details, current visit and previous conversations. */
 export function VisitorPane({ session }: { session: string }) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const screen = useScreen()
   const { hasVisitor } = useStore(screen)
   const conversation = screen.desk.conversation(session)
@@ -28,17 +28,12 @@ export function VisitorPane({ session }: { session: string }) {
   const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
-    <aside class="who" aria-label={say('who.panel')}>
+    <aside class="who" aria-label={t('who.panel')}>
       <Profile
         view={view}
         isOnline={Boolean(online)}
         corner={
-          <button
-            type="button"
-            class="ib small uncover"
-            aria-label={say('close')}
-            onClick={() => screen.showCover(null)}
-          >
+          <button type="button" class="ib small uncover" aria-label={t('close')} onClick={() => screen.showCover(null)}>
             <Icon path={close} size={16} />
           </button>
         }
@@ -51,7 +46,7 @@ export function VisitorPane({ session }: { session: string }) {
               </span>
             ))}
             {canLabel && (
-              <button type="button" class="tag" aria-label={say('do.label')} onClick={() => screen.open('labels')}>
+              <button type="button" class="tag" aria-label={t('do.label')} onClick={() => screen.open('labels')}>
                 <Icon path={plus} size={14} />
               </button>
             )}
@@ -59,7 +54,7 @@ export function VisitorPane({ session }: { session: string }) {
         }
         actions={
           <a class="btn small" href={`#customers/${session}`}>
-            {say('contact.page')}
+            {t('contact.page')}
           </a>
         }
       />
@@ -67,7 +62,7 @@ export function VisitorPane({ session }: { session: string }) {
       <Details view={view} online={online ?? null} conversation={conversation} />
       {(past.length > 0 || state.hasEarlier) && (
         <section>
-          <h3>{say('who.before')}</h3>
+          <h3>{t('who.before')}</h3>
           <ul class="past">
             {past.map(({ seq, at, text, score }) => (
               <li key={seq}>
@@ -76,8 +71,8 @@ export function VisitorPane({ session }: { session: string }) {
                     {text.slice(0, 200)}
                   </span>
                   <span class="quiet num">
-                    {score !== null && `${say('con.rated', { n: score })} · `}
-                    {timeFormats(say.locale).ago(at, say('now'))}
+                    {score !== null && `${t('con.rated', { n: score })} · `}
+                    {timeFormats(t.locale).ago(at, t('now'))}
                   </span>
                 </button>
               </li>
@@ -85,7 +80,7 @@ export function VisitorPane({ session }: { session: string }) {
           </ul>
           {state.hasEarlier && (
             <button type="button" class="btn bare small" onClick={() => void conversation.loadEarlier()}>
-              {say('who.earlier')}
+              {t('who.earlier')}
             </button>
           )}
         </section>
@@ -100,12 +95,12 @@ const PAGES_MAX = 6
 
 /** Lists the pages of this visit, newest first. */
 function Pages({ online }: { online: OnlineView | null }) {
-  const say = useVisitorWords()
+  const t = useVisitorWords()
   const now = useNow(30_000)
   if (!online) {
     return (
       <section>
-        <h3 class="quiet">{say('who.not_here')}</h3>
+        <h3 class="quiet">{t('who.not_here')}</h3>
       </section>
     )
   }
@@ -114,8 +109,8 @@ function Pages({ online }: { online: OnlineView | null }) {
   return (
     <section>
       <h3>
-        {say('who.here')}
-        {visits && <span class="quiet">{say('who.visit', { n: visits })}</span>}
+        {t('who.here')}
+        {visits && <span class="quiet">{t('who.visit', { n: visits })}</span>}
       </h3>
       <ol class="trail">
         {trail
@@ -126,12 +121,12 @@ function Pages({ online }: { online: OnlineView | null }) {
               <a class="cut" href={safeHref(url) ?? undefined} target="_blank" rel="noopener noreferrer" dir="auto">
                 {sanitizeName(title) || url}
               </a>
-              <span class="num">{formatTimestamp(at_ms, now, say)}</span>
+              <span class="num">{formatTimestamp(at_ms, now, t)}</span>
             </li>
           ))}
         {from && (
           <li>
-            <span class="cut">{say('who.from', { place: from })}</span>
+            <span class="cut">{t('who.from', { place: from })}</span>
           </li>
         )}
       </ol>

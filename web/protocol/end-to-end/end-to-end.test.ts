@@ -137,7 +137,7 @@ async function gatedOutbox(options: Pick<SendGateOptions, 'isEncrypted' | 'encry
     request: (body, onResponse) => gate.request(body, onResponse),
     onAck() {},
     onChange() {},
-    onSpeaker() {},
+    onSenderChange() {},
   })
   const gate = new SendGate({ ...options, outbox, send: body => sent.push(body) > 0 })
   await outbox.identify({ visitor: 'v1', session: 's', token: 't' })

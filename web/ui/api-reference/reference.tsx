@@ -16,7 +16,7 @@ interface ReferenceProps {
 
 /** Lists all routes of an API and lets the user try them. The descriptions come from the node and are in English. */
 export function ApiReference({ document, base, source, send }: ReferenceProps) {
-  const say = useSharedWords()
+  const t = useSharedWords()
   const [query, setQuery] = useState('')
   const schemas = useMemo(() => new Schemas(document), [document])
   const routes = useMemo(() => routesOf(document), [document])
@@ -34,16 +34,16 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
         <input
           class="in"
           type="search"
-          aria-label={say('api.find')}
-          placeholder={say('api.find')}
+          aria-label={t('api.find')}
+          placeholder={t('api.find')}
           value={query}
           onInput={event => setQuery(event.currentTarget.value)}
         />
         <a href={source} target="_blank" rel="noopener">
-          {say('api.raw')}
+          {t('api.raw')}
         </a>
       </div>
-      {shown.length === 0 && <p role="status">{say('api.none')}</p>}
+      {shown.length === 0 && <p role="status">{t('api.none')}</p>}
       {groups.map(group => (
         <section key={group} aria-label={group} lang="en">
           <h2>{group}</h2>
@@ -66,7 +66,7 @@ interface RouteProps {
 }
 
 function RouteRow({ route, schemas, base, send }: RouteProps) {
-  const say = useSharedWords()
+  const t = useSharedWords()
   const [isOpen, setOpen] = useState(false)
   const fields = isOpen && route.body ? schemas.fields(route.body) : []
   return (
@@ -79,9 +79,9 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
       {isOpen && (
         <div class="api-route">
           <p>{route.description}</p>
-          {fields.length > 0 && <Fields title={say('api.body')} fields={fields} />}
+          {fields.length > 0 && <Fields title={t('api.body')} fields={fields} />}
           <TryRequest route={route} schemas={schemas} base={base} send={send} />
-          <h3 lang={say.language}>{say('api.answers')}</h3>
+          <h3 lang={t.language}>{t('api.answers')}</h3>
           <dl class="api-answers">
             {route.responses.map(([status, meaning]) => (
               <div key={status}>
@@ -97,18 +97,18 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
 }
 
 function Fields({ title, fields }: { title: string; fields: readonly Field[] }) {
-  const say = useSharedWords()
+  const t = useSharedWords()
   return (
     <>
-      <h3 lang={say.language}>{title}</h3>
+      <h3 lang={t.language}>{title}</h3>
       <dl class="api-fields">
         {fields.map(({ name, type, isRequired, description }) => (
           <div key={name}>
             <dt>
               <code>{name}</code> <span class="quiet">{type}</span>{' '}
               {isRequired && (
-                <span class="tag" lang={say.language}>
-                  {say('api.required')}
+                <span class="tag" lang={t.language}>
+                  {t('api.required')}
                 </span>
               )}
             </dt>

@@ -20,7 +20,7 @@ interface TryResponse {
 
 /** A form that takes a route's parameters, sends the request and shows the response. */
 export function TryRequest({ route, schemas, base, send }: TryProps) {
-  const say = useSharedWords()
+  const t = useSharedWords()
   const bodyId = useId()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [body, setBody] = useState(() => (route.body ? JSON.stringify(schemas.example(route.body), null, 2) : null))
@@ -31,13 +31,13 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
   const submit = async () => {
     setProblem(null)
     const syntaxError = body === null ? null : jsonError(body)
-    if (syntaxError) return setProblem(say('api.bad_json', { why: syntaxError }))
+    if (syntaxError) return setProblem(t('api.bad_json', { why: syntaxError }))
     setSending(true)
     const headers: Record<string, string> = body === null ? {} : { 'Content-Type': 'application/json' }
     const init: RequestInit = { method: route.method, headers, ...(body !== null && { body }) }
     await send(url, init).then(
       async result => setResponse({ status: result.status, text: pretty(await result.text()) }),
-      () => setProblem(say('api.no_answer')),
+      () => setProblem(t('api.no_answer')),
     )
     setSending(false)
   }
@@ -61,8 +61,8 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
       ))}
       {body !== null && (
         <div class="field">
-          <label for={bodyId} lang={say.language}>
-            {say('api.body')}
+          <label for={bodyId} lang={t.language}>
+            {t('api.body')}
           </label>
           <textarea
             id={bodyId}
@@ -77,13 +77,13 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
       )}
       <Alert text={problem} />
       {route.takesFile ? (
-        <p lang={say.language}>{say('api.file')}</p>
+        <p lang={t.language}>{t('api.file')}</p>
       ) : (
-        <p class="api-send" lang={say.language}>
+        <p class="api-send" lang={t.language}>
           <button type="submit" class="btn main" aria-disabled={isSending}>
-            {say('api.send')}
+            {t('api.send')}
           </button>
-          {route.method !== 'GET' && <span class="quiet">{say('api.real')}</span>}
+          {route.method !== 'GET' && <span class="quiet">{t('api.real')}</span>}
         </p>
       )}
       <output>
@@ -95,7 +95,7 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
           </>
         )}
       </output>
-      <h3 lang={say.language}>{say('api.command')}</h3>
+      <h3 lang={t.language}>{t('api.command')}</h3>
       <pre class="api-command">{curlCommand(route.method, base + url, body)}</pre>
     </form>
   )

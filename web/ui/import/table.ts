@@ -6,7 +6,7 @@ export interface Column<Key extends string = string> {
   key: Key
   /** Accepted header names, best first, in the form that `normalizeHeader` returns. */
   names: readonly string[]
-  isNeeded?: boolean
+  isRequired?: boolean
 }
 
 export interface Row<Key extends string = string> {
@@ -122,7 +122,7 @@ function findHeader<Key extends string>(rows: readonly (readonly string[])[], co
       const place = found.find(each => each >= 0)
       if (place !== undefined) places.set(key, place)
     }
-    const isComplete = columns.every(({ key, isNeeded }) => !isNeeded || places.has(key))
+    const isComplete = columns.every(({ key, isRequired }) => !isRequired || places.has(key))
     if (isComplete && places.size > best.places.size) best = { at, cells, places }
   }
   return best

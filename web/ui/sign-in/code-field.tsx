@@ -3,12 +3,12 @@ import { useSignInWords } from './words.ts'
 
 /** The field for the first code of a new authenticator app. Its name is `code`. */
 export function CodeField() {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const input = useRef<HTMLInputElement>(null)
   useLayoutEffect(() => input.current?.focus(), [])
   return (
     <label class="field">
-      <span>{say('totp.code')}</span>
+      <span>{t('totp.code')}</span>
       <input ref={input} class="in" name="code" autocomplete="one-time-code" inputMode="numeric" required />
     </label>
   )

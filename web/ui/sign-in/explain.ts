@@ -27,17 +27,17 @@ const BROWSER_ERRORS: Readonly<Record<string, SignInKey>> = {
   InvalidStateError: 'failed.passkey_exists',
 }
 
-export async function explain(say: SignInTranslator, error: unknown): Promise<string> {
-  if (error instanceof DOMException) return say(BROWSER_ERRORS[error.name] ?? 'failed.browser')
-  if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) return say('in.nobody')
-  return explainProblem(say, await error.problem())
+export async function explain(t: SignInTranslator, error: unknown): Promise<string> {
+  if (error instanceof DOMException) return t(BROWSER_ERRORS[error.name] ?? 'failed.browser')
+  if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) return t('in.nobody')
+  return explainProblem(t, await error.problem())
 }
 
-export function explainProblem(say: SignInTranslator, problem: ProblemBody): string {
+export function explainProblem(t: SignInTranslator, problem: ProblemBody): string {
   const waitMs = retryAfterMs(problem)
-  if (waitMs) return say('failed.blocked', { n: Math.ceil(waitMs / 60_000) })
+  if (waitMs) return t('failed.blocked', { n: Math.ceil(waitMs / 60_000) })
   // The meta group's refusals have no type.
-  if (problem.detail?.includes('already linked')) return say('failed.identity_taken')
+  if (problem.detail?.includes('already linked')) return t('failed.identity_taken')
   const key = KINDS[problem.type?.replace('urn:everdesk:problem:', '') ?? ''] ?? 'failed.other'
-  return HAS_DETAIL.includes(key) && problem.detail ? `${say(key)} (${problem.detail})` : say(key)
+  return HAS_DETAIL.includes(key) && problem.detail ? `${t(key)} (${problem.detail})` : t(key)
 }

@@ -13,12 +13,12 @@ interface OtherMethodsProps {
 
 /** The ways to sign in without a password. */
 export function OtherMethods({ nodes, site, onLogin }: OtherMethodsProps) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const signIn = async () => onLogin(await saveLogin(nodes, (await signInWithPasskey(nodes)).token))
   return (
     <>
       <SsoButton nodes={nodes} site={site} />
-      {canUsePasskeys() && <SignInButton label={say('passkey.sign_in')} onClick={signIn} />}
+      {canUsePasskeys() && <SignInButton label={t('passkey.sign_in')} onClick={signIn} />}
     </>
   )
 }

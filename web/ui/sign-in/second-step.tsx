@@ -21,50 +21,50 @@ interface SecondStepProps {
 
 /** Asks for the second factor, or sets one up if the site requires one and the account has none. */
 export function SecondStep({ nodes, ticket, onLogin, onBack }: SecondStepProps) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const [options, setOptions] = useState<SecondStepOptions | null>(null)
   const [failure, setFailure] = useState('')
   const [enrolled, setEnrolled] = useState<SiteResponse<'CodeAccepted'> | null>(null)
   useEffect(() => {
-    fetchOptions(nodes, ticket).then(setOptions, async error => setFailure(await explain(say, error)))
+    fetchOptions(nodes, ticket).then(setOptions, async error => setFailure(await explain(t, error)))
   }, [ticket])
   const enter = async ({ token }: { token: string }) => onLogin(await saveLogin(nodes, token))
-  if (failure) return <Notice title={say('failed.title')} text={failure} button={say('reset.back')} onClick={onBack} />
+  if (failure) return <Notice title={t('failed.title')} text={failure} button={t('reset.back')} onClick={onBack} />
   if (!options) return null
   if (enrolled) {
     return (
       <LoginForm
         key="codes"
-        title={say('recovery.save')}
+        title={t('recovery.save')}
         fields={[]}
-        submitLabel={say('recovery.saved')}
+        submitLabel={t('recovery.saved')}
         onSubmit={() => enter(enrolled)}
-        explain={async error => ({ text: await explain(say, error) })}
+        explain={async error => ({ text: await explain(t, error) })}
       >
         <RecoveryCodes codes={enrolled.recovery_codes} />
       </LoginForm>
     )
   }
   const { setup, totp, passkeys } = options
-  const label = say(setup ? 'totp.code' : totp ? 'step.code' : 'step.recovery_code')
+  const label = t(setup ? 'totp.code' : totp ? 'step.code' : 'step.recovery_code')
   const sendPasskey = () => signInWithPasskey(nodes, { ticket, ids: passkeys }).then(enter)
   return (
     <LoginForm
-      title={say(setup ? 'step.setup' : 'step.title')}
+      title={t(setup ? 'step.setup' : 'step.title')}
       fields={[{ name: 'code', label, autocomplete: 'one-time-code', hasFocus: true }]}
-      submitLabel={say('step.verify')}
+      submitLabel={t('step.verify')}
       onSubmit={async ({ code = '' }) => {
         const accepted = await sendCode(nodes, ticket, code)
         if (accepted.recovery_codes.length > 0) setEnrolled(accepted)
         else await enter(accepted)
       }}
-      explain={async error => ({ text: await explain(say, error), fields: ['code'] })}
+      explain={async error => ({ text: await explain(t, error), fields: ['code'] })}
       alternatives={
-        passkeys.length > 0 && canUsePasskeys() && <SignInButton label={say('passkey.use')} onClick={sendPasskey} />
+        passkeys.length > 0 && canUsePasskeys() && <SignInButton label={t('passkey.use')} onClick={sendPasskey} />
       }
-      link={{ label: say('reset.back'), onClick: onBack }}
+      link={{ label: t('reset.back'), onClick: onBack }}
     >
-      <p>{say(setup ? 'step.setup_why' : totp ? 'step.code_why' : 'step.passkey_why')}</p>
+      <p>{t(setup ? 'step.setup_why' : totp ? 'step.code_why' : 'step.passkey_why')}</p>
       {setup && <TotpSetup {...setup} />}
     </LoginForm>
   )

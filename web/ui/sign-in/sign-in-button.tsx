@@ -4,14 +4,14 @@ import { useSignInWords } from './words.ts'
 
 /** A button for another way to sign in, with the reason why it failed. */
 export function SignInButton({ label, onClick }: { label: string; onClick: () => Promise<unknown> }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const [error, setError] = useState('')
   const isBusy = useRef(false)
   const run = async () => {
     if (isBusy.current) return
     isBusy.current = true
     setError('')
-    await onClick().catch(async cause => setError(await explain(say, cause)))
+    await onClick().catch(async cause => setError(await explain(t, cause)))
     isBusy.current = false
   }
   return (

@@ -9,7 +9,7 @@ const TYPING_PAUSE_MS = 250
 
 /** Offers the site's single sign-on provider, if it has one. */
 export function SsoButton({ nodes, site }: { nodes: readonly string[]; site: string }) {
-  const say = useSignInWords()
+  const t = useSignInWords()
   const [offer, setOffer] = useState<SignInOffer | null>(null)
   useEffect(() => {
     setOffer(null)
@@ -33,8 +33,8 @@ export function SsoButton({ nodes, site }: { nodes: readonly string[]; site: str
   }
   return (
     <>
-      <SignInButton label={say('sso.sign_in', { name: offer.sso_label })} onClick={start} />
-      {offer.sso_required && <p class="hint">{say('sso.only_owners')}</p>}
+      <SignInButton label={t('sso.sign_in', { name: offer.sso_label })} onClick={start} />
+      {offer.sso_required && <p class="hint">{t('sso.only_owners')}</p>}
     </>
   )
 }

@@ -14,11 +14,11 @@ interface ChoicesProps {
  * one marked.
  */
 export function Choices({ choices, picked, onPick }: ChoicesProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   // Screen readers have already announced the choices while they were active.
   const quiet = onPick ? {} : ({ 'aria-live': 'off' } as const)
   return (
-    <ul class={`choices ${onPick ? '' : 'are-over'}`} aria-label={say('talk.choices')} {...quiet}>
+    <ul class={`choices ${onPick ? '' : 'are-over'}`} aria-label={t('talk.choices')} {...quiet}>
       {choices.map((choice, at) => (
         <li key={at}>
           <button

@@ -37,7 +37,7 @@ interface ComposerProps {
 }
 
 export function Composer({ field, state, chat, page, files, target, onTarget }: ComposerProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const edited = target?.kind === 'edit' ? target.item : null
   const [edit, setEdit] = useState('')
   const [hasEmoji, setEmoji] = useState(false)
@@ -113,20 +113,19 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <p class="target">
           <span class="cut">
             {target.kind === 'edit'
-              ? say('act.editing')
-              : say('act.replying', {
-                  name:
-                    target.item.from === 'visitor' ? say('talk.you') : agentName(target.item.agent, state.site, say),
+              ? t('act.editing')
+              : t('act.replying', {
+                  name: target.item.from === 'visitor' ? t('talk.you') : agentName(target.item.agent, state.site, t),
                 })}
             {target.kind === 'reply' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
           </span>
-          <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => onTarget(null)}>
+          <button type="button" class="ib small" aria-label={t('cancel')} onClick={() => onTarget(null)}>
             <Icon path={close} size={14} />
           </button>
         </p>
       )}
       <Uploads uploads={uploads} chat={chat} previews={files.previews} />
-      {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
+      {files.isTooMany && uploads.length > 0 && <p class="hint bad">{t('file.many', { n: FILES_MAX })}</p>}
       {maySuggest && <SuggestionList {...suggestions} />}
       <textarea
         {...suggestions.fieldProps}
@@ -134,8 +133,8 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         rows={1}
         dir="auto"
         enterkeyhint="send"
-        aria-label={say('talk.write')}
-        placeholder={say('talk.write')}
+        aria-label={t('talk.write')}
+        placeholder={t('talk.write')}
         value={text}
         onInput={event => setText(event.currentTarget.value)}
         onPaste={files.paste}
@@ -155,7 +154,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <button
           type="button"
           class={`ib ${hasEmoji ? 'on' : ''}`}
-          aria-label={say('talk.emoji')}
+          aria-label={t('talk.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
         >
@@ -167,12 +166,12 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <span class="gap" role="status">
           {remaining !== null && (
             <span class={`hint ${remaining < 0 ? 'bad' : ''}`}>
-              {say(remaining < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(remaining) })}
+              {t(remaining < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(remaining) })}
             </span>
           )}
-          {isHeld && <span class="hint">{say('talk.sending')}</span>}
+          {isHeld && <span class="hint">{t('talk.sending')}</span>}
         </span>
-        <button type="submit" class="ib send" aria-label={say('talk.send')} aria-disabled={!canSend || isHeld}>
+        <button type="submit" class="ib send" aria-label={t('talk.send')} aria-disabled={!canSend || isHeld}>
           <Icon path={sendIcon} />
         </button>
       </div>
@@ -182,26 +181,26 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
 
 /** Opens the file dialog. On a touch screen it opens a menu instead, which also offers the camera. */
 function Attach({ files }: { files: Files }) {
-  const say = useTranslator()
+  const t = useTranslator()
   if (!matchMedia('(pointer: coarse)').matches) {
     return (
-      <button type="button" class="ib" aria-label={say('file.add')} onClick={() => files.pick()}>
+      <button type="button" class="ib" aria-label={t('file.add')} onClick={() => files.pick()}>
         <Icon path={clip} />
       </button>
     )
   }
   return (
-    <MenuButton label={say('file.add')} icon={clip}>
+    <MenuButton label={t('file.add')} icon={clip}>
       {() => (
         <>
           <MenuItem icon={camera} onPick={() => files.pick('image/*', true)}>
-            {say('file.photo')}
+            {t('file.photo')}
           </MenuItem>
           <MenuItem icon={image} onPick={() => files.pick('image/*')}>
-            {say('file.picture')}
+            {t('file.picture')}
           </MenuItem>
           <MenuItem icon={file} onPick={() => files.pick()}>
-            {say('file.file')}
+            {t('file.file')}
           </MenuItem>
         </>
       )}

@@ -8,7 +8,7 @@ const BACK_MS = 2500
 
 /** Shows a one-line banner while the chat is disconnected, and briefly after it reconnects. */
 export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 'connection' | 'isUnavailable'>) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [shown, setShown] = useState<'away' | 'back' | null>(connection === 'offline' ? 'away' : null)
   useEffect(() => {
     if (connection === 'offline') return setShown('away')
@@ -22,7 +22,7 @@ export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 
       {shown && (
         <p class={`network ${shown === 'back' ? 'is-back' : ''}`}>
           <Icon path={shown === 'back' ? check : retry} size={14} />
-          {say(shown === 'back' ? 'net.back' : isUnavailable ? 'net.unavailable' : 'net.wait')}
+          {t(shown === 'back' ? 'net.back' : isUnavailable ? 'net.unavailable' : 'net.wait')}
         </p>
       )}
     </div>

@@ -47,7 +47,7 @@ export function ConversationScreen({
   onNew,
   onEarlier,
 }: ConversationScreenProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   // The anchor is fixed when the selection is made, so that later items do not change which conversation is shown.
   const anchor = useMemo(() => {
     if (shown === 'unread') return unreadAnchor(chat.state)
@@ -72,16 +72,12 @@ export function ConversationScreen({
   }
   const team = state.site.teams.find(each => each.team === conversation?.team)
   // If the agent has no name, the title is already the site's name, so the subtitle does not repeat it.
-  const below = isOver
-    ? say('end.state')
-    : team
-      ? sanitizeName(team.name)
-      : agent?.name && agentName(null, state.site, say)
+  const below = isOver ? t('end.state') : team ? sanitizeName(team.name) : agent?.name && agentName(null, state.site, t)
 
   return (
     <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver || isStopped ? {} : files.drop)}>
       <Header
-        title={bot ? botName(bot) : agentName(agent, state.site, say)}
+        title={bot ? botName(bot) : agentName(agent, state.site, t)}
         below={bot && !isOver ? <BotBadge /> : below}
         faces={
           bot ? (
@@ -114,11 +110,11 @@ export function ConversationScreen({
       {state.isEncrypted && !isStopped && (
         <p class="told">
           <Icon path={lock} size={14} />
-          {say('e2e.on')}
+          {t('e2e.on')}
         </p>
       )}
       <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
-      <div role="status">{transcript.notice && <p class="told">{say(transcript.notice)}</p>}</div>
+      <div role="status">{transcript.notice && <p class="told">{t(transcript.notice)}</p>}</div>
       <Log
         state={state}
         chat={chat}
@@ -133,7 +129,7 @@ export function ConversationScreen({
       {conversation?.state === 'bot' && <HandoffButton onHandOff={handOff} />}
       {isStopped ? (
         <p class="network stopped" role="alert">
-          {say('e2e.stopped')}
+          {t('e2e.stopped')}
         </p>
       ) : isOver ? (
         <EndedActions transcript={transcript} onNew={onNew} />
@@ -151,7 +147,7 @@ export function ConversationScreen({
       {files.isOver && (
         <p class="drop">
           <Icon path={upload} />
-          {say('file.drop')}
+          {t('file.drop')}
         </p>
       )}
     </main>

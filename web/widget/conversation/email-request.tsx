@@ -11,7 +11,7 @@ interface EmailRequestProps {
 
 /** Asks for the email address of a visitor who is waiting while no agent is online. */
 export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [email, setEmail] = useState('')
   const [isSubmitted, setSubmitted] = useState(false)
   const error = validateField({ name: 'email', required: true }, email)
@@ -27,7 +27,7 @@ export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
     >
       <FormField
         id="away-email"
-        label={say(isAutomatic ? 'shut.ask' : 'shut.ask_contact')}
+        label={t(isAutomatic ? 'shut.ask' : 'shut.ask_contact')}
         error={isSubmitted ? error : null}
       >
         {common => (
@@ -37,12 +37,12 @@ export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
               type="email"
               autocomplete="email"
               maxLength={VALUE_MAX}
-              placeholder={say('pre.email')}
+              placeholder={t('pre.email')}
               value={email}
               onInput={event => setEmail(event.currentTarget.value)}
             />
             <button type="submit" class="btn main">
-              {say('shut.save')}
+              {t('shut.save')}
             </button>
           </div>
         )}

@@ -19,28 +19,28 @@ export function ConversationMenu(props: {
   onEarlier: () => void
 }) {
   const { chat, transcript, isOver, onEarlier } = props
-  const say = useTranslator()
+  const t = useTranslator()
   return (
-    <MenuButton label={say('more')} icon={more}>
+    <MenuButton label={t('more')} icon={more}>
       {() => (
         <>
-          <MenuItem icon={save} onPick={() => transcript.save(fileName(say))}>
-            {say('end.copy')}
+          <MenuItem icon={save} onPick={() => transcript.save(fileName(t))}>
+            {t('end.copy')}
           </MenuItem>
           {transcript.mail && (
             <MenuItem icon={mail} onPick={transcript.mail}>
-              {say('end.mail')}
+              {t('end.mail')}
             </MenuItem>
           )}
           <MenuItem icon={BELL} onPick={() => setPreference('muted', preference('muted') ? '' : '1', props.page)}>
-            {say(preference('muted') ? 'talk.unmute' : 'talk.mute')}
+            {t(preference('muted') ? 'talk.unmute' : 'talk.mute')}
           </MenuItem>
           <MenuItem icon={clock} onPick={onEarlier}>
-            {say('home.earlier')}
+            {t('home.earlier')}
           </MenuItem>
           {!isOver && (
             <MenuItem icon={stop} onPick={() => chat.endConversation()}>
-              {say('end.now')}
+              {t('end.now')}
             </MenuItem>
           )}
         </>
@@ -51,19 +51,19 @@ export function ConversationMenu(props: {
 
 /** The buttons below a conversation that has ended. */
 export function EndedActions({ transcript, onNew }: { transcript: Transcript; onNew: () => void }) {
-  const say = useTranslator()
+  const t = useTranslator()
   return (
     <footer class="ended-actions">
-      <button type="button" class="btn" onClick={() => transcript.save(fileName(say))}>
+      <button type="button" class="btn" onClick={() => transcript.save(fileName(t))}>
         <Icon path={save} size={16} />
-        {say('end.copy')}
+        {t('end.copy')}
       </button>
       <button type="button" class="btn" onClick={onNew}>
         <Icon path={bubble} size={16} />
-        {say('end.new')}
+        {t('end.new')}
       </button>
     </footer>
   )
 }
 
-const fileName = (say: Translator) => `${say('end.file')} ${new Date().toISOString().slice(0, 10)}.html`
+const fileName = (t: Translator) => `${t('end.file')} ${new Date().toISOString().slice(0, 10)}.html`

@@ -17,7 +17,7 @@ const FAILURE_TEXTS: Record<NonNullable<Upload['failure']>, Key> = {
 
 /** Shows a rejected file in the log, with the reason and the visitor's options. */
 export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: ChatActions; onPick: () => void }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const discard = () => chat.cancelUpload(upload.key)
   const name = sanitizeName(upload.name)
   const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
@@ -26,12 +26,12 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
       <div class="said-row">
         <div class="parts">
           <span class="document">
-            <DocumentLines name={name} below={fileSize(upload.bytes, say.locale)} />
+            <DocumentLines name={name} below={fileSize(upload.bytes, t.locale)} />
           </span>
         </div>
       </div>
       <p class="below is-bad" role="alert">
-        {say(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure ?? 'refused'])}
+        {t(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure ?? 'refused'])}
         <button
           type="button"
           onClick={() => {
@@ -39,10 +39,10 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
             onPick()
           }}
         >
-          {say('file.other')}
+          {t('file.other')}
         </button>
-        <button type="button" aria-label={say('file.remove', { name })} onClick={discard}>
-          {say('discard')}
+        <button type="button" aria-label={t('file.remove', { name })} onClick={discard}>
+          {t('discard')}
         </button>
       </p>
     </li>

@@ -8,7 +8,7 @@ const FACES_MAX = 3
 
 /** Shows who will answer and how soon, before the first message. */
 export function Greeting({ site }: { site: SiteInfo }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const minutes = replyMinutes(site)
   return (
     <li class="hello">
@@ -19,9 +19,9 @@ export function Greeting({ site }: { site: SiteInfo }) {
           ))}
         </span>
       )}
-      {isAway(site) && <strong>{describeOpening(site.opens, say)}</strong>}
-      <p>{say(isAway(site) ? awayPromise(site) : 'talk.hello')}</p>
-      {minutes ? <p class="quiet">{say('home.pace', { n: minutes })}</p> : null}
+      {isAway(site) && <strong>{describeOpening(site.opens, t)}</strong>}
+      <p>{t(isAway(site) ? awayPromise(site) : 'talk.hello')}</p>
+      {minutes ? <p class="quiet">{t('home.pace', { n: minutes })}</p> : null}
     </li>
   )
 }

@@ -8,7 +8,7 @@ const PENDING_MS = 10_000
 
 /** Lets the visitor leave the bot at any time. */
 export function HandoffButton({ onHandOff }: { onHandOff: () => void }) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [isPending, setPending] = useState(false)
   useEffect(() => {
     const timer = setTimeout(() => setPending(false), PENDING_MS)
@@ -22,7 +22,7 @@ export function HandoffButton({ onHandOff }: { onHandOff: () => void }) {
   return (
     <button type="button" class="handoff" aria-disabled={isPending} onClick={ask}>
       <Icon path={desk} size={16} />
-      {say(isPending ? 'queue.asking' : 'talk.person')}
+      {t(isPending ? 'queue.asking' : 'talk.person')}
     </button>
   )
 }

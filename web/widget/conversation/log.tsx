@@ -41,8 +41,8 @@ interface LogProps {
 
 export function Log(props: LogProps) {
   const { state, chat, thread, conversation, isNewest } = props
-  const say = useTranslator()
-  const { day } = timeFormats(say.locale)
+  const t = useTranslator()
+  const { day } = timeFormats(t.locale)
   const isDeviceOffline = useDeviceOffline()
   const firstUnread = useMarkRead(state, chat, thread, props.isOpen)
   const rows = useMemo(() => rowsOf(thread, firstUnread), [thread[0], last(thread), state.items, firstUnread])
@@ -62,11 +62,11 @@ export function Log(props: LogProps) {
     chat.about({ email })
     ;(props.field ?? scroll.log).current?.focus()
   }
-  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== say('talk.person')
+  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== t('talk.person')
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
-  const typist = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, say)
+  const typist = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, t)
   const isEncrypted = state.isEncrypted === true || thread.some(item => 'encryption' in item)
   const failed = state.uploads.filter(upload => upload.state === 'failed')
 
@@ -74,10 +74,10 @@ export function Log(props: LogProps) {
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoadingEarlier}
-      status={typist && say('talk.typing', { name: typist })}
-      jumpLabel={say('talk.new')}
+      status={typist && t('talk.typing', { name: typist })}
+      jumpLabel={t('talk.new')}
     >
-      {!isComplete && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
+      {!isComplete && state.isLoadingEarlier && <li class="between">{t('talk.earlier')}</li>}
       {rows.length === 0 && <Greeting site={state.site} />}
       {rows.map(row => {
         if (row.kind === 'day') {
@@ -90,11 +90,11 @@ export function Log(props: LogProps) {
         if (row.kind === 'new') {
           return (
             <li key={row.key} class="new-line">
-              {say('talk.new')}
+              {t('talk.new')}
             </li>
           )
         }
-        if (row.kind === 'notice') return <Notice key={row.key} item={row.item} name={nameFor(row.item, state, say)} />
+        if (row.kind === 'notice') return <Notice key={row.key} item={row.item} name={nameFor(row.item, state, t)} />
         const quoted = quotedBy(row.item, bySeq)
         return (
           <Message
@@ -104,7 +104,7 @@ export function Log(props: LogProps) {
             isLast={row.isLast}
             hasTime={row.hasTime && !(typist && row === last(rows))}
             hasState={row.hasState}
-            name={nameFor(row.item, state, say)}
+            name={nameFor(row.item, state, t)}
             quoted={quoted}
             isPlain={isEncrypted && !('encryption' in row.item) && !isUnsent(row.item)}
             picked={row.picked}
@@ -149,11 +149,11 @@ function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): st
 /** The log scrolls to a message that the visitor has just sent. */
 const isJustSent = (item: TimelineItem | undefined) => item?.kind === 'message' && item.delivery === 'sending'
 
-function nameFor(item: TimelineItem, state: ChatState, say: ReturnType<typeof useTranslator>): string {
-  if (item.kind === 'message' && item.from === 'visitor') return say('talk.you')
-  if (item.kind === 'message' && item.bot) return `${botName(item.bot)} (${say('talk.bot')})`
+function nameFor(item: TimelineItem, state: ChatState, t: ReturnType<typeof useTranslator>): string {
+  if (item.kind === 'message' && item.from === 'visitor') return t('talk.you')
+  if (item.kind === 'message' && item.bot) return `${botName(item.bot)} (${t('talk.bot')})`
   if (item.kind === 'prompt' && item.name) return sanitizeName(item.name)
-  return agentName('agent' in item ? item.agent : null, state.site, say)
+  return agentName('agent' in item ? item.agent : null, state.site, t)
 }
 
 const RETRY_MS = 3000

@@ -16,12 +16,12 @@ interface MessageMenuProps {
 
 /** The actions for a message. The button appears on hover, on focus, and after a tap on the message. */
 export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const { seq } = item
   if (seq === null) return null
   const mine = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.isMine)
   return (
-    <MenuButton label={say('act.more')} icon={more} class="message-menu">
+    <MenuButton label={t('act.more')} icon={more} class="message-menu">
       {() => (
         <>
           {item.from !== 'visitor' && (
@@ -32,7 +32,7 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
                   key={emoji}
                   role="menuitemcheckbox"
                   aria-checked={mine(emoji)}
-                  aria-label={say('act.react', { emoji })}
+                  aria-label={t('act.react', { emoji })}
                   tabIndex={-1}
                   onClick={() => chat.react(seq, emoji, !mine(emoji))}
                 >
@@ -42,16 +42,16 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
             </div>
           )}
           <MenuItem icon={reply} onPick={() => onTarget('reply', item)}>
-            {say('act.reply')}
+            {t('act.reply')}
           </MenuItem>
           {item.text && !chat.state.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => onTarget('edit', item)}>
-              {say('act.edit')}
+              {t('act.edit')}
             </MenuItem>
           )}
           {canRecall(item) && (
             <MenuItem icon={undo} onPick={() => chat.recall(seq)}>
-              {say('act.recall')}
+              {t('act.recall')}
             </MenuItem>
           )}
         </>

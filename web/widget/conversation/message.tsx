@@ -46,10 +46,10 @@ interface MessageProps {
 
 export const Message = memo((props: MessageProps) => {
   const { item, name, isLast } = props
-  const say = useTranslator()
+  const t = useTranslator()
   const isMine = item.from === 'visitor'
   const side = `${isMine ? 'me' : 'they'}${props.isFirst ? ' is-first' : ''}${isLast ? ' is-last' : ''}`
-  const at = timeFormats(say.locale).clock(item.at)
+  const at = timeFormats(t.locale).clock(item.at)
   const bot = item.kind === 'message' ? item.bot : undefined
   return (
     <li class={`said ${side}`}>
@@ -77,7 +77,7 @@ export const Message = memo((props: MessageProps) => {
       {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.isAsking && (
         <Choices choices={item.choices} picked={props.picked} />
       )}
-      {props.isPlain && <p class="below">{say('e2e.plain')}</p>}
+      {props.isPlain && <p class="below">{t('e2e.plain')}</p>}
       <MessageFooter {...props} />
     </li>
   )
@@ -87,9 +87,9 @@ const avatarName = (item: BubbleItem, name: string) =>
   item.kind === 'prompt' ? name : item.from === 'agent' ? (item.agent?.name ?? null) : name
 
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
-  const say = useTranslator()
-  if (item.isRecalled) return <p class="bubble is-recalled">{say('talk.recalled')}</p>
-  if (item.encryption === 'unreadable') return <p class="bubble is-recalled">{say('e2e.unreadable')}</p>
+  const t = useTranslator()
+  if (item.isRecalled) return <p class="bubble is-recalled">{t('talk.recalled')}</p>
+  if (item.encryption === 'unreadable') return <p class="bubble is-recalled">{t('e2e.unreadable')}</p>
   // One image with a text, such as a product, is shown as a single card.
   const isCard = item.files.length === 1 && Boolean(item.files[0]?.image && item.text)
   const files = item.files.map(file => <FileView key={file.id} file={file} isCard={isCard} />)
@@ -105,7 +105,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
       ) : (
         <RichText text={item.text} />
       )}
-      {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
+      {item.isEdited && <small class="edited"> {t('talk.edited')}</small>}
     </div>
   )
   return isCard ? (
@@ -122,7 +122,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
 }
 
 function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
-  const say = useTranslator()
+  const t = useTranslator()
   if (item.reactions.length === 0) return null
   return (
     <p class="reactions">
@@ -131,7 +131,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
           type="button"
           key={emoji}
           aria-pressed={isMine}
-          aria-label={say('act.react', { emoji })}
+          aria-label={t('act.react', { emoji })}
           onClick={() => item.seq !== null && chat.react(item.seq, emoji, !isMine)}
         >
           {emoji}
@@ -144,8 +144,8 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
 
 /** Shows a message's time, and the delivery state of the visitor's newest message. */
 function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, isUnavailable, chat }: MessageProps) {
-  const say = useTranslator()
-  const at = timeFormats(say.locale).clock(item.at)
+  const t = useTranslator()
+  const at = timeFormats(t.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
     return <SendFailure class="below" item={item} outbox={chat} />
   }
@@ -156,7 +156,7 @@ function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, is
     return (
       <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>
         <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />
-        {say(word)}
+        {t(word)}
         {!isSending && <time>{at}</time>}
       </p>
     )

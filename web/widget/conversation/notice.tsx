@@ -3,14 +3,14 @@ import { useTranslator } from '../../ui/translator.ts'
 
 /** Shows an event between messages, such as an agent joining. */
 export function Notice({ item, name }: { item: JoinedItem | WaitingItem | EndedItem; name: string }) {
-  const say = useTranslator()
+  const t = useTranslator()
   // `QueuePosition` already shows that the visitor is waiting again.
   if (item.kind === 'waiting') return null
   const text =
     item.kind === 'joined'
-      ? say('talk.joined', { name })
+      ? t('talk.joined', { name })
       : item.by === 'agent'
-        ? say('end.by', { name })
-        : say(item.by === 'visitor' ? 'end.you' : 'end.itself')
+        ? t('end.by', { name })
+        : t(item.by === 'visitor' ? 'end.you' : 'end.itself')
   return <li class="between">{text}</li>
 }

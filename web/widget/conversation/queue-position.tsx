@@ -24,7 +24,7 @@ interface QueuePositionProps {
  * their email address.
  */
 export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const { queue, site, email } = state
   // At position 0 the conversation is being offered to an agent, whatever the site's last status was.
   const isClosed = queue
@@ -51,12 +51,10 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
           </div>
         )}
         <div>
-          <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, say) : describePosition(queue, say)}</strong>
-          {!isClosed && queue?.waitMs && queue.position > 0 && (
-            <p>{say('queue.wait', { n: minutesOf(queue.waitMs) })}</p>
-          )}
-          {isClosed && <p>{email && site.emailsReplies ? say('shut.done', { email }) : say('shut.here')}</p>}
-          {!isClosed && hasDelivered && <p>{say('queue.leave')}</p>}
+          <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, t) : describePosition(queue, t)}</strong>
+          {!isClosed && queue?.waitMs && queue.position > 0 && <p>{t('queue.wait', { n: minutesOf(queue.waitMs) })}</p>}
+          {isClosed && <p>{email && site.emailsReplies ? t('shut.done', { email }) : t('shut.here')}</p>}
+          {!isClosed && hasDelivered && <p>{t('queue.leave')}</p>}
         </div>
       </div>
       {isClosed && !email && !state.isIdentified && (
@@ -66,10 +64,10 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
   )
 }
 
-function describePosition(queue: ChatState['queue'], say: Translator): string {
-  if (!queue) return say('queue.moment')
-  if (queue.position === 0) return say('queue.asking')
-  return queue.position === 1 ? say('queue.next') : say('queue.place', { n: queue.position })
+function describePosition(queue: ChatState['queue'], t: Translator): string {
+  if (!queue) return t('queue.moment')
+  if (queue.position === 0) return t('queue.asking')
+  return queue.position === 1 ? t('queue.next') : t('queue.place', { n: queue.position })
 }
 
 const minutesOf = (ms: number) => Math.max(1, Math.round(ms / 60_000))

@@ -24,7 +24,7 @@ interface RatingProps {
 
 /** Asks for a rating, with five faces and a comment. A face is submitted when it is pressed, and the last one wins. */
 export function Rating({ chat, given, canComment }: RatingProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const [score, setScore] = useState(given?.score ?? 0)
   const [comment, setComment] = useState(given?.comment ?? '')
   const [isChanging, setChanging] = useState(false)
@@ -37,9 +37,9 @@ export function Rating({ chat, given, canComment }: RatingProps) {
     return (
       <li class="rating is-given">
         <Face path={FACES[given.score - 1]?.path ?? ''} />
-        <strong role="status">{say('rate.done')}</strong>
+        <strong role="status">{t('rate.done')}</strong>
         <button type="button" class="btn bare" onClick={() => setChanging(true)}>
-          {say('rate.change')}
+          {t('rate.change')}
         </button>
       </li>
     )
@@ -54,7 +54,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
         }}
       >
         <fieldset>
-          <legend>{say('rate.ask')}</legend>
+          <legend>{t('rate.ask')}</legend>
           <div class="rating-faces">
             {FACES.map(face => (
               <label key={face.score} class={face.score === score ? 'on' : ''}>
@@ -66,7 +66,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
                   onChange={() => choose(face.score)}
                 />
                 <Face path={face.path} />
-                {say(face.word)}
+                {t(face.word)}
               </label>
             ))}
           </div>
@@ -79,14 +79,14 @@ export function Rating({ chat, given, canComment }: RatingProps) {
                 rows={2}
                 dir="auto"
                 maxLength={COMMENT_MAX}
-                aria-label={say('rate.more')}
-                placeholder={say('rate.more')}
+                aria-label={t('rate.more')}
+                placeholder={t('rate.more')}
                 value={comment}
                 onInput={event => setComment(event.currentTarget.value)}
               />
             )}
             <button type="submit" class="btn main">
-              {say('talk.send')}
+              {t('talk.send')}
             </button>
           </>
         )}

@@ -20,9 +20,9 @@ interface UploadsProps {
 
 /** Lists the files that are attached to the next message. */
 export function Uploads({ uploads, chat, previews }: UploadsProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const isDeviceOffline = useDeviceOffline()
-  const percent = new Intl.NumberFormat(say.locale, { style: 'percent' })
+  const percent = new Intl.NumberFormat(t.locale, { style: 'percent' })
   if (uploads.length === 0) return null
   return (
     <ul class="uploads">
@@ -39,19 +39,17 @@ export function Uploads({ uploads, chat, previews }: UploadsProps) {
             <span class="upload-lines">
               <span class="cut">{name}</span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
-              {upload.state === 'waiting' && (
-                <span class="quiet">{say(pendingUploadText(upload, isDeviceOffline))}</span>
-              )}
+              {upload.state === 'waiting' && <span class="quiet">{t(pendingUploadText(upload, isDeviceOffline))}</span>}
             </span>
             <span class="quiet num">
               {isDone
-                ? fileSize(upload.bytes, say.locale)
+                ? fileSize(upload.bytes, t.locale)
                 : upload.state === 'uploading' && percent.format(upload.progress)}
             </span>
             <button
               type="button"
               class="ib small"
-              aria-label={say(isDone ? 'file.remove' : 'file.cancel', { name })}
+              aria-label={t(isDone ? 'file.remove' : 'file.cancel', { name })}
               onClick={() => chat.cancelUpload(upload.key)}
             >
               <Icon path={close} size={14} />

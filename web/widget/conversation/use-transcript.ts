@@ -18,7 +18,7 @@ export interface Transcript {
 
 /** Lets the visitor download the transcript or have it emailed. */
 export function useTranscript(chat: ChatActions, { site, visitor, conversation, items }: ChatState): Transcript {
-  const say = useTranslator()
+  const t = useTranslator()
   const isEncrypted = items.some(item => 'encryption' in item)
   const [canMail, setCanMail] = useState(false)
   const [notice, setNotice] = useState<Key | null>(null)
@@ -38,7 +38,7 @@ export function useTranscript(chat: ChatActions, { site, visitor, conversation, 
   return {
     notice,
     save: name =>
-      void (isEncrypted ? localTranscript(chat, say) : chat.transcript('html')).then(
+      void (isEncrypted ? localTranscript(chat, t) : chat.transcript('html')).then(
         page => saveFile(name, page),
         reportFailure,
       ),
@@ -46,7 +46,7 @@ export function useTranscript(chat: ChatActions, { site, visitor, conversation, 
   }
 }
 
-async function localTranscript(chat: ChatActions, say: Translator): Promise<Blob> {
+async function localTranscript(chat: ChatActions, t: Translator): Promise<Blob> {
   while (chat.state.hasEarlier) {
     const before = chat.state.items
     await chat.loadEarlier()
@@ -55,9 +55,9 @@ async function localTranscript(chat: ChatActions, say: Translator): Promise<Blob
   const { items, site } = chat.state
   const lines = items.flatMap(item =>
     item.kind === 'message' && item.delivery !== 'sending' && item.delivery !== 'failed'
-      ? { ...item, author: item.from === 'visitor' ? say('talk.you') : agentName(item.agent, site, say) }
+      ? { ...item, author: item.from === 'visitor' ? t('talk.you') : agentName(item.agent, site, t) }
       : [],
   )
   const { buildTranscript } = await import('../../ui/transcript.ts')
-  return buildTranscript(say('talk.title', { name: agentName(null, site, say) }), lines, say)
+  return buildTranscript(t('talk.title', { name: agentName(null, site, t) }), lines, t)
 }

@@ -16,15 +16,15 @@ interface CustomFieldProps {
 
 /** One of the fields that the site has configured. */
 export function CustomField({ field, locale, value, error, onChange }: CustomFieldProps) {
-  const say = useTranslator()
-  const { label, type, autocomplete } = describeField(field, say, locale)
+  const t = useTranslator()
+  const { label, type, autocomplete } = describeField(field, t, locale)
   const input = { value, onInput: (event: Event) => onChange((event.currentTarget as HTMLInputElement).value) }
   return (
     <FormField id={`field-${encodeURIComponent(field.name)}`} label={label} isOptional={!field.required} error={error}>
       {common =>
         type === 'select' ? (
           <select {...common} {...input} dir={undefined}>
-            <option value="">{say('pre.choose')}</option>
+            <option value="">{t('pre.choose')}</option>
             {field.options?.map(option => (
               <option key={option.value} value={option.value}>
                 {localized(option.label, locale) ?? option.value}

@@ -3,7 +3,7 @@ import { en } from '../../ui/words/en.ts'
 import { createTranslator } from '../../ui/words.ts'
 import { describeField, factsOf, fieldsOf, validateField } from './fields.ts'
 
-const say = createTranslator(en, 'en')
+const t = createTranslator(en, 'en')
 
 describe('validateField', () => {
   it('rejects malformed email addresses', () => {
@@ -44,9 +44,9 @@ describe('fieldsOf', () => {
 })
 
 it('labels a field with a built-in text or with its name', () => {
-  expect(describeField({ name: 'email' }, say).label).toBe('Email')
-  expect(describeField({ name: 'order_number' }, say).label).toBe('Order number')
-  expect(describeField({ name: 'constructor' }, say).label).toBe('Constructor')
+  expect(describeField({ name: 'email' }, t).label).toBe('Email')
+  expect(describeField({ name: 'order_number' }, t).label).toBe('Order number')
+  expect(describeField({ name: 'constructor' }, t).label).toBe('Constructor')
 })
 
 it('validates a custom field by its type, and labels it by language', () => {
@@ -57,7 +57,7 @@ it('validates a custom field by its type, and labels it by language', () => {
     'pre.bad_phone',
   ])
   expect(validateField({ name: 'billing', type: 'email' }, 'wren')).toBe('pre.bad_email')
-  expect(['it-CH', 'fr'].map(locale => describeField(mobile, say, locale).label)).toEqual(['Cellulare', 'Mobile'])
+  expect(['it-CH', 'fr'].map(locale => describeField(mobile, t, locale).label)).toEqual(['Cellulare', 'Mobile'])
 })
 
 it('turns answers into single-line facts, and omits empty ones', () => {

@@ -20,12 +20,11 @@ export const VALUE_MAX = Math.floor(BYTES_MAX / 4)
 const typeOf = ({ name, type }: Field) => type ?? KNOWN.get(name)?.type ?? 'text'
 
 /** The label is the site's own, or else the widget's text for a known name, or else the name. */
-export function describeField(field: Field, say: Translator, locale = say.locale) {
+export function describeField(field: Field, t: Translator, locale = t.locale) {
   const known = KNOWN.get(field.name)
   const name = field.name.replace(/[_-]+/g, ' ').trim()
   return {
-    label:
-      localized(field.label, locale) ?? (known ? say(known.textKey) : name.charAt(0).toUpperCase() + name.slice(1)),
+    label: localized(field.label, locale) ?? (known ? t(known.textKey) : name.charAt(0).toUpperCase() + name.slice(1)),
     type: typeOf(field),
     autocomplete: known?.autocomplete ?? 'off',
   }

@@ -19,13 +19,13 @@ interface FormFieldProps {
 
 /** A form control with its label above and its validation error below. */
 export function FormField({ id, label, isOptional, error, children }: FormFieldProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const errorId = `${id}-fault`
   return (
     <div class="field">
       <label for={id}>
         {label}
-        {isOptional && <span class="quiet"> {say('pre.optional')}</span>}
+        {isOptional && <span class="quiet"> {t('pre.optional')}</span>}
       </label>
       {children({
         id,
@@ -36,7 +36,7 @@ export function FormField({ id, label, isOptional, error, children }: FormFieldP
       })}
       {error && (
         <p id={errorId} class="hint bad">
-          {say(error)}
+          {t(error)}
         </p>
       )}
     </div>

@@ -29,7 +29,7 @@ interface PreChatFormProps {
  * The form for the first message and the site's fields. It is also used to leave a message while the site is closed.
  */
 export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: PreChatFormProps) {
-  const say = useTranslator()
+  const t = useTranslator()
   const { site } = state
   const form = useRef<HTMLFormElement>(null)
   const [values, setValues] = useState<Values>(new Map(state.email ? [['email', state.email]] : []))
@@ -61,16 +61,16 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   return (
     <main class="write">
       <Header
-        title={say(isOpen ? 'home.start' : 'shut.title')}
+        title={t(isOpen ? 'home.start' : 'shut.title')}
         below={
           isOpen ? (
             minutes ? (
-              say('home.pace', { n: minutes })
+              t('home.pace', { n: minutes })
             ) : undefined
           ) : (
             <>
               <span class="dot" />
-              {say('shut.closed')}
+              {t('shut.closed')}
             </>
           )
         }
@@ -90,8 +90,8 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
           <div class="closed">
             <Icon path={moon} />
             <p>
-              <b>{describeOpening(site.opens, say)}</b>
-              {say(awayPromise(site))}
+              <b>{describeOpening(site.opens, t)}</b>
+              {t(awayPromise(site))}
             </p>
           </div>
         )}
@@ -106,12 +106,12 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             onChange={value => setValues(before => new Map(before).set(field.name, value))}
           />
         ))}
-        <FormField id="message" label={say('pre.message')} error={isSubmitted ? messageError : null}>
+        <FormField id="message" label={t('pre.message')} error={isSubmitted ? messageError : null}>
           {common => (
             <textarea
               {...common}
               rows={isOpen ? 4 : 5}
-              placeholder={say('pre.ask')}
+              placeholder={t('pre.ask')}
               value={message}
               onInput={event => chat.typing(event.currentTarget.value)}
             />
@@ -119,13 +119,13 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
         </FormField>
         <div class="write-foot">
           <button type="submit" class="btn main">
-            {say(isOpen ? 'pre.go' : 'shut.go')}
+            {t(isOpen ? 'pre.go' : 'shut.go')}
           </button>
           <p class="hint">
-            {say('pre.why')}{' '}
+            {t('pre.why')}{' '}
             {privacy && (
               <a href={privacy} target="_blank" rel="noopener noreferrer">
-                {say('pre.privacy')}
+                {t('pre.privacy')}
               </a>
             )}
           </p>

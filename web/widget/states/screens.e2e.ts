@@ -1,6 +1,12 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from '../../e2e/screens.ts'
+import {
+  axeViolations,
+  findInjections,
+  findOverflow,
+  findOverflowInBothDirections,
+  Screens,
+} from '../../e2e/screens.ts'
 import { harmful } from './harmful.ts'
 import { states } from './states.ts'
 
@@ -23,19 +29,19 @@ it.each([
   ['dark', 'zh-CN'],
 ] as const)('no screen has an axe violation or overflows at 200% text size (%s, %s)', async (theme, locale) => {
   const check = async (page: Page) => {
-    const found = await barriers(page)
+    const found = await axeViolations(page)
     await page.addStyleTag({ content: `:root { ${doubled} }` })
-    return [...found, ...(await tooWide(page))]
+    return [...found, ...(await findOverflow(page))]
   }
-  expect(await screens.onEach(names, { shown: { theme, locale } }, check)).toEqual({})
+  expect(await screens.checkStates(names, { shown: { theme, locale } }, check)).toEqual({})
 })
 
 it('no screen is wider than the narrowest phone', async () => {
   const options = { ...NARROW, hasTouch: true, isMobile: true, shown: { phone: '1' } } as const
-  expect(await screens.onEach(names, options, tooWideEitherWay)).toEqual({})
+  expect(await screens.checkStates(names, options, findOverflowInBothDirections)).toEqual({})
 })
 
 it('malicious text is escaped and breaks no layout', async () => {
-  const check = async (page: Page) => [...(await harmIn(page)), ...(await tooWide(page))]
-  expect(await screens.onEach(Object.keys(harmful), NARROW, check)).toEqual({})
+  const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
+  expect(await screens.checkStates(Object.keys(harmful), NARROW, check)).toEqual({})
 })
