@@ -39,7 +39,7 @@ fn session_row() -> SessionRow {
             number: 3,
             first_seq: 69_000,
             agent: Some(AGENT),
-            waits_needs_rescan: false,
+            waits_again: false,
             part: 1,
             snoozed: None,
             team: Some(TeamId(2)),

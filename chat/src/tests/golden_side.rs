@@ -66,7 +66,7 @@ pub(super) fn audit_row() -> AuditRow {
     let act = AuditAct {
         act: 1 << 100,
         phase: AuditPhase::Done { begun: 299, status: 204 },
-        search_text: "key:crm".into(),
+        who: "key:crm".into(),
         role: "key".into(),
         address: "192.0.2.7".into(),
         node: "n3".into(),

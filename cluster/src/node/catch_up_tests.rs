@@ -167,3 +167,17 @@ async fn a_replica_leads_only_after_its_search_index_is_rebuilt() {
     cluster.hooks.rebuilding.lock().clear();
     until("the preferred node leads again", || led_by(1)).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_that_moves_away_is_freed() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(10).await;
+    let (leader, _) = cluster.leader(SHARD).unwrap();
+    let group = cluster.group(leader).unwrap();
+    let (replica, core) = (group.replica, Arc::downgrade(&group.core));
+    drop(group);
+    let new = cluster.add().await;
+    let command = MetaCommand::MoveReplica { replica, to: cluster.node(new).me };
+    cluster.node(1).meta_propose(command, Duration::from_secs(30)).await;
+    until("the old replica's state is dropped", || (core.strong_count() == 0).then_some(())).await;
+}

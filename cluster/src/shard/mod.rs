@@ -27,6 +27,7 @@ use crate::hooks::Hooks;
 use crate::raft::Group;
 use crate::router::{ReplyTo, Router};
 use chat::{ApplyError, Effect, HistoryRange};
+use futures_util::future::BoxFuture;
 use proto::client::limits::HISTORY_BYTES_MAX;
 use proto::ids::{Epoch, NodeId, SessionId, ShardId};
 use proto::log::command::{Command, Event, EventBody};
@@ -36,6 +37,7 @@ use proto::testing::mutants::Mutant;
 use proto::version::VERSION_FIRST;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
+use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
 /// The retry delay for a command that needs a version that the shard has not reached yet.
@@ -54,6 +56,8 @@ pub struct Shard {
     cluster_version: ClusterVersion,
     /// The epoch in which this node serves as leader; 0 while it does not.
     serving: AtomicU64,
+    /// Ends the tasks of `proposer` and `reads`, which would keep a removed replica in memory.
+    _tasks: DropGuard,
 }
 
 /// Reads the cluster's active version.
@@ -70,18 +74,23 @@ impl Shard {
     ) -> Arc<Shard> {
         #[cfg(feature = "next")]
         let for_next = router.clone();
+        let dropped = CancellationToken::new();
+        let spawn = |task: BoxFuture<'static, ()>| {
+            tasks.spawn(crate::vital::vital(dropped.clone().run_until_cancelled_owned(task)));
+        };
         let shard = Arc::new_cyclic(|me: &Weak<Shard>| {
             machine.attach(me.clone());
             Shard {
                 id: group.shard,
-                proposer: Proposer::start(group.clone(), me.clone(), round, tasks),
-                reads: read_barrier::Reads::start(group.clone(), tasks),
+                proposer: Proposer::start(group.clone(), me.clone(), round, spawn),
+                reads: read_barrier::Reads::start(group.clone(), spawn),
                 outbox: outbox::Outbox::start(me.clone(), router, tasks),
                 group: group.clone(),
                 machine,
                 hooks,
                 cluster_version,
                 serving: AtomicU64::new(0),
+                _tasks: dropped.clone().drop_guard(),
             }
         });
         tasks.spawn(crate::vital::vital(follow(shard.clone())));
@@ -274,6 +283,7 @@ async fn follow(shard: Arc<Shard>) {
         shard.proposer.epoch_changed(now.serving.then_some(now.epoch));
         if leadership.changed().await.is_err() {
             // The replica was stopped, perhaps as a leader.
+            shard.proposer.epoch_changed(None);
             if shard.serving.swap(0, Ordering::AcqRel) != 0 {
                 shard.machine.set_leading(false);
                 shard.hooks.serving(&shard, None);

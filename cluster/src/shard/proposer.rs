@@ -13,6 +13,7 @@ use crate::raft::types::Applied;
 use crate::router::ReplyTo;
 use bytes::Bytes;
 use chat::Effect;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId};
 use proto::log::command::Command;
@@ -22,7 +23,6 @@ use proto::testing::mutants::Mutant;
 use std::sync::{Arc, Weak};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::{Notify, Semaphore};
-use tokio_util::task::TaskTracker;
 
 #[derive(Default)]
 struct Queue {
@@ -41,9 +41,14 @@ pub struct Proposer {
 }
 
 impl Proposer {
-    pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, round: Arc<Round>, tasks: &TaskTracker) -> Arc<Self> {
+    pub(super) fn start(
+        group: Arc<Group>,
+        shard: Weak<Shard>,
+        round: Arc<Round>,
+        spawn: impl FnOnce(BoxFuture<'static, ()>),
+    ) -> Arc<Self> {
         let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new(), round });
-        tasks.spawn(crate::vital::vital(run(proposer.clone())));
+        spawn(Box::pin(run(proposer.clone())));
         proposer
     }
 
@@ -194,7 +199,7 @@ fn shard_reply(reply: chat::Reply) -> ShardReply {
         chat::Reply::Sent { seq, ts_ms, dup } => ShardReply::Sent { seq, ts_ms, dup },
         chat::Reply::Audited { seq } => ShardReply::Audited { seq },
         chat::Reply::Cursor { received, read } => ShardReply::Cursor { received, read },
-        chat::Reply::Rejected(refusal) => ShardReply::Refused(refusal.told()),
+        chat::Reply::Rejected(refusal) => ShardReply::Refused(refusal.to_refused()),
         _ => ShardReply::Done,
     }
 }

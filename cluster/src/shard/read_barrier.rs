@@ -2,10 +2,10 @@
 //! Invariant: a read that arrives during a round waits for the next one.
 
 use crate::raft::Group;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, oneshot};
-use tokio_util::task::TaskTracker;
 
 pub struct Reads {
     waiting: Mutex<Vec<oneshot::Sender<bool>>>,
@@ -13,9 +13,9 @@ pub struct Reads {
 }
 
 impl Reads {
-    pub(super) fn start(group: Arc<Group>, tasks: &TaskTracker) -> Arc<Self> {
+    pub(super) fn start(group: Arc<Group>, spawn: impl FnOnce(BoxFuture<'static, ()>)) -> Arc<Self> {
         let reads = Arc::new(Reads { waiting: Mutex::default(), wake: Notify::new() });
-        tasks.spawn(crate::vital::vital(run(reads.clone(), group)));
+        spawn(Box::pin(run(reads.clone(), group)));
         reads
     }
 
