@@ -205,6 +205,7 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn webhook_cannot_reach_internal_addresses_unless_allowed() -> anyhow::Result<()> {
     // 127.0.0.2 represents the internet, and the other addresses represent the internal network.
+    // Unit tests cover private and link-local addresses, so that this test never sends beyond loopback.
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.2/32"]).await?;
     let inside = Receiver::start("127.0.0.1").await?;
     let port = inside.address.port();
@@ -215,9 +216,6 @@ async fn webhook_cannot_reach_internal_addresses_unless_allowed() -> anyhow::Res
         format!("http://2130706433:{port}/"),
         format!("http://[::ffff:127.0.0.1]:{port}/"),
         format!("http://[::1]:{port}/"),
-        "http://169.254.169.254/latest/meta-data/".to_owned(),
-        "http://[::ffff:169.254.169.254]/".to_owned(),
-        "http://10.0.0.1/".to_owned(),
         format!("http://user@127.0.0.2:{port}/"),
         "file:///etc/passwd".to_owned(),
     ] {
@@ -227,7 +225,7 @@ async fn webhook_cannot_reach_internal_addresses_unless_allowed() -> anyhow::Res
     // Host names and redirects can only be checked when the webhook is called.
     let outside = Receiver::start("127.0.0.2").await?;
     let target = format!("location: {}\r\n", inside.url());
-    let other = "location: http://169.254.169.254/\r\n".to_owned();
+    let other = format!("location: http://[::ffff:127.0.0.1]:{port}/\r\n");
     outside.answer(move |_, at| Answer::Status(307, if at % 2 == 0 { target.clone() } else { other.clone() }));
     set(&cluster, "named", &format!("http://localhost:{port}/"), &[]).await?;
     set(&cluster, "leads", &outside.url(), &[]).await?;
