@@ -1,24 +1,28 @@
 //! The state that request handlers share.
 
+use crate::activity::RecentActivity;
 use crate::archive::Archive;
+use crate::calls::client::ClusterClient;
 use crate::email::Mailer;
+use crate::email::downloads::Downloads;
 use crate::gateway::LoginLimit;
+use crate::gateway::public_sites::PublicSites;
 use crate::http::body_budget::BodyBudget;
 use crate::http::stream_limits::StreamLimits;
 use crate::push::Hub;
 use crate::util::geo::Geo;
-use cluster::node::ClusterNode;
 use parking_lot::Mutex;
 use proto::log::command::TokenHash;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use tokio::runtime::Handle;
 
 /// What every request handler can use.
 pub struct App {
-    pub cluster: Arc<ClusterNode>,
+    pub client: ClusterClient,
     pub hub: Arc<Hub>,
-    pub runtime: Handle,
+    pub activity: Arc<RecentActivity>,
+    pub public_sites: PublicSites,
     pub draining: AtomicBool,
     /// Networks of proxies whose `X-Forwarded-For` is believed.
     pub trusted_proxies: Vec<ipnet::IpNet>,
@@ -33,7 +37,6 @@ pub struct App {
     pub local_token: Mutex<TokenHash>,
     /// Backups that this node is making.
     pub backups: crate::backup::Jobs,
-    pub admin: crate::admin::Shared,
     pub(crate) outbound: crate::extensions::Outbound,
     pub audit: crate::audit::Audit,
     pub(crate) bodies: BodyBudget,
@@ -42,15 +45,14 @@ pub struct App {
     pub geo: Arc<Geo>,
     /// `None` when this node sends no email.
     pub mailer: Option<Arc<Mailer>>,
-    pub downloads: crate::email::Downloads,
+    pub downloads: Downloads,
     pub archive: Arc<Archive>,
 }
 
-impl App {
-    /// Runs cluster work on the cluster's runtime, and waits for it without blocking the HTTP thread.
-    /// # Errors
-    /// `None`: the work panicked, or the node is stopping.
-    pub async fn on_raft<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
-        self.runtime.spawn(work).await.ok()
+impl Deref for App {
+    type Target = ClusterClient;
+
+    fn deref(&self) -> &ClusterClient {
+        &self.client
     }
 }

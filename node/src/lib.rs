@@ -1,9 +1,10 @@
 //! The process of a node: HTTP, sockets, actors and commands. The crates `cluster` and `storage` do replication and storage.
 //! Invariant: HTTP threads and the cluster's runtime meet only through bounded queues and short locks.
 
+pub(crate) mod activity;
 pub mod admin;
 pub mod agent;
-mod alerts;
+pub(crate) mod alerts;
 pub mod api;
 pub mod app;
 mod archive;
@@ -11,6 +12,7 @@ mod attachments;
 pub mod audit;
 mod auth;
 pub mod backup;
+pub(crate) mod bare_node;
 pub mod bots;
 mod calls;
 mod channels;
@@ -27,13 +29,18 @@ pub mod http;
 pub mod https;
 mod leader_tasks;
 pub mod node_handle;
-mod notices;
+pub(crate) mod notices;
 mod passwords;
+pub(crate) mod peer_request;
+pub(crate) mod peer_requests;
 mod plugins;
 pub mod push;
+mod rate_limit_rules;
 pub mod rate_limits;
+pub(crate) mod roles;
 pub mod search;
 pub mod session;
+pub(crate) mod settings;
 pub mod shard_calls;
 mod shedding;
 mod sign_in;

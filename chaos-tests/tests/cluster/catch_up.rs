@@ -10,7 +10,7 @@ use chaos_tests::wait;
 use serde_json::{Value, json};
 
 use crate::released;
-use crate::rest_api::operate;
+use crate::rest_api::admin_call;
 
 const WITHIN: Duration = Duration::from_secs(60);
 /// Longer than the time between two flushes, after each of which the log is purged.
@@ -31,10 +31,10 @@ async fn wait_healthy(cluster: &Cluster) -> anyhow::Result<()> {
     healthy.await.with_context(|| last.to_string())
 }
 
-/// Stores 5 MiB in the visitor's shard.
+/// Stores 10 MB in the visitor's shard.
 async fn upload(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
     let mut random = fastrand::Rng::with_seed(1);
-    let text: String = std::iter::repeat_with(|| random.alphanumeric()).take(5 << 20).collect();
+    let text: String = std::iter::repeat_with(|| random.alphanumeric()).take(10_000_000).collect();
     let bearer = format!("Bearer {token}");
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "text/plain")];
     let mut connection = Connection::open(&cluster.node(1).client).await?;
@@ -46,7 +46,7 @@ async fn upload(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyhow::Result<()> {
     let mut cluster = released::start(3).await?;
-    operate(&cluster, "PUT", "/admin/v1/settings/rate_limits", &json!({ "value": "off" })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/settings/rate_limits", &json!({ "value": "off" })).await?;
     for _ in 0..2 {
         cluster.run_in("").await?;
     }
@@ -70,7 +70,7 @@ async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyho
     ensure!(snapshots(&cluster) == before, "node 3 got a snapshot:\n{}", cluster.log_tail(3));
 
     // Once the others have purged their logs, a node that loses its database needs a copy.
-    operate(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
+    admin_call(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
     for node in [1, 2] {
         let is_purged = async || (cluster.figure(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
         wait::until("no log is held", WITHIN, is_purged).await?;
@@ -86,6 +86,11 @@ async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyho
     let (ready, printed) = copying.await?;
     ensure!(ready == 503, "node 3 was ready during its copy");
     ensure!(printed.starts_with("DEGRADED") && printed.contains("Do not stop n1 or n2"), "{printed}");
+    ensure!(printed.contains("2 of 3 nodes are serving"), "{printed}");
+    cluster.command(&["admin", "drain", "n2"], "").await?;
+    let refused = cluster.command(&["admin", "drain", "n1"], "").await.err().context("no node was left to serve")?;
+    ensure!(refused.to_string().contains("wait until n3 is ready"), "{refused}");
+    cluster.command(&["admin", "drain", "n2", "--cancel"], "").await?;
     cluster.wait_ready(3).await?;
     wait_healthy(&cluster).await?;
     visitor.client.send(new.session, "after the copy").await?;

@@ -7,13 +7,13 @@ use crate::auth::credentials::Permit;
 use crate::calls::meta::{catch_up, propose, read_meta, unexpected};
 use crate::gateway::Queue;
 use crate::http::extractors::Answer;
-use crate::http::names::agent_of;
+use crate::http::names::known_agent;
 use crate::http::paging::{cut, id_of, limit};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use proto::ids::{AgentId, SiteId};
+use proto::ids::SiteId;
 use proto::log::command::{AccountChange, ChangedBy, MetaCommand, SiteChange};
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
@@ -142,13 +142,6 @@ pub struct NewAgent {
 pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<MadeAgent> {
     let NewAgent { site, name, password } = body.into_inner();
     make_agent(&app, Queue::Operators, site, name, password).await
-}
-
-/// The agent that a path names.
-pub fn known_agent(app: &App, agent: &str) -> Result<AgentId, Problem> {
-    let agent = agent_of(app, None, agent)?;
-    let is_known = read_meta(app, |state| state.agents.contains_key(&agent))?;
-    is_known.then_some(agent).ok_or_else(|| Problem::not_found("no such agent"))
 }
 
 pub async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {

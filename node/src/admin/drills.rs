@@ -1,13 +1,14 @@
 //! Causes faults on purpose, and reports how the cluster handled them.
 //! Invariant: this needs `--allow-drills`. A node runs one drill at a time, and every fault ends by itself after a limited time.
 
+use super::Shared;
 use super::nodes::known;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::shards::call_shard;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::shard_calls::Local;
+use crate::peer_request::PeerRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;
@@ -127,8 +128,8 @@ fn not_allowed() -> Problem {
 /// Causes a fault on this node.
 /// # Errors
 /// 403 unless the node was started with `--allow-drills`.
-pub fn cause(local: &Local, node: &Arc<ClusterNode>, fault: &Fault) -> Result<(), Problem> {
-    if !local.allow_drills {
+pub fn cause(allow_drills: bool, node: &Arc<ClusterNode>, fault: &Fault) -> Result<(), Problem> {
+    if !allow_drills {
         return Err(not_allowed());
     }
     let lasts = |for_ms: u64| Duration::from_millis(for_ms.min(*FOR_MS.end()));
@@ -181,12 +182,11 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
 }
 
 /// Causes the fault, watches the shards until a second after its end, and reports.
-pub async fn run(app: Data<App>, body: Json<DrillBody>) -> Answer<DrillReport> {
-    if !app.admin.allow_drills {
+pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) -> Answer<DrillReport> {
+    if !shared.allow_drills {
         return Err(not_allowed());
     }
-    let _one = app
-        .admin
+    let _one = shared
         .drills
         .running
         .try_lock()
@@ -196,10 +196,10 @@ pub async fn run(app: Data<App>, body: Json<DrillBody>) -> Answer<DrillReport> {
     let until = Instant::now() + Duration::from_millis(body.for_ms) + OBSERVE_AFTER_FAULT;
     let seen =
         async { futures_util::future::join_all(shards.into_iter().map(|shard| watch(&app, shard, until))).await };
-    let (caused, shards) = futures_util::future::join(ask::<()>(&app, node, &Ask::Fault(fault)), seen).await;
+    let (caused, shards) = futures_util::future::join(ask(&app, node, &fault), seen).await;
     caused?;
     let report = DrillReport { kind: body.kind, node, started_ms, for_ms: body.for_ms, shards };
-    let mut reports = app.admin.drills.reports.lock();
+    let mut reports = shared.drills.reports.lock();
     if reports.len() >= REPORTS_MAX {
         reports.pop_front();
     }
@@ -244,6 +244,11 @@ fn probe_session(app: &App, shard: ShardId) -> SessionId {
     ids.into_iter().find(|id| app.cluster.router.shard_of(Target::Session(*id)) == shard).unwrap_or_default()
 }
 
-pub async fn list(app: Data<App>) -> Answer<Reports> {
-    Ok(Json(Reports { drills: app.admin.drills.reports.lock().iter().cloned().collect() }))
+pub async fn list(shared: Data<Shared>) -> Answer<Reports> {
+    Ok(Json(Reports { drills: shared.drills.reports.lock().iter().cloned().collect() }))
+}
+
+impl PeerRequest for Fault {
+    const NAME: &str = "fault";
+    type Response = ();
 }

@@ -2,12 +2,13 @@
 
 use super::nodes::known;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask};
+use crate::calls::ask::ask;
 use crate::health::recent_figures::NodeFigure;
 use crate::http::extractors::Answer;
+use crate::peer_request::PeerRequest;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::NodeId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -20,5 +21,14 @@ pub struct NodeFigures {
 
 pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeFigures> {
     let node = known(&app, &node)?;
-    Ok(Json(NodeFigures { node, figures: ask(&app, node, &Ask::Figures).await? }))
+    Ok(Json(NodeFigures { node, figures: ask(&app, node, &FiguresRequest).await? }))
+}
+
+/// Requests a node's metrics of the last ten minutes.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FiguresRequest;
+
+impl PeerRequest for FiguresRequest {
+    const NAME: &str = "figures";
+    type Response = Vec<NodeFigure>;
 }

@@ -4,20 +4,21 @@ use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery};
 use super::backups::NewBackup;
 use super::drills::DrillBody;
 use super::log::LogBody;
-use super::move_session::{MoveSession, Seat};
+use super::move_session::MoveSession;
 use super::nodes::{MoveBody, NodeStateBody};
 use super::profile::{CpuQuery, HeapQuery};
 use super::replicas::Held;
 use super::sessions::SessionsQuery;
-use super::settings::{SettingBody, check};
+use super::settings::SettingBody;
 use super::shards::LeaderBody;
 use super::sockets::{Sockets, SocketsQuery};
 use super::tokens::NewToken;
-use crate::calls::ask::Ask;
+use crate::calls::agents::Seat;
 use crate::calls::session_list::SessionsResponse;
 use crate::calls::sessions::{SessionView, known};
 use crate::http::paging::id_of;
 use crate::http::problem::Problem;
+use crate::settings::check;
 use actix_web::web::Query;
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};
 use serde::de::DeserializeOwned;
@@ -76,8 +77,4 @@ pub fn json(bytes: &[u8]) {
     read::<Vec<Held>>(bytes);
     read::<Seat>(bytes);
     read::<Sockets>(bytes);
-    if let Ok(asked) = serde_json::from_slice::<Ask>(bytes) {
-        let written = serde_json::to_vec(&asked).expect("a question is plain data");
-        assert!(serde_json::from_slice::<Ask>(&written).is_ok(), "a question is read as it was written");
-    }
 }

@@ -33,7 +33,12 @@ pub struct Bearer {
     pub credential: Credential,
 }
 
-impl Guard for Role {
+/// Guards the routes of the admin API.
+pub struct OperatorGuard;
+
+impl Guard for OperatorGuard {
+    type Access = Role;
+
     async fn guard(
         app: Data<App>,
         route: Option<&'static Route>,

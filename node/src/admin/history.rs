@@ -2,13 +2,14 @@
 //! Invariant: a leader's own record takes precedence over what other nodes observed.
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_responsive};
+use crate::calls::ask::ask_responsive;
 use crate::calls::meta::read_meta;
 use crate::health::leader_history::{NodeLeaderHistory, SEEN_MAX, SeenLeader};
 use crate::http::extractors::Answer;
+use crate::peer_request::PeerRequest;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::ToSchema;
@@ -54,7 +55,7 @@ pub struct LeaderChanges {
 
 pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
     let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
-    let told = ask_responsive::<NodeLeaderHistory>(&app, || Ask::Leaders, HISTORY_TIMEOUT).await;
+    let told = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
     let memory = |node| NodeMemory { node, since_ms: started(&told, node) };
     Ok(Json(LeaderChanges { changes: merged(&told), nodes: nodes.into_iter().map(memory).collect() }))
 }
@@ -99,6 +100,15 @@ fn estimate_end(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
     // A link may break and come back while the leader goes on. It ended with the link if the link stayed away, or if the process is a new one.
     let was_restarted = started_ms.is_some_and(|at_ms| seen.until_ms.is_none_or(|until_ms| at_ms < until_ms));
     seen.lost_ms.filter(|_| !seen.is_back || was_restarted).or(seen.until_ms)
+}
+
+/// Requests the past leaders of each shard, as one node saw them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LeaderHistoryRequest;
+
+impl PeerRequest for LeaderHistoryRequest {
+    const NAME: &str = "leaders";
+    type Response = NodeLeaderHistory;
 }
 
 #[cfg(test)]

@@ -3,15 +3,14 @@
 
 use super::nodes::known;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask};
+use crate::calls::ask::ask;
 use crate::http::extractors::Answer;
+use crate::peer_request::PeerRequest;
+use crate::telemetry::FILTER_BYTES_MAX;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// Longest filter, in bytes.
-pub const FILTER_BYTES_MAX: usize = 256;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LogView {
@@ -31,7 +30,7 @@ pub struct LogBody {
 
 pub async fn get(app: Data<App>, node: Path<String>) -> Answer<LogView> {
     let node = known(&app, &node)?;
-    Ok(Json(LogView { node, filter: ask(&app, node, &Ask::LogFilter).await? }))
+    Ok(Json(LogView { node, filter: ask(&app, node, &LogFilterRequest).await? }))
 }
 
 pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Answer<LogView> {
@@ -40,5 +39,25 @@ pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Ans
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {
         return Err(crate::http::problem::Problem::refused("a log filter must be at most 256 bytes"));
     }
-    Ok(Json(LogView { node, filter: ask(&app, node, &Ask::SetLogFilter { filter }).await? }))
+    Ok(Json(LogView { node, filter: ask(&app, node, &SetLogFilterRequest { filter }).await? }))
+}
+
+/// Requests a node's log filter.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LogFilterRequest;
+
+impl PeerRequest for LogFilterRequest {
+    const NAME: &str = "log_filter";
+    type Response = String;
+}
+
+/// Requests a new log filter. `None` restores the filter that the node started with.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SetLogFilterRequest {
+    pub filter: Option<String>,
+}
+
+impl PeerRequest for SetLogFilterRequest {
+    const NAME: &str = "set_log_filter";
+    type Response = String;
 }

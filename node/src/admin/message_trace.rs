@@ -2,12 +2,13 @@
 //! Invariant: the event and the cursors are read from the leader's durable state. The steps are there only while a node remembers them.
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
 use crate::calls::sessions::{CursorView, known, of};
 use crate::calls::shards::call_shard;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::shard_calls::Local;
+use crate::peer_request::PeerRequest;
+use crate::push::Hub;
 use crate::telemetry::message_trace::{Step, party_text};
 use actix_web::web::{Data, Json, Path};
 use proto::ids::{NodeId, SessionId, ShardId};
@@ -76,7 +77,7 @@ pub struct MessageTrace {
 }
 
 /// The steps that this node remembers.
-pub fn steps(local: &Local, node: NodeId, session: SessionId, seq: u64) -> Vec<StepView> {
+pub fn steps(hub: &Hub, node: NodeId, session: SessionId, seq: u64) -> Vec<StepView> {
     let view = |(at_ms, step)| {
         let blank =
             StepView { step: StepName::Accepted, node, at_ms, party: None, term: None, index: None, nodes: None };
@@ -92,7 +93,7 @@ pub fn steps(local: &Local, node: NodeId, session: SessionId, seq: u64) -> Vec<S
             Step::Read { by } => StepView { step: StepName::Read, party: Some(party_text(by)), ..blank },
         }
     };
-    local.hub.trace.of(session, seq).into_iter().map(view).collect()
+    hub.trace.of(session, seq).into_iter().map(view).collect()
 }
 
 pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<MessageTrace> {
@@ -118,7 +119,7 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
         EventBody::Gone | EventBody::Erased { .. } => ("erased", None),
         EventBody::Act { from, act, .. } => (proto::client::acts::kind(act), Some(party_text(*from))),
     };
-    let told: Vec<(NodeId, Vec<StepView>)> = ask_all(&app, || Ask::Trace { session, seq }).await;
+    let told: Vec<(NodeId, Vec<StepView>)> = ask_all(&app, &TraceRequest { session, seq }).await;
     let mut steps: Vec<StepView> = told.into_iter().flat_map(|(_, steps)| steps).collect();
     // The author's own cursor says nothing about who received the message.
     steps.retain(|step| !(matches!(step.step, StepName::Received | StepName::Read) && step.party == from));
@@ -134,4 +135,16 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
         agent_cursor: view.agent_cursor,
         steps,
     }))
+}
+
+/// Requests the steps of a message that a node remembers.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TraceRequest {
+    pub session: SessionId,
+    pub seq: u64,
+}
+
+impl PeerRequest for TraceRequest {
+    const NAME: &str = "trace";
+    type Response = Vec<StepView>;
 }

@@ -11,12 +11,13 @@ mod backups;
 mod credentials;
 pub(crate) mod drills;
 mod erase_site;
-mod figures;
+pub(crate) mod figures;
 pub(crate) mod fuzzing;
-mod history;
-mod log;
+pub(crate) mod history;
+pub(crate) mod log;
 pub(crate) mod message_trace;
 pub(crate) mod move_session;
+pub(crate) mod node_requests;
 pub(crate) mod nodes;
 mod profile;
 mod redundancy;
@@ -30,17 +31,18 @@ pub(crate) mod tokens;
 mod upgrade;
 pub(crate) mod verdict;
 
+pub(crate) use guard::OperatorGuard;
 pub use routes::table;
-pub use verdict::no_majority;
 
 use crate::http::extractors::limits;
+use crate::http::openapi::of_table;
 use crate::http::problem::Problem;
 use crate::http::registry::{authenticated, register, register_authenticated, register_public};
-use crate::http::route::Route;
+use crate::http::route::{Route, role_name};
 use actix_web::ResponseError;
 use actix_web::web::{self, Json, ServiceConfig};
-use proto::log::command::Role;
 use std::sync::LazyLock;
+use utoipa::openapi::OpenApi;
 
 /// What the routes of one node share.
 pub struct Shared {
@@ -60,10 +62,10 @@ pub fn configure(config: &mut ServiceConfig) {
     let (json, payload, query, path) = limits();
     config.app_data(json).app_data(payload).app_data(query).app_data(path);
     static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
-    static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(crate::http::openapi::document);
-    register(config, &TABLE, |resource| resource);
+    static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(document);
+    register::<OperatorGuard, _>(config, &TABLE, |resource| resource);
     // The metrics are here, too, for any token, so that they need not be open at the clients' listener.
-    register_authenticated::<Role>(config, "/metrics", web::get().to(crate::health::figures));
+    register_authenticated::<OperatorGuard>(config, "/metrics", web::get().to(crate::health::figures));
     // Health checks are here, too, because a full node accepts no more connections for clients and is still alive.
     register_public(config, web::resource("/health/live").get(crate::health::live));
     register_public(config, web::resource("/health/ready").get(crate::health::ready));
@@ -71,5 +73,11 @@ pub fn configure(config: &mut ServiceConfig) {
     crate::gateway::configure_for_operators(config);
     register_public(config, web::resource("/openapi.json").get(|| async { Json(&*DOCUMENT) }));
     let not_found = web::to(|| async { Problem::not_found("no such path").error_response() });
-    config.default_service(authenticated::<Role>(not_found));
+    config.default_service(authenticated::<OperatorGuard>(not_found));
+}
+
+/// The OpenAPI document of the admin API.
+pub fn document() -> OpenApi {
+    let about = "Each route lists the minimum role that its token must have. See docs/ADMIN.md.";
+    of_table("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
 }

@@ -1,20 +1,17 @@
 //! Gives a conversation to another agent. Invariant: only an agent who is online gets it.
 
-use crate::api::{Holder, done, wait_for_assignment};
+use crate::api::{Holder, wait_for_assignment};
 use crate::app::App;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionState, SessionView, closed, known, of};
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::done;
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use actix_web::web::{Data, Json, Path};
-use cluster::node::ClusterNode;
-use proto::ids::AgentId;
-use proto::log::command::Target;
 use proto::peer::ShardReply;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use utoipa::ToSchema;
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -23,23 +20,6 @@ pub struct MoveSession {
     /// The agent to assign the conversation to. They must belong to the session's site and be online.
     #[schema(min_length = 1, max_length = 64, example = "a17")]
     pub agent: String,
-}
-
-/// What the shard of an agent knows about the agent.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Seat {
-    pub online: bool,
-    /// Number of open conversations.
-    pub open: usize,
-}
-
-/// Reads an agent at the leader of the agent's shard. An agent who never logged in has an empty seat.
-/// # Errors
-/// This node does not lead that shard.
-pub async fn seat(node: &ClusterNode, agent: AgentId) -> Result<Seat, Problem> {
-    let shard = led(node, Target::Agent(agent), "agent")?;
-    let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
-    Ok(view.map_or(Seat { online: false, open: 0 }, |view| Seat { online: view.online, open: view.open.len() }))
 }
 
 /// Succeeds also when the agent already has the conversation.

@@ -1,12 +1,17 @@
 //! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
 
+use super::redundancy::serving_nodes;
 use super::replicas::gather;
 use super::shards::ShardView;
 use super::verdict::{Verdict, WarningView, assess};
+use crate::admin::node_requests::{
+    EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
+};
 use crate::app::App;
 use crate::bots::encoder::EncoderStatus;
-use crate::calls::ask::{Ask, ask_reachable, ask_responsive};
+use crate::calls::ask::{ask_reachable, ask_responsive};
 use crate::calls::meta::{propose, unexpected};
+use crate::calls::quorum::one_of;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::https::HttpsStatus;
@@ -64,6 +69,16 @@ pub struct NodeView {
     /// True if the meta group's leader has been unable to reach the node for longer than `dead_after_s`.
     pub dead: bool,
     pub zone: String,
+    /// Whether the node has reported that it is catching up after its start.
+    #[serde(skip)]
+    pub is_starting: bool,
+}
+
+impl NodeView {
+    /// Whether the node accepts clients.
+    pub fn is_serving(&self) -> bool {
+        self.up && self.state == State::Active && !self.is_starting
+    }
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -109,36 +124,37 @@ pub struct NodeEncoder {
     pub status: EncoderStatus,
 }
 
-fn view(node: NodeStatus) -> NodeView {
-    let NodeStatus { node, address, up, state, dead, zone } = node;
-    let (peer, client, admin) = (address.peer, address.client, address.admin);
-    NodeView { node, peer, client, admin, up, state: state.into(), dead, zone }
+impl From<NodeStatus> for NodeView {
+    fn from(NodeStatus { node, address, up, state, dead, zone }: NodeStatus) -> NodeView {
+        let (peer, client, admin) = (address.peer, address.client, address.admin);
+        NodeView { node, peer, client, admin, up, state: state.into(), dead, zone, is_starting: false }
+    }
 }
 
 async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
     let node = app.cluster.clone();
     let status = app.on_raft(async move { node.status() }).await;
     let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
-    Ok(status.nodes.into_iter().map(view).collect())
+    Ok(status.nodes.into_iter().map(NodeView::from).collect())
 }
 
 /// The nodes, the shards, and the warnings about broken links. Call it on the cluster's runtime.
 pub async fn survey(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Vec<WarningView>) {
-    let unreachable_nodes = ask_reachable::<Vec<NodeId>>(cluster, &Ask::Unheard, WARNINGS_TIMEOUT);
+    let unreachable_nodes = ask_reachable(cluster, &UnreachablePeersRequest, WARNINGS_TIMEOUT);
     let ((nodes, shards), unreachable_nodes) = tokio::join!(gather(cluster), unreachable_nodes);
     let links = broken_links(&unreachable_nodes)
         .into_iter()
         .map(|(node, to)| WarningView::new(Some(node), Warning::CutLink { to }));
-    (nodes.into_iter().map(view).collect(), shards, links.collect())
+    (nodes, shards, links.collect())
 }
 
 pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
-    let warnings = ask_responsive::<Vec<Warning>>(&app, || Ask::WarningCauses, WARNINGS_TIMEOUT);
-    let of_earlier = ask_responsive::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_TIMEOUT);
+    let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
+    let of_earlier = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
     let node = app.cluster.clone();
     let surveyed = app.on_raft(Box::pin(async move { survey(&node).await }));
-    let encoders = ask_responsive::<EncoderStatus>(&app, || Ask::Encoder, WARNINGS_TIMEOUT);
-    let https = ask_responsive::<Option<HttpsStatus>>(&app, || Ask::Https, WARNINGS_TIMEOUT);
+    let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
+    let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
     let (surveyed, told, of_earlier, encoders, https) = tokio::join!(surveyed, warnings, of_earlier, encoders, https);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
@@ -151,7 +167,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
     let of_cluster = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
     let causes = of_nodes.chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).chain(of_links).collect();
-    texts.extend(crate::site::storage_quota::warnings(&app));
+    texts.extend(crate::site::storage_quota::warnings(&app.hub, &app.cluster));
     let mut health = assess(&nodes, &shards, causes, texts);
     if let Some(advice) = crate::rate_limits::advice(&app.cluster) {
         health.summary = format!("{} {advice}", health.summary);
@@ -229,6 +245,21 @@ fn founder_token_warning(app: &App) -> Option<Warning> {
     (app.cluster.wanted_of(at) == Some(NodeState::Removed)).then_some(Warning::FounderToken { at })
 }
 
+/// Refuses to take the last serving node out of service. The meta group checks this too, but it counts nodes that are down or catching up.
+async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
+    let cluster = app.cluster.clone();
+    let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await.unwrap_or_default();
+    let is_awaited = |other: &&NodeView| other.state == State::Active && !other.is_serving();
+    let awaited: Vec<NodeId> = nodes.iter().filter(is_awaited).map(|other| other.node).collect();
+    if serving_nodes(&nodes) != [node] || awaited.is_empty() {
+        return Ok(());
+    }
+    Err(Problem::refused(format!(
+        "no other node is available to serve clients: wait until {} is ready",
+        one_of(&awaited)
+    )))
+}
+
 pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
     let node = known(&app, &node)?;
     let state = match body.state {
@@ -236,6 +267,9 @@ pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateB
         Wanted::Draining => NodeState::Draining,
         Wanted::Leaving => NodeState::Leaving,
     };
+    if state != NodeState::Active {
+        check_others_serve(&app, node).await?;
+    }
     propose(&app, MetaCommand::SetNodeState { node, state }).await?;
     Ok(Json(NodeStateView { node, state: state.into(), next: next_step(&app, node, state) }))
 }

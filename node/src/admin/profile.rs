@@ -1,7 +1,7 @@
 //! Takes CPU and heap profiles of the node that is asked.
 //! Invariant: there is one profile at a time, for a limited time. Otherwise no profiler runs.
 
-use crate::app::App;
+use super::Shared;
 use crate::http::problem::Problem;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -58,9 +58,9 @@ fn busy() -> Problem {
 }
 
 /// Shows where the program spends its time.
-pub async fn cpu(app: Data<App>, query: Query<CpuQuery>) -> Result<HttpResponse, Problem> {
+pub async fn cpu(shared: Data<Shared>, query: Query<CpuQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
-    let _one = app.admin.profiling.try_lock().map_err(|_| busy())?;
+    let _one = shared.profiling.try_lock().map_err(|_| busy())?;
     // These libraries may hold their own locks when the signal arrives, so their frames are skipped.
     let guard = pprof::ProfilerGuardBuilder::default()
         .frequency(SAMPLE_RATE_HZ)
@@ -108,9 +108,9 @@ fn folded(guard: &ProfilerGuard<'_>) -> pprof::Result<String> {
 }
 
 /// Shows what was allocated during the profile and is still held at its end.
-pub async fn heap(app: Data<App>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
+pub async fn heap(shared: Data<Shared>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
-    let _one = app.admin.profiling.try_lock().map_err(|_| busy())?;
+    let _one = shared.profiling.try_lock().map_err(|_| busy())?;
     let missing = || Problem::new(StatusCode::NOT_IMPLEMENTED, "this build does not support heap profiles");
     let control = jemalloc_pprof::PROF_CTL.as_ref().ok_or_else(missing)?;
     let failed = |_| Problem::fault("cannot capture the heap profile");

@@ -1,6 +1,6 @@
 //! Finds what keeps a cluster from surviving the loss of a node or a zone: replicas that are behind, too few voters, or voters in one zone.
 
-use super::nodes::{NodeView, State};
+use super::nodes::NodeView;
 use super::shards::{ReplicaView, ShardView};
 use crate::telemetry::warnings::Warning;
 use cluster::meta::{REPLICATION, majority_zone};
@@ -20,26 +20,33 @@ pub fn required_nodes(nodes: &[NodeView], shards: &[ShardView]) -> Vec<NodeId> {
         let votes = shard.replicas.iter().any(|one| one.node == node && one.voter != Some(false) && one.caught_up);
         votes && shard.voter_sets.iter().any(|voters| 2 * voters.iter().filter(remains).count() <= voters.len())
     };
-    let serving: Vec<NodeId> =
-        nodes.iter().filter(|one| one.up && one.state == State::Active).map(|one| one.node).collect();
+    let serving = serving_nodes(nodes);
     let up = nodes.iter().filter(|one| one.up).map(|one| one.node);
     up.filter(|node| serving == [*node] || shards.iter().any(|shard| is_needed_by(*node, shard))).collect()
+}
+
+/// The nodes that accept clients.
+pub fn serving_nodes(nodes: &[NodeView]) -> Vec<NodeId> {
+    nodes.iter().filter(|one| one.is_serving()).map(|one| one.node).collect()
 }
 
 /// The replicas on running nodes that are being copied or have not caught up, by node. Shards without a leader are reported elsewhere.
 pub fn lagging(nodes: &[NodeView], shards: &[ShardView]) -> Vec<(NodeId, Warning)> {
     let mut warnings = Vec::new();
-    let mut behind: BTreeMap<NodeId, Vec<ShardId>> = BTreeMap::new();
+    let mut behind: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
     let is_up = |replica: &&ReplicaView| nodes.iter().any(|one| one.node == replica.node && one.up);
     for shard in shards.iter().filter(|shard| shard.leader.is_some()) {
         for replica in shard.replicas.iter().filter(is_up).filter(|replica| !replica.caught_up) {
             match replica.copy.clone() {
                 Some(copy) => warnings.push((replica.node, Warning::ReplicaCopy { shard: shard.shard, copy })),
-                None => behind.entry(replica.node).or_default().push(shard.shard),
+                // A node has two replicas of a shard while it replaces one that it has lost.
+                None => _ = behind.entry(replica.node).or_default().insert(shard.shard),
             }
         }
     }
-    warnings.extend(behind.into_iter().map(|(node, shards)| (node, Warning::ReplicasBehind { shards })));
+    warnings.extend(
+        behind.into_iter().map(|(node, shards)| (node, Warning::ReplicasBehind { shards: Vec::from_iter(shards) })),
+    );
     warnings
 }
 

@@ -1,8 +1,11 @@
 //! Collects the state of every replica from the nodes that hold it and from the leaders.
 //! Invariant: a replica counts as caught up only if both its leader and its own node have just said so.
 
-use super::shards::{CopyView, ReplicaView, ShardView};
-use crate::calls::ask::{Ask, ask_reachable};
+use super::nodes::NodeView;
+use super::shards::{ReplicaView, ShardView};
+use crate::calls::ask::ask_reachable;
+use crate::peer_request::PeerRequest;
+use crate::telemetry::copy_progress::CopyView;
 use cluster::node::{ClusterNode, NodeStatus, ReplicaStatus, ShardStatus};
 use cluster::raft::CopyProgress;
 use proto::ids::{NodeId, ReplicaId, ShardId};
@@ -38,6 +41,8 @@ pub struct Held {
 #[derive(Debug, Serialize, Deserialize)]
 struct Progress {
     is_current: bool,
+    /// Whether the node serves no clients yet, because not all of its replicas have caught up since its start.
+    is_starting: bool,
     voter_sets: Vec<BTreeSet<u64>>,
     /// In the order of `Held::lags`.
     members: Vec<Member>,
@@ -55,7 +60,13 @@ fn yes() -> bool {
 }
 
 impl Held {
-    pub fn of((status, bytes): (ShardStatus, (u64, u64))) -> Held {
+    /// The state of each replica on this node.
+    pub fn all(node: &ClusterNode) -> Vec<Held> {
+        let is_starting = !node.has_caught_up();
+        node.own_shards().into_iter().map(|shard| Held::of(shard, is_starting)).collect()
+    }
+
+    fn of((status, bytes): (ShardStatus, (u64, u64)), is_starting: bool) -> Held {
         let ShardStatus {
             shard,
             leader,
@@ -71,7 +82,8 @@ impl Held {
         let lags = replicas.iter().map(|replica| (replica.replica, replica.lag, replica.voter)).collect();
         let member =
             |of: ReplicaStatus| Member { node: of.node, is_in_sync: of.is_in_sync, copy: of.copy.map(copy_view) };
-        let progress = Some(Progress { is_current, voter_sets, members: replicas.into_iter().map(member).collect() });
+        let progress =
+            Some(Progress { is_current, is_starting, voter_sets, members: replicas.into_iter().map(member).collect() });
         Held { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
     }
 }
@@ -154,11 +166,16 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &Held)]) {
     }
 }
 
+/// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
+fn is_starting(replicas: &[Held]) -> bool {
+    replicas.is_empty() || replicas.iter().any(|held| held.progress.as_ref().is_some_and(|own| own.is_starting))
+}
+
 /// Reads every node and shard, with what each node says about its own replicas. Call it on the cluster's runtime.
-pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeStatus>, Vec<ShardView>) {
+pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
     let mut status = cluster.status();
     let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
-    let answers = ask_reachable::<Vec<Held>>(cluster, &Ask::Held, REPLICA_STATUS_TIMEOUT).await;
+    let answers = ask_reachable(cluster, &ReplicasRequest, REPLICA_STATUS_TIMEOUT).await;
     // A node that hangs has held up the answers, and by now it is known to be silent.
     status.nodes.iter_mut().for_each(|one| one.up = cluster.is_reachable(one.node));
     let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
@@ -172,7 +189,20 @@ pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeStatus>, Vec<ShardView>) 
             (replica.lag, replica.caught_up, replica.copy) = (None, false, None);
         }
     }
-    (status.nodes, shards)
+    let view = |node: NodeStatus| NodeView {
+        is_starting: answers.iter().any(|(id, replicas)| *id == node.node && is_starting(replicas)),
+        ..NodeView::from(node)
+    };
+    (status.nodes.into_iter().map(view).collect(), shards)
+}
+
+/// Requests the state of a node's own replicas.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReplicasRequest;
+
+impl PeerRequest for ReplicasRequest {
+    const NAME: &str = "held";
+    type Response = Vec<Held>;
 }
 
 #[cfg(test)]

@@ -6,12 +6,14 @@ use super::{
     sockets, tokens, upgrade,
 };
 use crate::admin::{agent_routes, cluster_routes};
+use crate::api::storage_quota::{self, QuotaBody, StorageView};
+use crate::api::webhook_deliveries::{self, Deliveries};
 use crate::api::{audit, desk, events, rules, webhooks};
 use crate::calls::session_list::Sessions;
 use crate::calls::sessions::SessionView;
 use crate::http::route::Route;
-use crate::site::storage_quota::{self, QuotaBody, StorageView};
-use crate::webhooks::delivery_log;
+use crate::site::desk::{DeskView, Seat, Team, TeamView};
+use crate::site::routing::Rules;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Monitor, Operator, Viewer};
 
@@ -176,7 +178,7 @@ fn desk_routes() -> Vec<Route> {
             "Get a site's teams, seats, routing rules and queue length",
             || web::get().to(desk::show),
         )
-        .answers::<desk::DeskView>(200),
+        .answers::<DeskView>(200),
         Route::get(
             "/admin/v1/sites/{site}/events",
             Viewer,
@@ -201,14 +203,14 @@ fn desk_routes() -> Vec<Route> {
         })
         .audited()
         .takes::<rules::RulesBody>()
-        .answers::<rules::Rules>(200)
+        .answers::<Rules>(200)
         .also(&[412]),
         Route::put("/admin/v1/sites/{site}/teams/{team}", Operator, "teams set", "Create or update a team", || {
             web::put().to(desk::set_team)
         })
         .audited()
-        .takes::<desk::Team>()
-        .answers::<desk::TeamView>(200),
+        .takes::<Team>()
+        .answers::<TeamView>(200),
         Route::delete(
             "/admin/v1/sites/{site}/teams/{team}",
             Operator,
@@ -225,8 +227,8 @@ fn desk_routes() -> Vec<Route> {
             || web::put().to(desk::set_seat),
         )
         .audited()
-        .takes::<desk::Seat>()
-        .answers::<desk::Seat>(200),
+        .takes::<Seat>()
+        .answers::<Seat>(200),
     ]
 }
 
@@ -291,9 +293,9 @@ fn delivery_routes() -> Vec<Route> {
             Viewer,
             "webhooks deliveries",
             "List recent deliveries and their responses",
-            || web::get().to(delivery_log::list),
+            || web::get().to(webhook_deliveries::list),
         )
-        .answers::<delivery_log::Deliveries>(200),
+        .answers::<Deliveries>(200),
         Route::post(
             "/admin/v1/sites/{site}/webhooks/{name}/replay",
             Operator,

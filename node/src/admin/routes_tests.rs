@@ -53,7 +53,7 @@ fn a_monitor_reads_no_path_on_which_people_write() {
 
 #[test]
 fn the_document_holds_every_route_with_every_status() {
-    let document = serde_json::to_value(crate::http::openapi::document()).unwrap();
+    let document = serde_json::to_value(crate::admin::document()).unwrap();
     for route in table() {
         let operation = &document["paths"][route.path][route.method.name().to_lowercase()];
         let mut statuses: BTreeSet<u16> = route.refusals();

@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::calls::session_list::{Sessions, SessionsRequest, find_in_shard};
 use crate::calls::sessions::{SessionState, SessionView, known, of};
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_shard, done};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_filter;
 use crate::http::paging::{id_of, limit};
@@ -74,6 +74,6 @@ pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView>
 /// The rules forbid it, or the shard has no leader.
 pub async fn change(app: &App, session: SessionId, command: Command) -> Answer<SessionView> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    crate::api::done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
+    done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
     Ok(Json(of(app, session).await?))
 }

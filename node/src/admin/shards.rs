@@ -2,15 +2,16 @@
 
 use super::replicas::gather;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::meta::read_meta;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
+use crate::telemetry::copy_progress::CopyView;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::{NodeId, ReplicaId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::fmt;
 use utoipa::ToSchema;
 
 /// One replica of a shard.
@@ -36,33 +37,6 @@ pub struct ReplicaView {
     pub caught_up: bool,
     /// The copy of the shard that the leader is sending to the replica, if any.
     pub copy: Option<CopyView>,
-}
-
-/// The progress of a copy of a shard.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CopyView {
-    pub sent_bytes: u64,
-    /// An estimate of the size before compression.
-    pub total_bytes: u64,
-    /// An estimate of the remaining time, in seconds. Null until the speed is known.
-    pub remaining_s: Option<u64>,
-    /// Why the copy cannot start or continue. The leader keeps retrying.
-    pub blocked: Option<String>,
-}
-
-impl fmt::Display for CopyView {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(why) = &self.blocked {
-            return write!(out, "waiting, because {why}");
-        }
-        let (unit, name) = if self.total_bytes >= 1_000_000_000 { (1e9, "GB") } else { (1e6, "MB") };
-        write!(out, "{:.1} of {:.1} {name}", self.sent_bytes as f64 / unit, self.total_bytes as f64 / unit)?;
-        match self.remaining_s {
-            Some(seconds @ ..120) => write!(out, ", about {seconds} s left"),
-            Some(seconds) => write!(out, ", about {} min left", seconds.div_ceil(60)),
-            None => Ok(()),
-        }
-    }
 }
 
 /// A shard and its replicas. `g0` is the meta group.
@@ -137,7 +111,19 @@ pub async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBo
     }
     let leader = leader_of(&app, shard)?;
     if leader != to {
-        ask::<()>(&app, leader, &Ask::Lead { shard, to }).await?;
+        ask(&app, leader, &TransferLeaderRequest { shard, to }).await?;
     }
     Ok(Json(LeaderView { shard, leader: to }))
+}
+
+/// Requests that a node transfers the leadership of a shard.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TransferLeaderRequest {
+    pub shard: ShardId,
+    pub to: NodeId,
+}
+
+impl PeerRequest for TransferLeaderRequest {
+    const NAME: &str = "lead";
+    type Response = ();
 }

@@ -2,12 +2,13 @@
 
 use super::nodes::known;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask};
+use crate::calls::ask::ask;
 use crate::connection::{Socket, Who};
 use crate::http::extractors::Answer;
 use crate::http::paging::{LIMIT_MAX, limit};
 use crate::http::problem::Problem;
-use crate::shard_calls::Local;
+use crate::peer_request::PeerRequest;
+use crate::push::Hub;
 use actix_web::web::{Data, Json, Path, Query};
 use serde::{Deserialize, Serialize};
 use std::time::UNIX_EPOCH;
@@ -61,9 +62,9 @@ pub struct Sockets {
 }
 
 /// A page of this node's sockets.
-pub fn page(local: &Local, after: u64, limit: usize) -> Sockets {
+pub fn page(hub: &Hub, after: u64, limit: usize) -> Sockets {
     let limit = limit.min(LIMIT_MAX);
-    let (mut found, count) = local.hub.sockets(after, limit + 1);
+    let (mut found, count) = hub.sockets(after, limit + 1);
     let more = found.len() > limit;
     found.truncate(limit);
     let sockets: Vec<SocketView> = found.iter().map(|socket| view(socket)).collect();
@@ -97,5 +98,17 @@ pub async fn list(app: Data<App>, node: Path<String>, query: Query<SocketsQuery>
     if after > i64::MAX as u64 {
         return Err(Problem::bad_request("after must be the `next` value of a previous response"));
     }
-    Ok(Json(ask(&app, node, &Ask::Sockets { after, limit }).await?))
+    Ok(Json(ask(&app, node, &SocketsRequest { after, limit }).await?))
+}
+
+/// Requests a page of a node's sockets.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SocketsRequest {
+    pub after: u64,
+    pub limit: usize,
+}
+
+impl PeerRequest for SocketsRequest {
+    const NAME: &str = "sockets";
+    type Response = Sockets;
 }

@@ -1,12 +1,12 @@
 //! Creates, lists and revokes tokens for joining and for the admin API. Invariant: a token is shown once. Only its hash is stored, by the meta
 //! group.
 
-use super::settings;
 use crate::app::App;
 use crate::auth::credentials::expires_ms;
 use crate::calls::meta::{propose, read_meta};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::settings::{JOIN_TOKEN_LIFE, number};
 use crate::util::secrets;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -27,7 +27,7 @@ pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
     let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("cannot generate random numbers"))?;
     let mark = crate::encryption::join_token_mark();
     let token = secrets::Secret::new(format!("{}{mark}.{}", secret.expose(), app.cluster.join_pins()));
-    let expires_in_s = settings::number(&app.cluster, settings::JOIN_TOKEN_LIFE);
+    let expires_in_s = number(&app.cluster, JOIN_TOKEN_LIFE);
     let expires_ms = now_ms() + expires_in_s * 1_000;
     propose(&app, MetaCommand::CreateJoinToken { token: token.hash(), expires_ms }).await?;
     Ok(Json(JoinToken { token: token.expose().to_owned(), expires_in_s }))

@@ -1,20 +1,15 @@
 //! Sums up whether the cluster is healthy: which nodes are down, which shards have no leader, and what still works.
 //! Invariant: this follows from the nodes and shards in the same answer. With three or more nodes, healthy means that any one can be stopped.
 
-use super::nodes::{NodeView, State};
-use super::redundancy::{crowded_zones, lagging, required_nodes, zone_count};
+use super::nodes::NodeView;
+use super::redundancy::{crowded_zones, lagging, required_nodes, serving_nodes, zone_count};
 use super::shards::ShardView;
+use crate::calls::quorum::{is_or_are, listed, one_of};
 use crate::telemetry::warnings::Warning;
 use cluster::meta::REPLICATION;
-use cluster::node::ClusterNode;
 use proto::ids::{META_SHARD, NodeId, ShardId};
 use serde::Serialize;
-use std::time::{Duration, Instant};
 use utoipa::ToSchema;
-
-/// A link that broke for a moment is back within this time.
-const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -145,20 +140,6 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     }
 }
 
-/// Says why nothing can be written to a shard: it has no majority, and did not get one within `QUORUM_TIMEOUT`. `None` when it has one, as far as
-/// this node knows.
-pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
-    let until = Instant::now() + QUORUM_TIMEOUT;
-    let mut missing = node.missing_for(shard);
-    while !missing.is_empty() && Instant::now() < until {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        missing = node.missing_for(shard);
-    }
-    let (names, are) = (listed(&missing), is_or_are(missing.len()));
-    (!missing.is_empty())
-        .then(|| format!("{shard} has lost quorum because {names} {are} down: restart {}", one_of(&missing)))
-}
-
 /// What does not work while these shards have no majority.
 fn describe_impact(lost: &[ShardId]) -> &'static str {
     match (lost.contains(&META_SHARD), lost.len()) {
@@ -170,32 +151,12 @@ fn describe_impact(lost: &[ShardId]) -> &'static str {
 
 /// Every shard works: says whether another node may stop.
 fn describe_availability(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
-    let up = nodes.iter().filter(|node| node.up && node.state == State::Active).count();
+    let up = serving_nodes(nodes).len();
     let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
     match down.is_empty() {
         true => all,
         false => format!("{all} Restore the missing nodes before another one fails."),
     }
-}
-
-fn listed<T: ToString>(items: &[T]) -> String {
-    let names: Vec<String> = items.iter().map(ToString::to_string).collect();
-    match names.split_last() {
-        Some((last, before)) if !before.is_empty() => format!("{} and {last}", before.join(", ")),
-        _ => names.concat(),
-    }
-}
-
-fn one_of(down: &[NodeId]) -> String {
-    match down {
-        [] => "the missing nodes".to_owned(),
-        [one] => one.to_string(),
-        more => more.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" or "),
-    }
-}
-
-fn is_or_are(count: usize) -> &'static str {
-    if count == 1 { "is" } else { "are" }
 }
 
 fn has_or_have(count: usize) -> &'static str {
@@ -204,14 +165,26 @@ fn has_or_have(count: usize) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use super::super::shards::{CopyView, ReplicaView};
+    use super::super::nodes::State;
+    use super::super::shards::ReplicaView;
     use super::*;
+    use crate::telemetry::copy_progress::CopyView;
     use proto::ids::ReplicaId;
 
     fn node(id: u32, up: bool) -> NodeView {
         let text = String::new;
         let (peer, client, admin, zone) = (text(), text(), text(), text());
-        NodeView { node: NodeId(id), peer, client, admin, up, state: State::Active, dead: false, zone }
+        NodeView {
+            node: NodeId(id),
+            peer,
+            client,
+            admin,
+            up,
+            state: State::Active,
+            dead: false,
+            zone,
+            is_starting: false,
+        }
     }
 
     fn shard(id: u32, leader: Option<u32>) -> ShardView {
@@ -269,6 +242,22 @@ mod tests {
         assert_eq!((verdict.state, verdict.nodes_required), (Health::Degraded, vec![NodeId(1), NodeId(2)]));
         let end = "n3: copying g1: 12.0 of 58.0 GB, about 24 min left. Do not stop n1 or n2.";
         assert!(verdict.summary.ends_with(end), "{}", verdict.summary);
+    }
+
+    #[test]
+    fn nodes_that_are_starting_do_not_count_as_serving() {
+        let starting = |id| NodeView { is_starting: true, ..node(id, true) };
+        let verdict = assess(&[node(1, true), starting(2), starting(3)], &[shard(1, Some(1))], Vec::new(), Vec::new());
+        assert_eq!((verdict.state, verdict.nodes_required), (Health::Degraded, vec![NodeId(1)]));
+        assert!(verdict.summary.starts_with("1 of 3 nodes are serving"), "{}", verdict.summary);
+    }
+
+    #[test]
+    fn a_lost_replica_and_its_replacement_are_reported_once() {
+        let mut replacing = shard(1, Some(1));
+        replacing.replicas[2].caught_up = false;
+        replacing.replicas.push(ReplicaView::new(ReplicaId(4), NodeId(3), Some(false)));
+        assert_eq!(assess_up(3, replacing).warnings[0], "n3: catching up on g1");
     }
 
     #[test]

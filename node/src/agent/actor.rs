@@ -3,7 +3,7 @@
 
 use super::{logins, seat_access};
 use crate::push::Subscribers;
-use chat::AgentView;
+use crate::push::subscriptions::agent_state;
 use cluster::node::ClusterNode;
 use cluster::router::{Guarded, ReplyTo};
 use cluster::shard::Shard;
@@ -11,7 +11,7 @@ use proto::client::limits::PRESENCE_GRACE;
 use proto::ids::{AgentId, NodeId};
 use proto::log::command::{Command, TokenHash};
 use proto::model::agent::AgentChange;
-use proto::peer::{AgentState, Refused, ShardCall, ShardReply};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use std::sync::{Arc, Weak};
 use tokio_util::task::TaskTracker;
@@ -133,12 +133,6 @@ impl AgentActorState {
             self.here.shard.propose(&command, ReplyTo::Nobody);
         }
     }
-}
-
-/// The agent's state as it is sent to the nodes with their sockets.
-pub fn agent_state(view: AgentView) -> AgentState {
-    let AgentView { site, name, version, open, offers, state, mentions, .. } = view;
-    AgentState { site, name, version, open, offers, state, mentions }
 }
 
 async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>, caller: NodeId) -> ShardReply {

@@ -7,7 +7,6 @@ mod seat_access;
 
 use crate::push::Subscribers;
 use crate::util::actors::{Actors, Kind};
-pub use actor::agent_state;
 use actor::{Agent, AgentArguments, AgentMessage};
 use cluster::node::ClusterNode;
 use cluster::router::{Guarded, ReplyTo};

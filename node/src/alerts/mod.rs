@@ -8,7 +8,8 @@ mod targets;
 pub(crate) use targets::{missing_url_warning, routes};
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_responsive};
+use crate::calls::ask::ask_responsive;
+use crate::peer_request::PeerRequest;
 use crate::shedding;
 use crate::util::circuit_breaker;
 use actix_web::web::Data;
@@ -72,7 +73,7 @@ pub(crate) async fn watch(app: Data<App>) {
 
 /// A node that does not respond keeps its last report until it is dead, because silence is no recovery.
 async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 3] {
-    reports.extend(ask_responsive::<Report>(app, || Ask::AlertReport, RESPONSE_TIMEOUT).await);
+    reports.extend(ask_responsive(app, &AlertReportRequest, RESPONSE_TIMEOUT).await);
     let is_dead: BTreeMap<NodeId, bool> = app
         .cluster
         .with_meta(|state| state.members().map(|(node, row)| (node, row.dead)).collect())
@@ -99,4 +100,13 @@ async fn send_due(app: &App, target: &Target, schedule: &mut Schedule, alerts: &
             }
         }
     }
+}
+
+/// Requests a node's problems that cause alerts.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct AlertReportRequest;
+
+impl PeerRequest for AlertReportRequest {
+    const NAME: &str = "alert_report";
+    type Response = Report;
 }

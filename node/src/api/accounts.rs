@@ -3,28 +3,26 @@
 
 use super::access::{Caller, Who};
 use super::agents::MadeAgent;
-use super::password_links;
 use super::people::{OfAgent, higher_role_error};
-use super::resources;
 use super::seat::call_agent;
+use super::{password_links, resources};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::agents::{Logins, LoginsRequest, name_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::meta::{propose, read_meta, unexpected};
-use crate::calls::shards::{led, read_as_leader};
 use crate::gateway::{Account, NewLogin, Queue, device_of, new_token};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::passwords::{self, busy};
 use crate::sign_in::{Denied, Proof, admit, check_passwords_allowed};
-use crate::util::secrets::{self, same_hash};
+use crate::util::secrets;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
-use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, SiteChange, Target, TokenHash};
+use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, SiteChange, Target};
 use proto::model::agent::{AgentChange, login_name};
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
@@ -190,53 +188,6 @@ fn sign_in_later_error() -> Problem {
     Problem::unavailable("the password was set: wait a moment, then sign in with it")
 }
 
-/// One of your own logins.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct LoginView {
-    /// The ID of the login. Use it to revoke the login.
-    #[schema(example = "5f0c9a3be1d24c77")]
-    pub login: String,
-    /// The browser or client that signed in, as reported by the client. May be empty.
-    pub device: String,
-    /// When the login was created, in milliseconds since 1970; null for logins from older versions.
-    pub created_ms: Option<u64>,
-    /// When the login was last used, in milliseconds since 1970, precise to the hour.
-    pub used_ms: Option<u64>,
-    /// True for the login that sent this request.
-    #[serde(default)]
-    pub current: bool,
-}
-
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct Logins {
-    /// Your logins, oldest first.
-    pub logins: Vec<LoginView>,
-}
-
-fn name_of(token: &TokenHash) -> String {
-    format!("{:016x}", login_name(token))
-}
-
-/// Reads an agent's logins at the leader of the agent's shard.
-/// # Errors
-/// This node does not lead that shard.
-pub async fn local_logins(node: &ClusterNode, agent: AgentId) -> Result<Logins, Problem> {
-    let shard = led(node, Target::Agent(agent), "agent")?;
-    let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
-    let Some(view) = view else { return Ok(Logins { logins: Vec::new() }) };
-    let login = |token: &TokenHash| {
-        let known = view.logins.iter().find(|login| same_hash(&login.token, token));
-        LoginView {
-            login: name_of(token),
-            device: known.map(|login| login.device.clone()).unwrap_or_default(),
-            created_ms: known.map(|login| login.made_ms),
-            used_ms: known.map(|login| login.seen_ms),
-            current: false,
-        }
-    };
-    Ok(Logins { logins: view.tokens.iter().map(login).collect() })
-}
-
 pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
     logins_of(&app, &caller).await.map(Json)
 }
@@ -244,7 +195,7 @@ pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
 pub async fn logins_of(app: &Data<App>, caller: &Caller) -> Result<Logins, Problem> {
     let agent = me(caller)?;
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
-    let mut found: Logins = ask(app, leader, &Ask::Logins { agent }).await?;
+    let mut found: Logins = ask(app, leader, &LoginsRequest { agent }).await?;
     let current = name_of(&caller.hash);
     found.logins.iter_mut().for_each(|login| login.current = login.login == current);
     Ok(found)

@@ -1,12 +1,13 @@
 //! Lists and creates the accounts of agents, for both APIs.
 
-use crate::api::ProfileView;
 use crate::app::App;
 use crate::calls::meta::{catch_up, propose, read_meta, unexpected};
 use crate::gateway::Queue;
+use crate::gateway::widget_view::ProfileView;
 use crate::http::extractors::Answer;
 use crate::http::paging::{cut, id_of, limit};
 use crate::passwords;
+use crate::roles::Role;
 use actix_web::web::Json;
 use cluster::meta::MetaState;
 use proto::ids::{AgentId, SiteId};
@@ -33,35 +34,6 @@ pub struct AgentView {
     pub role: Role,
     /// Whether the agent is suspended. Suspended agents cannot sign in and are not assigned conversations.
     pub suspended: bool,
-}
-
-/// An agent's role on a site. Each role includes the permissions of the roles before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-#[schema(as = AgentRole)]
-pub enum Role {
-    /// Can read the site's conversations, but is not assigned any.
-    Viewer,
-    /// Can be assigned conversations and reply to them.
-    Agent,
-    /// Can also follow and take over other agents' conversations.
-    Supervisor,
-    /// Can also change the site's settings.
-    Admin,
-    /// Can also appoint admins and owners.
-    Owner,
-}
-
-impl From<AgentRole> for Role {
-    fn from(role: AgentRole) -> Role {
-        match role {
-            AgentRole::Viewer => Role::Viewer,
-            AgentRole::Agent => Role::Agent,
-            AgentRole::Supervisor => Role::Supervisor,
-            AgentRole::Admin => Role::Admin,
-            AgentRole::Owner => Role::Owner,
-        }
-    }
 }
 
 impl From<Role> for AgentRole {

@@ -6,14 +6,11 @@ pub(super) mod logo;
 
 use crate::api::resources;
 use crate::app::App;
-use crate::http::names::Named;
 use crate::http::problem::Problem;
-use crate::http::tenant::Tenant;
+use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderMap};
-use actix_web::web::Data;
-use actix_web::{HttpRequest, HttpResponse};
-use cluster::node::{ClusterNode, UPGRADE_PENDING_TEXT};
+use cluster::node::ClusterNode;
 use form_fields::Field;
 use proto::ids::{SiteId, TeamId};
 use proto::log::command::Target;
@@ -26,11 +23,11 @@ use url::Url;
 use utoipa::ToSchema;
 
 /// The name under which the appearance is stored.
-const ITEM: &str = "site";
+pub const ITEM: &str = "site";
 /// The logo's URL is stored separately, so that an upload and an edit cannot overwrite each other.
 const LOGO_ITEM: &str = "logo";
 /// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance with them, even its origins.
-const EXTENDED_SINCE: u16 = 4;
+pub const EXTENDED_SINCE: u16 = 4;
 /// Longest name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
 /// Most languages of one text.
@@ -179,14 +176,14 @@ impl Appearance {
     }
 
     /// Whether it has settings that were added in `EXTENDED_SINCE`.
-    fn is_extended(&self) -> bool {
+    pub fn is_extended(&self) -> bool {
         let has_offset = self.offset_x.is_some() || self.offset_y.is_some();
         let hides = self.hide_branding || self.hide_agents;
         has_offset || hides || !self.label.is_empty() || self.fields.iter().any(Field::is_extended)
     }
 
     /// The `ETag` of this appearance. It does not depend on the logo.
-    fn tag(&self) -> String {
+    pub fn tag(&self) -> String {
         tag_of(&serde_json::to_vec(&Appearance { logo: None, ..self.clone() }).unwrap_or_default())
     }
 }
@@ -285,32 +282,6 @@ pub(super) async fn shown_name(node: &ClusterNode, site: SiteId) -> Option<Strin
         return None;
     };
     serde_json::from_str::<Appearance>(&items.iter().find(|item| item.name == ITEM)?.text).ok()?.name
-}
-
-fn told(appearance: &Appearance) -> HttpResponse {
-    HttpResponse::Ok().insert_header((header::ETAG, appearance.tag())).json(appearance)
-}
-
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
-    Ok(told(&of_site(&app, site).await?))
-}
-
-/// Sets the appearance. With `If-Match`, only if it still has that `ETag`.
-pub async fn set(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    request: HttpRequest,
-    Named(body): Named<Appearance>,
-) -> Result<HttpResponse, Problem> {
-    let appearance = Appearance { logo: None, ..body }.checked()?;
-    if appearance.is_extended() && app.cluster.version() < EXTENDED_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
-    let before = of_site(&app, site).await?;
-    check_unchanged(&request, &before.tag(), "the appearance")?;
-    resources::put(&app, site, ItemKind::Appearance, ITEM.to_owned(), Some(&appearance)).await?;
-    app.hub.public_sites.forget(site);
-    Ok(told(&Appearance { logo: before.logo, ..appearance }))
 }
 
 #[cfg(test)]

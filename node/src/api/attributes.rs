@@ -2,14 +2,14 @@
 //! Invariant: a value fits the type that its attribute had when it was set.
 
 use super::access::Caller;
-use super::conversations::SessionPath;
 use crate::api::conversation_writes::{SessionWriter, WriteKind};
 use crate::api::{customers, resources};
 use crate::app::App;
-use crate::calls::sessions::Conversation;
+use crate::calls::sessions::{Conversation, SessionPath};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::shard_calls::customers::DETAILS;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text;
@@ -146,7 +146,7 @@ impl Definitions {
 
     fn find(&self, whose: Whose, name: &str) -> Option<(&str, &AttributeBody)> {
         let asked = item_name(whose, name);
-        let (key, attribute) = self.0.get_key_value(text::known(self.0.keys().map(String::as_str), &asked)?)?;
+        let (key, attribute) = self.0.get_key_value(text::find_name(self.0.keys().map(String::as_str), &asked)?)?;
         Some((key.split_once('/')?.1, attribute))
     }
 
@@ -166,7 +166,7 @@ impl Definitions {
         let typed = match attribute.kind {
             Kind::Number => cell.trim().parse().ok().map(Value::Number),
             Kind::Boolean => cell.trim().to_lowercase().parse().ok().map(Value::Bool),
-            Kind::Choice => text::known(attribute.options.iter().map(String::as_str), cell.trim()).map(Value::from),
+            Kind::Choice => text::find_name(attribute.options.iter().map(String::as_str), cell.trim()).map(Value::from),
             Kind::Text | Kind::Date => None,
         };
         typed.unwrap_or(value)
@@ -242,10 +242,7 @@ pub async fn set_values(
     let definitions = Definitions::of(&app, caller.site).await?;
     let (mut acts, mut details) = (Vec::new(), Vec::new());
     for (whose, name, value) in given {
-        if whose == Whose::Visitor
-            && customers::DETAILS.contains(&name.as_str())
-            && definitions.find(whose, &name).is_none()
-        {
+        if whose == Whose::Visitor && DETAILS.contains(&name.as_str()) && definitions.find(whose, &name).is_none() {
             details.push(customers::checked_detail(&name, &value)?);
             continue;
         }

@@ -2,13 +2,12 @@
 //! Invariant: nobody else can see or change an agent's own replies.
 
 use super::access::{Caller, Who};
-use super::conversations::own;
 use super::desk::desk_of;
 use super::variables;
 use crate::api::resources;
 use crate::app::App;
 use crate::calls::meta::read_meta;
-use crate::calls::sessions::SessionView;
+use crate::calls::sessions::{SessionView, own};
 use crate::http::extractors::Answer;
 use crate::http::names::{Named, team_filter};
 use crate::http::problem::Problem;

@@ -2,17 +2,18 @@
 //! Invariant: a secret is never returned, and never sent to a server other than the one that it was entered for.
 
 use super::bots::{NamePath, change_connector};
-use super::conversations::{SessionPath, call_session, own};
-use super::desk::ChannelName;
 use super::resources::{checked_name, remove_where};
 use crate::app::App;
 use crate::calls::meta::{catch_up, read_meta};
+use crate::calls::sessions::{SessionPath, own};
+use crate::calls::shards::call_session;
 use crate::channels::accounts::{self, LiveAccount, key_of};
 use crate::channels::status::{self, ChannelError, ChannelFailure, Statuses};
 use crate::extensions::NodeHost;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::site::desk::ChannelName;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use channels::{Account, Settings, platforms};

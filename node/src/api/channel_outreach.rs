@@ -2,10 +2,10 @@
 //! Invariant: a repeated request sends nothing twice, and never changes the thread of an open conversation.
 
 use super::bots::NamePath;
-use super::conversations::{SessionPath, call_session, own};
 use crate::app::App;
 use crate::calls::meta::catch_up;
-use crate::calls::sessions;
+use crate::calls::sessions::{self, SessionPath, own};
+use crate::calls::shards::call_session;
 use crate::channels::accounts::{self, LiveAccount};
 use crate::extensions::NodeHost;
 use crate::http::extractors::Answer;

@@ -2,14 +2,14 @@
 //! Invariant: under one `Idempotency-Key` something is done once, even if its answer was lost.
 
 use super::access::{Caller, Who};
-use super::conversations::{SessionPath, call_session, done, own};
 use super::labels;
 use super::send_body::NoteBody;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::app::App;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::calls::meta::read_meta;
-use crate::calls::sessions::{Conversation, SessionView, closed, of};
+use crate::calls::sessions::{Conversation, SessionPath, SessionView, closed, of, own};
+use crate::calls::shards::{call_session, done};
 use crate::http::extractors::Answer;
 use crate::http::idempotency;
 use crate::http::names::Named;

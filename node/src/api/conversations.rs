@@ -3,8 +3,8 @@
 use crate::app::App;
 use crate::calls::session_list::{SessionsRequest, find_in_shard};
 pub use crate::calls::sessions::Conversation;
-use crate::calls::sessions::{SessionState, SessionView, known, of};
-use crate::calls::shards::call_shard;
+use crate::calls::sessions::{SessionPath, SessionState, own};
+use crate::calls::shards::call_session;
 use crate::connection::{client_event, with_names};
 use crate::http::compression::{compressed, has_secrets};
 use crate::http::extractors::Answer;
@@ -12,14 +12,12 @@ use crate::http::names::agent_filter;
 use crate::http::paging::{id_of, limit};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
 use proto::client;
 use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
-use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
-use proto::log::command::Target;
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::ids::{AgentId, SessionId, VisitorId};
+use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -90,20 +88,6 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
     }))
 }
 
-/// The part of a path that names a session.
-#[derive(Debug, Deserialize)]
-pub struct SessionPath {
-    pub session: String,
-}
-
-/// The session that a path names, if it belongs to the site.
-/// # Errors
-/// It does not belong to the site, or cannot be read.
-pub async fn own(app: &App, site: SiteId, session: &str) -> Result<SessionView, Problem> {
-    let view = of(app, known(session)?).await?;
-    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such session")) }
-}
-
 pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
     Ok(Json(own(&app, site, &path.session).await?.shown))
 }
@@ -159,29 +143,4 @@ pub async fn events(
         }
         _ => Err(crate::calls::meta::unexpected()),
     }
-}
-
-/// Sends a call to the leader of a session. A refusal becomes a problem.
-pub async fn call_session(app: &App, session: SessionId, call: ShardCall) -> Result<ShardReply, Problem> {
-    let shard = app.cluster.router.shard_of(Target::Session(session));
-    done(call_shard(app, shard, call).await)
-}
-
-/// Turns a refusal into a problem for HTTP.
-/// # Errors
-/// The reply is a refusal.
-pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
-    match reply {
-        ShardReply::Refused(refused) => Err(refusal(&refused)),
-        ShardReply::NotLeader { .. } | ShardReply::Overloaded { .. } | ShardReply::Unknown => {
-            Err(Problem::unavailable("the session's shard has no leader right now: try again in a moment"))
-        }
-        other => Ok(other),
-    }
-}
-
-/// The problem that tells an HTTP client why a shard refused a call.
-pub fn refusal(refused: &Refused) -> Problem {
-    let (_, status, text) = refused.told();
-    Problem::new(StatusCode::from_u16(status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY), text)
 }

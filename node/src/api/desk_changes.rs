@@ -1,15 +1,13 @@
 //! The routes by which a site changes its teams and the seats of its agents.
 //! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
 
-use super::desk::{
-    ChannelLimit, OfAgent, Seat, Team, TeamPath, TeamView, agent_to_set, desk_of, put_seat, put_team, seat_of,
-    team_to_set,
-};
+use super::desk::{OfAgent, TeamPath, agent_to_set, desk_of, put_seat, put_team, seat_of, team_to_set};
 use crate::app::App;
 use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::site::desk::{ChannelLimit, Seat, Team, TeamView};
 use actix_web::web::{Data, Json, Path};
 use chat::limits::OPEN_MAX_PER_AGENT;
 use proto::ids::TeamId;

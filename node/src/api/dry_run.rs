@@ -1,13 +1,14 @@
 //! The route that tells who would get a conversation. Invariant: nothing changes.
 
-use super::desk::ChannelName;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::shards::{led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::peer_request::PeerRequest;
+use crate::site::desk::ChannelName;
 use crate::triggers::address::with_usual_host;
 use actix_web::web::{Data, Json};
 use chat::limits::{FACT_BYTES_MAX, FACTS_MAX};
@@ -89,5 +90,17 @@ pub async fn local_dry_run(node: &ClusterNode, site: SiteId, body: DryRunBody) -
 
 pub async fn dry_run(app: Data<App>, Tenant(site): Tenant, Named(body): Named<DryRunBody>) -> Answer<DryRunView> {
     let leader = leader_of(&app, app.cluster.router.shard_of(Target::Desk(site)))?;
-    Ok(Json(ask(&app, leader, &Ask::DryRun { site, body }).await?))
+    Ok(Json(ask(&app, leader, &DryRunRequest { site, body }).await?))
+}
+
+/// Asks how a conversation would be routed.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DryRunRequest {
+    pub site: SiteId,
+    pub body: DryRunBody,
+}
+
+impl PeerRequest for DryRunRequest {
+    const NAME: &str = "dry_run";
+    type Response = DryRunView;
 }

@@ -77,7 +77,7 @@ async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<Keyring> {
 
 async fn enable(app: Data<App>, caller: ReqData<Caller>, body: Json<EndToEndBody>) -> Answer<Keyring> {
     let keyring = change(&app, &caller, KeyringChange::Enable(body.enabled)).await?;
-    app.hub.public_sites.forget(caller.site);
+    app.public_sites.forget(caller.site);
     Ok(keyring)
 }
 

@@ -16,7 +16,7 @@ use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
-use chat::text::{is_same, known};
+use chat::text::is_same;
 use cluster::shard::now_ms;
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
@@ -115,7 +115,7 @@ pub async fn set(
     let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name: experiment.name.clone() };
     let settings = serde_json::to_string(&experiment).expect("settings are plain data");
     change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
-    app.hub.public_sites.forget(site);
+    app.public_sites.forget(site);
     Ok(Json(view(experiment)))
 }
 

@@ -1,12 +1,11 @@
 //! Finds out who sends a request, before every route of a site's API. Invariant: a handler runs only for a caller who may use its route.
 
-use super::Access;
 use super::access::{Caller, Who, role_name};
-use super::mail_replies;
+use super::{Access, mail_replies};
 use crate::app::App;
 use crate::audit::{self, Actor};
-use crate::auth::credentials::{Credential, Permit};
-use crate::calls::shards::call_shard;
+use crate::auth::caller::{KEY_PREFIX, caller_of, invalid_token};
+use crate::auth::credentials::Permit;
 use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
@@ -14,7 +13,7 @@ use crate::http::route::Route;
 use crate::rate_limits::{Key, Limit};
 use crate::shedding::{self, Work};
 use crate::telemetry::cpu_time;
-use crate::util::secrets::{self, Bearer};
+use crate::util::secrets;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
@@ -22,19 +21,13 @@ use actix_web::middleware::Next;
 use actix_web::web::Data;
 use actix_web::{HttpMessage, ResponseError};
 use base64ct::{Base64, Encoding};
-use cluster::meta::MetaState;
-use proto::client::limits::TOKEN_BYTES_MAX;
-use proto::log::command::Target;
-use proto::peer::{ShardCall, ShardReply};
-use std::time::Duration;
 
-/// Longest wait until this node knows the credentials that others know.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+/// Guards the routes of a site's API.
+pub struct SiteGuard;
 
-/// The first characters of every key.
-pub const KEY_PREFIX: &str = "key.";
+impl Guard for SiteGuard {
+    type Access = Access;
 
-impl Guard for Access {
     async fn guard(
         app: Data<App>,
         route: Option<&'static Route<Access>>,
@@ -103,23 +96,6 @@ fn denial(access: Access, who: &Who) -> String {
     }
 }
 
-fn unknown() -> Problem {
-    Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required: send an agent's token or an API key")
-}
-
-/// Reads a credential from the meta group. A node that has just started or is behind catches up first, so that it refuses no valid credential.
-async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> Result<T, Problem> {
-    if let Some(found) = app.cluster.with_meta(&look).flatten() {
-        return Ok(found);
-    }
-    let cluster = app.cluster.clone();
-    let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
-    if is_current != Some(true) {
-        return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
-    }
-    app.cluster.with_meta(&look).flatten().ok_or_else(unknown)
-}
-
 /// Whose credential the request has.
 async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &ServiceRequest) -> Result<Caller, Problem> {
     if route.is_some_and(|route| route.path == mail_replies::PATH)
@@ -127,7 +103,7 @@ async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &Servic
     {
         return caller_of(app, &key).await;
     }
-    let token = secrets::credential(request.headers(), "Bearer").ok_or_else(unknown)?;
+    let token = secrets::credential(request.headers(), "Bearer").ok_or_else(invalid_token)?;
     caller_of(app, token).await
 }
 
@@ -138,34 +114,4 @@ fn key_in_url(request: &ServiceRequest) -> Option<String> {
     let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;
     let (_, password) = text.split_once(':')?;
     password.starts_with(KEY_PREFIX).then(|| password.to_owned())
-}
-
-/// Finds the agent or key of a token.
-/// # Errors
-/// The token is not valid, or that cannot be checked now.
-pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> {
-    if token.len() > TOKEN_BYTES_MAX {
-        return Err(unknown());
-    }
-    if token.starts_with(KEY_PREFIX) {
-        let hash = secrets::hash_token(token);
-        let row = in_meta(app, |state| state.api_key(&hash).cloned()).await?;
-        let now_ms = cluster::shard::now_ms();
-        if row.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms) {
-            return Err(unknown());
-        }
-        let who = Who::Key { name: row.name, scopes: row.scopes };
-        return Ok(Caller { site: row.site, who, hash, credential: Credential::Key(hash) });
-    }
-    let Some((Bearer::Agent { agent, generation }, hash)) = secrets::parse_token(token) else { return Err(unknown()) };
-    let (site, role) = in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
-    let shard = app.cluster.router.shard_of(Target::Agent(agent));
-    match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {
-        ShardReply::Done => {
-            let credential = Credential::Login { agent, generation, token: hash };
-            Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential })
-        }
-        ShardReply::Refused(_) => Err(unknown()),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
-    }
 }

@@ -93,7 +93,7 @@ fn fault_of_fields(document: &Value, schema: &Value, fields: &Map<String, Value>
 
 #[test]
 fn every_json_example_of_the_guides_fits_its_route() {
-    let document = serde_json::to_value(super::document()).unwrap();
+    let document = serde_json::to_value(crate::api::document()).unwrap();
     let (mut checked, mut wrong) = (0, Vec::new());
     for name in GUIDES {
         for (line, route, json) in examples(&guide(name)) {
@@ -114,7 +114,7 @@ fn every_json_example_of_the_guides_fits_its_route() {
 
 #[test]
 fn json_in_the_commands_of_the_guide_fits_its_flag() {
-    let document = serde_json::to_value(crate::http::openapi::document()).unwrap();
+    let document = serde_json::to_value(crate::admin::document()).unwrap();
     let forms = document["components"]["schemas"].as_object().unwrap();
     let text = guide("ADMIN.md");
     let mut checked = 0;

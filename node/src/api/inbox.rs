@@ -2,10 +2,9 @@
 //! own.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
-use super::desk::ChannelName;
 use crate::api::search::ratings;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
 use crate::calls::sessions::SessionState;
 use crate::http::extractors::Answer;
 use crate::http::names::{agent_filter, team_filter};
@@ -13,7 +12,11 @@ use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
-use crate::shard_calls::inbox::{Counts, InboxPart, InboxRequest, LINES_MAX, Lines, Place, Sort, earlier};
+use crate::peer_request::PeerRequest;
+use crate::shard_calls::inbox::{
+    Counts, CountsRequest, InboxPart, InboxRequest, LINES_MAX, Lines, LinesRequest, Place, Sort, earlier,
+};
+use crate::site::desk::ChannelName;
 use actix_web::web::{Data, Json, Query};
 use jiff::tz::TimeZone;
 use proto::client::{InboxLine, SlaCounts, SlaState};
@@ -109,7 +112,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     if !(1..=LINES_MAX).contains(&asked.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxPart> = ask_leaders(&app, || Ask::Inbox(asked.clone())).await?;
+    let found: Vec<InboxPart> = ask_leaders(&app, &asked).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let has_closed = asked.states.is_empty() || asked.states.contains(&SessionState::Closed);
     let total = (!has_closed || asked.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
@@ -178,7 +181,7 @@ pub(super) fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
 
 pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
     let sessions = session_ids(&query.sessions)?;
-    let found: Vec<Lines> = ask_leaders(&app, || Ask::InboxLines { site, sessions: sessions.clone() }).await?;
+    let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { site, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let mut known: BTreeMap<SessionId, InboxLine> =
         found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();
@@ -219,7 +222,7 @@ pub struct TeamCount {
 }
 
 pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts> {
-    let found: Vec<Counts> = ask_leaders(&app, || Ask::InboxCounts { site }).await?;
+    let found: Vec<Counts> = ask_leaders(&app, &CountsRequest { site }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
     counts.sla = found.iter().map(|found| found.sla).sum();
@@ -254,11 +257,8 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
 /// Asks all nodes. Nodes that do not answer are left out.
 /// # Errors
 /// No node answers.
-pub(super) async fn ask_leaders<T: serde::de::DeserializeOwned>(
-    app: &App,
-    ask: impl Fn() -> Ask,
-) -> Result<Vec<T>, Problem> {
-    let found: Vec<T> = ask_all(app, ask).await.into_iter().map(|(_, found)| found).collect();
+pub(super) async fn ask_leaders<R: PeerRequest>(app: &App, request: &R) -> Result<Vec<R::Response>, Problem> {
+    let found: Vec<_> = ask_all(app, request).await.into_iter().map(|(_, found)| found).collect();
     if found.is_empty() {
         return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
     }

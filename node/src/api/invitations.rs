@@ -2,11 +2,11 @@
 //! Invariant: of several invitations at the same time one is made, and under one `Idempotency-Key` it is made once.
 
 use super::access::{Caller, Who};
-use super::conversations::SessionPath;
 use super::online::{OnlineRequest, OnlineResponse};
 use crate::api::conversation_writes::{SentView, SessionWriter, WriteKind};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
+use crate::calls::sessions::SessionPath;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use actix_web::HttpRequest;
@@ -68,6 +68,6 @@ pub async fn invite(
 async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
     let asked =
         OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1, sessions: vec![session] };
-    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, || Ask::Online(asked.clone())).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, &asked).await;
     found.iter().any(|(_, found)| found.begins_with(session))
 }

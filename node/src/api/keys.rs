@@ -1,8 +1,8 @@
 //! The routes for the keys with which other systems use a site's API. Invariant: a key is shown once. The meta group stores only its hash.
 
 use super::access::{SCOPES, Scope};
-use super::guard::KEY_PREFIX;
 use crate::app::App;
+use crate::auth::caller::KEY_PREFIX;
 use crate::auth::credentials::expires_ms;
 use crate::calls::meta::{propose, read_meta};
 use crate::http::extractors::Answer;

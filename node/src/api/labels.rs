@@ -60,7 +60,7 @@ fn checked(label: &str) -> Result<String, Problem> {
 pub async fn canonical_label(app: &App, site: SiteId, label: String) -> String {
     // Without an answer of the site's desk, the label counts as it is written.
     let all: Vec<(String, SiteLabel)> = resources::all(app, site, ItemKind::Label).await.unwrap_or_default();
-    text::known(all.iter().map(|(name, _)| name.as_str()), &label).map_or(label.clone(), str::to_owned)
+    text::find_name(all.iter().map(|(name, _)| name.as_str()), &label).map_or(label.clone(), str::to_owned)
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {

@@ -177,7 +177,7 @@ pub async fn run(
     request: HttpRequest,
 ) -> Answer<MacroDone> {
     let all: Vec<(String, MacroBody)> = resources::all(&app, caller.site, ItemKind::Macro).await?;
-    let known = text::known(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
+    let known = text::find_name(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
     let found = all.iter().find(|(name, _)| known == Some(name));
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
     let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;

@@ -3,13 +3,12 @@
 
 use super::Caller;
 use super::appearance::check_unchanged;
-use super::conversations::{SessionPath, call_session, own};
 use super::password_links::addresses::approve_base_url;
 use crate::app::App;
 use crate::audit;
 use crate::calls::meta::{catch_up, propose};
-use crate::calls::sessions::known;
-use crate::calls::shards::call_shard;
+use crate::calls::sessions::{SessionPath, known, own};
+use crate::calls::shards::{call_session, call_shard};
 use crate::email::{self, address, site_of};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;

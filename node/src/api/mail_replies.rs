@@ -1,12 +1,12 @@
 //! The route that receives visitors' replies, and emails to a site's mailboxes, from a mail server or provider. `channels::email` verifies and stores them.
 
 use super::Caller;
-use super::conversations::{call_session, own};
 use super::transcript::{Reader, clock_and_names, fact, visitor_name};
 use crate::app::App;
 use crate::attachments::is_form;
-use crate::calls::sessions::SessionView;
-use crate::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site};
+use crate::calls::sessions::{SessionView, own};
+use crate::calls::shards::call_session;
+use crate::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_of};
 use crate::extensions::NodeHost;
 use crate::http::extractors::{Answer, read_body};
 use crate::http::problem::Problem;
@@ -122,8 +122,7 @@ async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
             Ok(ShardReply::History { events, .. }) => events,
             _ => Vec::new(),
         };
-    let ((name, rules), (clock, names)) =
-        (email::site_of(app, view.site)?, clock_and_names(app, view.site, &events).await);
+    let ((name, rules), (clock, names)) = (site_of(app, view.site)?, clock_and_names(app, view.site, &events).await);
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
     let from = app.mailer.as_ref().map(|mailer| mailer.from());

@@ -2,11 +2,11 @@
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
 /// Who sends a request, and what they may do.
-mod access;
+pub mod access;
 mod accounts;
 mod conversation_writes;
 mod desk_changes;
-mod dry_run;
+pub(crate) mod dry_run;
 mod guard;
 pub(crate) mod resources;
 mod routes;
@@ -34,11 +34,11 @@ mod labels;
 mod macros;
 mod mail;
 mod mail_replies;
-mod notices;
-mod online;
+pub(crate) mod notices;
+pub(crate) mod online;
 mod password_links;
 mod people;
-mod plugins;
+pub(crate) mod plugins;
 mod report_conversations;
 mod report_export;
 mod report_query;
@@ -47,7 +47,7 @@ mod report_sheet;
 mod report_time;
 mod reports;
 mod search;
-mod seat;
+pub(crate) mod seat;
 mod setup;
 pub(crate) mod site;
 mod sla;
@@ -59,11 +59,16 @@ mod visitors;
 
 /// Handlers that the admin API mounts too, for the site that its path names.
 pub(crate) mod agents;
+pub(crate) mod appearance_routes;
 pub mod audit;
 pub(crate) mod desk;
+pub(crate) mod embedding_pages;
 pub(crate) mod events;
-mod hours;
+pub mod hours;
 pub(crate) mod rules;
+pub(crate) mod storage_quota;
+pub(crate) mod transcript_route;
+pub(crate) mod webhook_deliveries;
 pub(crate) mod webhooks;
 
 #[cfg(test)]
@@ -71,7 +76,6 @@ mod guide_tests;
 
 pub use access::{Access, Caller, SCOPES, Scope, Who, role_name};
 pub(crate) use accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
-pub use accounts::{Logins, local_logins};
 pub(crate) use accounts::{
     changed_by, check_password, logins_of, me as signed_in_agent, of_site as agent_of_site, too_many,
 };
@@ -80,9 +84,8 @@ pub use appearance::{Appearance, has_tag, of_site as appearance_of, tag_of};
 pub(crate) use bots::current_base;
 pub(crate) use bots::reports::of_entries as entry_usage;
 pub(crate) use conversation_writes::{Holder, wait_for_assignment};
-pub(crate) use conversations::done;
 pub(crate) use dry_run::{DryRunBody, local_dry_run};
-pub use guard::caller_of;
+pub use guard::SiteGuard;
 pub use online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
 pub(crate) use password_links::emails as link_emails;
 pub(crate) use password_links::{
@@ -90,7 +93,7 @@ pub(crate) use password_links::{
     revoke_before as revoke_link_before, use_link,
 };
 pub(crate) use people::OfAgent;
-pub use profile::{ProfileView, number_of as picture_number};
+pub use profile::number_of as picture_number;
 pub use reports::median_response_ms;
 pub(crate) use resources::{all as all_resources, remove_all as remove_resources};
 pub use routes::table;
@@ -132,7 +135,7 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect
 /// Registers the routes of the table and the OpenAPI document on the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
     static TABLE: LazyLock<Vec<Route<Access>>> = LazyLock::new(table);
-    register(config, &TABLE, |resource| {
+    register::<SiteGuard, _>(config, &TABLE, |resource| {
         let (json, payload, query, path) = limits();
         let resource = resource.app_data(json).app_data(payload).app_data(query).app_data(path);
         resource.wrap(from_fn(crate::gateway::allow_members))

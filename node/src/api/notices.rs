@@ -2,14 +2,15 @@
 //! Invariant: a browser belongs to the login that allowed the notices, and gets none after it.
 
 use super::access::Caller;
-use super::conversations::done;
 use crate::app::App;
 use crate::auth::credentials::Credential;
-use crate::calls::ask::{Ask, ask_responsive};
+use crate::calls::ask::ask_responsive;
 use crate::calls::meta::read_meta;
+use crate::calls::shards::done;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::notices::{self, Browser, BrowserKeys};
+use crate::peer_request::PeerRequest;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};
@@ -105,7 +106,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     });
     let (key, reply) = kept.await.flatten().ok_or_else(no_leader)?;
     done(reply)?;
-    let _told: Vec<(NodeId, ())> = ask_responsive(&app, || Ask::WantNotices { agent }, PROPAGATION_TIMEOUT).await;
+    let _told: Vec<(NodeId, ())> = ask_responsive(&app, &EnableNoticesRequest { agent }, PROPAGATION_TIMEOUT).await;
     Ok(Json(PushView { key, on: true }))
 }
 
@@ -114,4 +115,15 @@ pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpRespo
     let removed = app.on_raft(async move { notices::forbid(&node, site, agent, &login).await });
     done(removed.await.unwrap_or(ShardReply::Unknown))?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Requests that a node starts to send notifications to an agent.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct EnableNoticesRequest {
+    pub agent: AgentId,
+}
+
+impl PeerRequest for EnableNoticesRequest {
+    const NAME: &str = "want_notices";
+    type Response = ();
 }

@@ -2,12 +2,13 @@
 //! Invariant: a visitor with several tabs is one entry, and only the site's own people and keys see it.
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
 use crate::connection::{Socket, Visited, Who};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::shard_calls::Local;
+use crate::peer_request::PeerRequest;
+use crate::push::Hub;
 use actix_web::web::{Data, Json, Query};
 use cluster::node::ClusterNode;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
@@ -117,7 +118,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
     let sessions = query.sessions.as_deref().map(super::inbox::session_ids).transpose()?.unwrap_or_default();
     let asked = OnlineRequest { site, after, limit: limit + 1, sessions };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
-    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, || Ask::Online(asked.clone())).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, &asked).await;
     let (mut all, mut count) = (BTreeMap::new(), 0);
     let partial = found.len() < nodes;
     for (_, found) in found {
@@ -140,7 +141,7 @@ async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
     if sessions.is_empty() {
         return;
     }
-    let found = ask_all::<Vec<SessionId>>(app, || Ask::Blocked { sessions: sessions.clone() }).await;
+    let found = ask_all(app, &BlockedRequest { sessions: sessions.clone() }).await;
     let blocked: Vec<SessionId> = found.into_iter().flat_map(|(_, blocked)| blocked).collect();
     for visitor in visitors.iter_mut().filter(|one| blocked.contains(&one.session)) {
         (visitor.visit, visitor.campaign) = (None, BTreeMap::new());
@@ -160,9 +161,9 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 }
 
 /// The visitors who are connected to this node.
-pub fn on_this_node(local: &Local, ask: &OnlineRequest) -> OnlineResponse {
+pub fn on_this_node(hub: &Hub, ask: &OnlineRequest) -> OnlineResponse {
     let mut all = BTreeMap::new();
-    local.hub.each_socket(|socket| {
+    hub.each_socket(|socket| {
         if let Some(online) = of_socket(socket, ask) {
             add(&mut all, online);
         }
@@ -221,6 +222,22 @@ fn known(text: &str) -> Option<&str> {
 fn versioned(name: &str, version: &str) -> Option<String> {
     let name = known(name)?;
     Some(known(version).map_or_else(|| name.to_owned(), |version| format!("{name} {version}")))
+}
+
+impl PeerRequest for OnlineRequest {
+    const NAME: &str = "online";
+    type Response = OnlineResponse;
+}
+
+/// Asks which of these sessions have a blocked visitor, in the shards that a node leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct BlockedRequest {
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for BlockedRequest {
+    const NAME: &str = "blocked";
+    type Response = Vec<SessionId>;
 }
 
 #[cfg(test)]

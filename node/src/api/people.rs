@@ -1,7 +1,7 @@
 //! The routes for a site's agents and for the caller themselves. Invariant: nobody gives anybody a higher role than their own.
 
 use super::access::{Caller, Who};
-use super::agents::{AgentView, Agents, MadeAgent, Role, RoleBody, agents_of, make_agent};
+use super::agents::{AgentView, Agents, MadeAgent, RoleBody, agents_of, make_agent};
 use super::{accounts, keys};
 use crate::app::App;
 use crate::calls::meta::{catch_up, propose, read_meta};
@@ -10,6 +10,7 @@ use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::roles::Role;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;

@@ -5,12 +5,13 @@ use super::resources::checked_name;
 use super::webhooks::{self, DeadLetterPath, DeadLetters, ReplayBody};
 use crate::app::App;
 use crate::bots::Bots;
-use crate::calls::ask::{Ask, ask_responsive, members};
+use crate::calls::ask::{ask_responsive, members};
 use crate::calls::meta::catch_up;
 use crate::http::extractors::Answer;
 use crate::http::json_errors;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::peer_request::PeerRequest;
 use crate::plugins::{Activity, Plugin, PluginError};
 use actix_web::web::{Data, Json, Path, Payload};
 use actix_web::{HttpRequest, HttpResponse};
@@ -19,7 +20,7 @@ use plugins::{MODULE_BYTES_MAX, Module, Settings};
 use proto::ids::{NodeId, SiteId};
 use proto::log::command::{MetaCommand, SecretBytes};
 use proto::model::webhook::WebhookChange;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -114,7 +115,7 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Pl
 }
 
 async fn activities(app: &App, site: SiteId, name: &str) -> Vec<(NodeId, Activity)> {
-    ask_responsive(app, || Ask::PluginActivity { site, name: name.to_owned() }, NODES_WITHIN).await
+    ask_responsive(app, &PluginActivityRequest { site, name: name.to_owned() }, NODES_WITHIN).await
 }
 
 /// Returns a changed plug-in once all reachable nodes have the change.
@@ -246,4 +247,16 @@ pub async fn forget(
     path: Path<DeadLetterPath>,
 ) -> Result<HttpResponse, Problem> {
     webhooks::forget_letter(&app, find(&app, &bots, site, &path.name).await?.row.id, &path.letter).await
+}
+
+/// Requests a plug-in's runs and errors on a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PluginActivityRequest {
+    pub site: SiteId,
+    pub name: String,
+}
+
+impl PeerRequest for PluginActivityRequest {
+    const NAME: &str = "plugin_activity";
+    type Response = Activity;
 }

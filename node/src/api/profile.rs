@@ -6,6 +6,7 @@ use crate::app::App;
 use crate::attachments::{Sender, portrait, read_picture};
 use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::calls::shards::call_shard;
+use crate::gateway::widget_view::ProfileView;
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
@@ -13,28 +14,14 @@ use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};
 use base64ct::{Base64, Encoding};
-use cluster::meta::AgentProfileRow;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange, Target};
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
-
-/// An agent's public profile.
-#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ProfileView {
-    #[schema(value_type = String, example = "a17")]
-    pub agent: AgentId,
-    /// The display name shown to visitors, or null if none is set. Visitors never see the username.
-    #[schema(example = "Fern")]
-    pub name: Option<String>,
-    /// The public URL of the profile picture, or null if none is set.
-    #[schema(example = "/v1/pictures/a17/9f86d081884c7d65")]
-    pub picture: Option<String>,
-}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -42,13 +29,6 @@ pub struct ProfileBody {
     /// The display name shown to visitors, up to 128 bytes. Set to null to show no name.
     #[schema(min_length = 1, max_length = 128, example = "Fern")]
     pub name: Option<String>,
-}
-
-impl ProfileView {
-    pub fn of(agent: AgentId, row: Option<&AgentProfileRow>) -> ProfileView {
-        let picture = row.and_then(|row| row.picture).map(|picture| format!("/v1/pictures/{agent}/{picture:016x}"));
-        ProfileView { agent, name: row.and_then(|row| row.name.clone()), picture }
-    }
 }
 
 /// The part of a path that names an agent.

@@ -1,19 +1,19 @@
 //! Exports the conversations of a period as CSV: one row for each session, with its latest conversation.
 //! Invariant: only one page of the inbox is in memory, and a file with missing rows never ends normally.
 
-use super::desk::ChannelName;
 use super::inbox::{self, InboxView};
 use super::report_query::ReportQuery;
 use super::report_sheet::{self, BYTE_ORDER_MARK, Sheet, SheetLanguage, Words, number_cell, seconds_cell, text_cell};
 use super::reports;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::stream_limits::StreamPermit;
 use crate::http::tenant::Tenant;
 use crate::shard_calls::inbox::LINES_MAX;
-use crate::shard_calls::reports::SessionTimes;
+use crate::shard_calls::reports::ConversationTimesRequest;
+use crate::site::desk::ChannelName;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Query};
 use futures_util::{StreamExt, stream};
@@ -149,7 +149,8 @@ impl Export {
         // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
         if app.cluster.version() >= proto::model::sla::SLA_SINCE {
             let sessions: Vec<SessionId> = view.lines.iter().map(|line| line.session).collect();
-            let found = ask_all::<SessionTimes>(app, || Ask::ConversationTimes { site, sessions: sessions.clone() });
+            let request = ConversationTimesRequest { site, sessions: sessions.clone() };
+            let found = ask_all(app, &request);
             let found: BTreeMap<_, _> = found.await.into_iter().flat_map(|(_, found)| found).collect();
             is_complete &= found.len() == sessions.len();
             times.extend(found.into_iter().filter_map(|(session, times)| Some((session, times?))));

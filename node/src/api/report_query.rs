@@ -1,6 +1,5 @@
 //! Checks the parameters of a report: its period, grouping and filter.
 
-use super::desk::ChannelName;
 use super::report_sheet::SheetLanguage;
 use super::report_time::Unit;
 use crate::app::App;
@@ -8,6 +7,7 @@ use crate::http::names::{agent_filter, team_filter};
 use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
+use crate::site::desk::ChannelName;
 use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use proto::ids::{AgentId, SiteId, TeamId};

@@ -1,8 +1,8 @@
 //! Formats a report as JSON and as a table for other programs (CSV). Invariant: both hold the same figures, and no cell of a table is a formula.
 
-use super::desk::ChannelName;
 use super::report_sheet::{self, BYTE_ORDER_MARK, escape_formula, text_cell};
 use crate::http::problem::Problem;
+use crate::site::desk::ChannelName;
 use proto::client::SlaTarget;
 use proto::ids::{AgentId, ShardId, TeamId};
 use proto::peer::report::{Figures, ReportKind, Times};

@@ -1,9 +1,10 @@
 //! Writes CSV files that people open in a spreadsheet. Invariant: no cell is a formula, and text is not turned into a number or date.
 
-use super::desk::{ChannelName, desk_of};
+use super::desk::desk_of;
 use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::http::problem::Problem;
+use crate::site::desk::ChannelName;
 use actix_web::http::header;
 use actix_web::{HttpResponse, HttpResponseBuilder};
 use jiff::Timestamp;

@@ -1,13 +1,12 @@
 //! Answers reports: asks all shards, and adds up their figures. The shards count when they apply events.
 //! Invariant: only figures of the credential's site are read. The answer says when a shard's figures are missing.
 
-use super::desk::{ChannelName, desk_of};
-use super::labels;
+use super::desk::desk_of;
 pub(super) use super::report_query::ReportQuery;
 use super::report_query::{By, CheckedQuery, Format};
 use super::report_rows::{self, ReportView, RowView};
-use super::report_sheet;
 use super::report_time::{Unit, date_of, starts};
+use super::{labels, report_sheet};
 use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::calls::shards::call_shard;
@@ -15,6 +14,7 @@ use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::shard_calls::reports::STRETCHES_MAX;
 use crate::site::business_hours;
+use crate::site::desk::ChannelName;
 use actix_web::http::header;
 use actix_web::web::{Data, Query};
 use actix_web::{HttpRequest, HttpResponse};

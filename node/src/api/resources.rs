@@ -1,12 +1,10 @@
 //! Reads and writes the texts and settings that a site stores at its desk, such as macros, labels and views.
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
-use super::conversations::done;
 use crate::app::App;
 use crate::calls::meta::read_meta;
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_shard, done};
 use crate::http::problem::Problem;
-use chat::text::known;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};

@@ -2,18 +2,17 @@
 //! Invariant: only messages of the credential's site are found. Pages hold every hit once, from the newest to the oldest, as long as the hits do
 //! not change.
 
-use super::desk::ChannelName;
-use crate::api::conversations::refusal;
 use crate::api::inbox::states;
 use crate::app::App;
 use crate::calls::sessions::SessionState;
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_shard, refusal};
 use crate::http::extractors::Answer;
 use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
 use crate::search::ParsedQuery;
+use crate::site::desk::ChannelName;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use jiff::tz::TimeZone;

@@ -2,17 +2,17 @@
 //! Invariant: agents act only in their own name, and a key has no seat.
 
 use super::access::{Caller, Who};
-use super::conversations::{SessionPath, call_session, done, own};
-use super::desk::State;
 use crate::api::conversation_writes::{Holder, wait_for_assignment};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::conversation_actions;
 use crate::calls::meta::unexpected;
-use crate::calls::sessions::{Conversation, of};
-use crate::calls::shards::{call_shard, led, read_as_leader};
+use crate::calls::sessions::{Conversation, SessionPath, of, own};
+use crate::calls::shards::{call_session, call_shard, done, led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
+use crate::site::desk::State;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -96,7 +96,7 @@ fn me(caller: &Caller) -> Result<AgentId, Problem> {
 
 async fn seat_of(app: &App, agent: AgentId) -> Answer<SeatOfMine> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
-    Ok(Json(ask(app, leader, &Ask::Mine { agent }).await?))
+    Ok(Json(ask(app, leader, &OwnSeatRequest { agent }).await?))
 }
 
 pub async fn call_agent(app: &App, agent: AgentId, command: Command) -> Result<(), Problem> {
@@ -276,4 +276,15 @@ pub async fn typing(
     let call = ShardCall::Typing { session, party: caller.party(), on: body.on, draft: String::new() };
     call_session(&app, session, call).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Requests an agent's state, conversations, offers and mentions.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct OwnSeatRequest {
+    pub agent: AgentId,
+}
+
+impl PeerRequest for OwnSeatRequest {
+    const NAME: &str = "mine";
+    type Response = SeatOfMine;
 }

@@ -2,22 +2,18 @@
 //! Invariant: what people wrote adds no markup beyond the Markdown subset, and notes between agents appear only on request.
 
 mod page;
-mod reader;
+pub mod reader;
 
 pub use page::{document, escaped};
 pub use reader::{Reader, ShownNames, clock_and_names, fact, visitor_name};
 
-use super::conversations::{SessionPath, call_session, own};
 use crate::app::App;
-use crate::calls::meta::read_meta;
 use crate::calls::sessions::SessionView;
-use crate::email::site_of;
-use crate::http::compression::compressed;
+use crate::calls::shards::call_session;
 use crate::http::problem::Problem;
-use crate::http::tenant::Tenant;
 use crate::site::site_clock::SiteClock;
-use actix_web::web::{Data, Path, Query};
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::HttpResponse;
+use actix_web::web::Data;
 use jiff::Timestamp;
 use knowledge::markdown::{Backslash, to_html_with, to_plain_with};
 use proto::client::limits::HISTORY_LIMIT_MAX;
@@ -28,7 +24,7 @@ use proto::model::attachment::Attachment;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 /// Most events in one transcript. Of a longer session, it holds the newest.
 const EVENTS_MAX: u64 = 20_000;
@@ -41,23 +37,6 @@ pub enum Format {
     /// A printable web page.
     Html,
     Json,
-}
-
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-pub struct TranscriptQuery {
-    /// Format of the transcript: `html` (the default) or `json`.
-    #[param(inline, nullable = false)]
-    format: Option<Format>,
-    /// Set to true to include private notes.
-    #[param(nullable = false)]
-    notes: Option<bool>,
-    /// The language of the page, such as `de` or `zh-TW`. Default: the site's email language.
-    #[param(nullable = false)]
-    language: Option<String>,
-    /// The time zone of the page, such as `Europe/Berlin`. Default: that of the site's business hours.
-    #[param(nullable = false)]
-    zone: Option<String>,
 }
 
 /// The transcript of a session.
@@ -205,32 +184,6 @@ pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool),
         pages.push(events);
     }
     Ok((pages.into_iter().rev().flatten().collect(), before > 1))
-}
-
-pub async fn transcript(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<SessionPath>,
-    query: Query<TranscriptQuery>,
-    request: HttpRequest,
-) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
-    let (events, cut) = newest(&app, &view).await?;
-    let (clock, names) = clock_and_names(&app, site, &events).await;
-    let (site, rules) = site_of(&app, site)?;
-    let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
-    let mut lines = read_meta(&app, |state| {
-        let name = |party| match party {
-            Party::Visitor => "visitor".to_owned(),
-            Party::System | Party::Bot(_) => "system".to_owned(),
-            Party::Agent(agent) => state.agents.get(&agent).map_or(agent.to_string(), |row| row.name.clone()),
-        };
-        lines(&events, query.notes.unwrap_or(false), name)
-    })?;
-    names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
-    let name = names.site.unwrap_or_else(|| site.clone());
-    let transcript = Transcript { site, name, session: view.session, cut, lines };
-    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
 
 /// The response in the format that was asked for.

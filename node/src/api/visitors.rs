@@ -1,11 +1,11 @@
 //! The routes for a visitor as a whole: block, log out, export and erase. Invariant: a visitor of another site looks like one that does not exist.
 
 use super::access::Caller;
-use super::conversations::{Conversation, SessionPath, call_session, done, own};
+use super::conversations::Conversation;
 use crate::app::App;
 use crate::calls::meta::propose;
-use crate::calls::sessions::{SessionView, of};
-use crate::calls::shards::call_shard;
+use crate::calls::sessions::{SessionPath, SessionView, of, own};
+use crate::calls::shards::{call_session, call_shard, done};
 use crate::connection::client_event;
 use crate::gateway::session_of;
 use crate::http::extractors::Answer;

@@ -36,12 +36,6 @@ impl Aging {
     pub fn new(day: Duration, archive: Option<&str>) -> Result<Aging, crate::backup::BackupError> {
         Ok(Aging { day, archive: Archive::open(archive)? })
     }
-
-    /// With real days, and without an archive.
-    #[cfg(any(test, feature = "sim"))]
-    pub fn nowhere() -> Aging {
-        Aging::new(DAY, None).expect("there is no archive location to validate")
-    }
 }
 
 /// How far a shard was searched.

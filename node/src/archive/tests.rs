@@ -2,13 +2,12 @@
 
 use super::files::FileMoves;
 use super::mover::{Rules, Turn};
-use super::retention::Aging;
 use super::{Archive, MARKER};
-use crate::startup::tasks::ExternalServices;
-use crate::testing::test_node;
-use chat::HistoryRange;
+use crate::bare_node::{self, TestArchive};
+use chat::{Archived, HistoryRange};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use futures_util::future::BoxFuture;
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, SecretBytes};
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
@@ -26,6 +25,19 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Much longer than a loaded machine needs.
 const DEADLINE: Duration = Duration::from_secs(30);
 
+struct RealArchive(Arc<Archive>);
+
+impl TestArchive for RealArchive {
+    fn fetch(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+        let archive = self.0.clone();
+        Box::pin(async move { archive.fetched(object).await })
+    }
+
+    fn report_lost(&self, object: &str) {
+        self.0.report_lost(object);
+    }
+}
+
 /// A node with one session and an empty archive.
 struct Node {
     cluster: Arc<ClusterNode>,
@@ -37,9 +49,8 @@ impl Node {
     async fn start() -> Node {
         let place = tempfile::tempdir().unwrap();
         std::fs::write(place.path().join(MARKER), "").unwrap();
-        let aging = Aging::new(DAY, place.path().to_str()).unwrap();
-        let archive = aging.archive.clone();
-        let (cluster, data) = test_node::alone_with(ExternalServices { aging, ..ExternalServices::nowhere() }).await;
+        let (archive, data) = (Archive::open(place.path().to_str()).unwrap(), tempfile::tempdir().unwrap());
+        let cluster = bare_node::start_without_actors(data.path(), RealArchive(archive.clone())).await;
         let node = Node { cluster, archive, _data: [data, place] };
         let (session, site, visitor) = (SESSION, SITE, VisitorId(1));
         node.propose(Command::OpenSession { session, site, visitor, token: [9; 32] }).await;

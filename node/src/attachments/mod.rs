@@ -25,9 +25,8 @@ pub use portrait::{logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};
 pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
 
-use crate::api::conversations::done;
 use crate::app::App;
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_shard, done};
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};

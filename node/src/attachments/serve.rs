@@ -4,9 +4,10 @@
 
 use super::range::{self, Requested};
 use super::{address, bearer, find_attachment, media, name, picture, unauthorized, unknown};
-use crate::api::{Access, Scope, caller_of};
+use crate::api::{Access, Scope};
 use crate::app::App;
 use crate::archive::ArchiveError;
+use crate::auth::caller::caller_of;
 use crate::auth::visitor_login;
 use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;

@@ -5,11 +5,10 @@ use super::admission::{Sender, UploadPermit};
 use super::picture::{self, Prepared};
 use super::{address, bearer, find_attachment, form, name, unauthorized};
 use crate::api::Caller;
-use crate::api::conversations::{SessionPath, done, own};
 use crate::app::App;
 use crate::auth::visitor_login;
-use crate::calls::sessions::of;
-use crate::calls::shards::call_shard;
+use crate::calls::sessions::{SessionPath, of, own};
+use crate::calls::shards::{call_shard, done};
 use crate::connection::passes_moderation;
 use crate::http::extractors::{Answer, content_length, read_body};
 use crate::http::problem::Problem;
@@ -130,7 +129,7 @@ pub async fn from_visitor(
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
     if known.is_none() {
         shedding::admit(Work::Uploads)?;
-        storage_quota::check_room(&app, site)?;
+        storage_quota::check_room(&app.hub, &app.cluster, site)?;
         count_upload(&app, &request, session, address)?;
     }
     body_budget::set_sender(&request, body_budget::Sender::Visitor);
@@ -198,7 +197,7 @@ pub async fn from_agent(
     let known = find_attachment(&app, session, id, None).await?;
     if known.is_none() {
         shedding::admit(Work::Uploads)?;
-        storage_quota::check_room(&app, caller.site)?;
+        storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     }
     let name = query.into_inner().name();
     let sender = Sender::Agent { credential: caller.hash };
@@ -217,7 +216,7 @@ pub async fn of_channel(
     name: &str,
     bytes: Vec<u8>,
 ) -> Result<AttachmentId, Problem> {
-    storage_quota::check_room(app, site)?;
+    storage_quota::check_room(&app.hub, &app.cluster, site)?;
     check_size(&bytes)?;
     // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));

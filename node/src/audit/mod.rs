@@ -7,7 +7,6 @@ pub mod verify;
 
 pub use refusals::Refusals;
 
-use crate::admin;
 use crate::app::App;
 use crate::http::body::{clean_json, restore_body};
 use crate::http::idempotency;
@@ -129,7 +128,7 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         return idempotency::pass_on(app, route, bearer, request, next).await;
     }
     let shard = app.cluster.router.shard_of(Target::Desk(actor.chain));
-    let no_majority = admin::no_majority(&app.cluster, shard).await;
+    let no_majority = crate::calls::quorum::no_majority(&app.cluster, shard).await;
     if let Some(why) = &no_majority
         && route.works_alone
     {

@@ -5,7 +5,7 @@
 //! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every place where it made a backup.
 
 use super::{BackupError, Manifest, Place};
-use crate::api::agents::Role;
+use crate::roles::Role;
 use cluster::meta::{AccountRow, MetaState};
 use cluster::node::ClusterNode;
 use cluster::offline::Erasure;

@@ -2,8 +2,8 @@
 
 use super::Bots;
 use super::settings::{BotSettings, StoredBot};
-use crate::api::rules::ConditionView;
 use crate::calls::meta::META_WITHIN;
+use crate::site::routing::ConditionView;
 use knowledge::Entry;
 use proto::log::command::{Command, MetaCommand, Target};
 use proto::model::bot::BOTS_SINCE;

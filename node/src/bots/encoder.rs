@@ -2,6 +2,7 @@
 //! Invariant: a damaged encoder never stops the node or replaces a working one.
 
 use super::Bots;
+use crate::util::background::half_the_cores;
 use encoder::Encoder;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -35,7 +36,7 @@ pub(super) struct Slot {
 
 impl Default for Slot {
     fn default() -> Slot {
-        let turns = Semaphore::new(crate::startup::config::half_the_cores());
+        let turns = Semaphore::new(half_the_cores());
         Slot { loaded: Mutex::default(), seen: Mutex::default(), turns }
     }
 }

@@ -1,7 +1,7 @@
 //! The settings of bots and LLMs, as the API and the meta group have them.
 //! Invariant: settings that this build cannot read count as a bot or LLM that does not exist.
 
-use crate::api::rules::ConditionView;
+use crate::site::routing::ConditionView;
 use bots::Steps;
 use chat::limits::DEVICE_BYTES_MAX;
 use knowledge::detect::Pattern;

@@ -1,9 +1,10 @@
 //! Transfers and closes conversations. Sockets, REST, macros and operators all call these functions.
 //! Invariant: all of them follow the same rules.
 
-use super::ask::{Ask, ask_leader};
-use super::sessions::{self, SessionView};
-use crate::admin::move_session::Seat;
+use super::agents::SeatRequest;
+use super::ask::ask_leader;
+use super::sessions::{self, SessionRequest, SessionView};
+use crate::calls::agents::Seat;
 use crate::push::Hub;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
@@ -121,7 +122,7 @@ pub async fn take(
         if !matches!(taken, Ok(()) | Err(ShardReply::Refused(Refused::OfferGone))) {
             return taken;
         }
-        let view: Option<SessionView> = ask_leader(node, shard, &Ask::Session { session }).await;
+        let view: Option<SessionView> = ask_leader(node, shard, &SessionRequest { session }).await;
         let Some(view) = view else { return taken.and(Err(ShardReply::Unknown)) };
         let is_this_one = view.site == site && view.conversation == Some(conversation);
         match view.agent {
@@ -210,7 +211,7 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
 
 /// Refuses agents who are offline, because they would not see the conversation, and agents whose seat is full.
 async fn check_available(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
-    let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &Ask::Seat { agent }).await;
+    let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &SeatRequest { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
     match () {
         () if !seat.online => Err(ShardReply::Refused(Refused::NotThere)),

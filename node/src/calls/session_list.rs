@@ -1,11 +1,12 @@
 //! Lists sessions across all shards.
 //! Invariant: one call reads a limited number of sessions.
 
+use super::client::ClusterClient;
 use super::sessions::SessionState;
-use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
+use crate::calls::ask::ask_all;
 use crate::http::paging::LIMIT_MAX;
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
 use chat::SessionBrief;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, VisitorId};
@@ -71,10 +72,10 @@ pub struct Sessions {
 }
 
 /// Searches all nodes that lead a shard.
-pub async fn find_in_shard(app: &App, asked: SessionsRequest) -> Sessions {
+pub async fn find_in_shard(client: &ClusterClient, asked: SessionsRequest) -> Sessions {
     let limit = asked.limit;
-    let found: Vec<(NodeId, SessionsResponse)> = ask_all(app, || Ask::Sessions(asked.clone())).await;
-    let mut missing: BTreeSet<ShardId> = (1..=app.cluster.shards).map(ShardId).collect();
+    let found: Vec<(NodeId, SessionsResponse)> = ask_all(client, &asked).await;
+    let mut missing: BTreeSet<ShardId> = (1..=client.cluster.shards).map(ShardId).collect();
     let (mut sessions, mut next) = (Vec::new(), None::<SessionId>);
     for (_, found) in found {
         for shard in found.shards {
@@ -130,4 +131,9 @@ pub fn find(node: &ClusterNode, ask: &SessionsRequest) -> Result<SessionsRespons
 fn line(shard: ShardId, brief: &SessionBrief) -> SessionLine {
     let SessionBrief { session, site, visitor, head, agent, .. } = *brief;
     SessionLine { session, shard, site, visitor, state: SessionState::from(brief.standing), agent, head }
+}
+
+impl PeerRequest for SessionsRequest {
+    const NAME: &str = "sessions";
+    type Response = SessionsResponse;
 }

@@ -1,12 +1,13 @@
 //! Reads a session at the leader of its shard.
 //! Invariant: the result includes everything that was acknowledged before the call.
 
-use crate::api::desk::ChannelName;
-use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use super::client::ClusterClient;
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::shards::{led, read_as_leader};
 use crate::http::problem::Problem;
-use crate::shard_calls::Local;
+use crate::peer_request::PeerRequest;
+use crate::push::Subscribers;
+use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, BotId, NodeId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::Target;
@@ -15,7 +16,6 @@ use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::Arc;
 use utoipa::ToSchema;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -266,7 +266,12 @@ impl Deref for SessionView {
 /// Reads a session at its leader.
 /// # Errors
 /// This node does not lead its shard, or there is no such session.
-pub async fn inspect(local: &Local, node: &Arc<ClusterNode>, session: SessionId) -> Result<SessionView, Problem> {
+pub async fn inspect(
+    node: &ClusterNode,
+    session: SessionId,
+    subscribers: &Subscribers,
+    is_active: impl FnOnce() -> bool,
+) -> Result<SessionView, Problem> {
     let shard = led(node, Target::Session(session), "session")?;
     let view =
         read_as_leader(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
@@ -277,8 +282,8 @@ pub async fn inspect(local: &Local, node: &Arc<ClusterNode>, session: SessionId)
         site: view.site,
         open_from: view.open.map(|open| open.first_seq),
         part: view.open.map_or(0, |open| open.part),
-        followed_by: local.subscribers.of_session(session),
-        active: local.sessions.is_active(session),
+        followed_by: subscribers.of_session(session),
+        active: is_active(),
         shown: Conversation::of(session, view),
     })
 }
@@ -337,7 +342,32 @@ pub fn known(session: &str) -> Result<SessionId, Problem> {
 /// Reads a session at the leader of its shard, wherever that is.
 /// # Errors
 /// There is no such session, or the shard has no leader.
-pub async fn of(app: &App, session: SessionId) -> Result<SessionView, Problem> {
-    let leader = leader_of(app, app.cluster.router.shard_of(Target::Session(session)))?;
-    ask(app, leader, &Ask::Session { session }).await
+pub async fn of(client: &ClusterClient, session: SessionId) -> Result<SessionView, Problem> {
+    let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(session)))?;
+    ask(client, leader, &SessionRequest { session }).await
+}
+
+/// The part of a path that names a session.
+#[derive(Debug, Deserialize)]
+pub struct SessionPath {
+    pub session: String,
+}
+
+/// The session that a path names, if it belongs to the site.
+/// # Errors
+/// It does not belong to the site, or cannot be read.
+pub async fn own(client: &ClusterClient, site: SiteId, session: &str) -> Result<SessionView, Problem> {
+    let view = of(client, known(session)?).await?;
+    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such session")) }
+}
+
+/// Requests a session from the leader of its shard.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionRequest {
+    pub session: SessionId,
+}
+
+impl PeerRequest for SessionRequest {
+    const NAME: &str = "session";
+    type Response = SessionView;
 }

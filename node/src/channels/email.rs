@@ -12,7 +12,7 @@ use crate::api::transcript::clock_and_names;
 use crate::app::App;
 use crate::attachments::read_file;
 use crate::calls::sessions;
-use crate::email::{self, Fault, Server, Site, SmtpFailure, Stage};
+use crate::email::{Fault, Server, Site, SmtpFailure, Stage, site_of};
 use crate::extensions::NodeHost;
 use crate::util::circuit_breaker::State;
 use crate::util::egress::Checked;
@@ -119,7 +119,7 @@ pub async fn send(
         })?;
         files.push(OutboundFile { name: file.name.clone(), media: file.media.clone(), bytes });
     }
-    let (name, rules) = email::site_of(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
+    let (name, rules) = site_of(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
     let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let server = smtp_server(app, account, &from).await?;
@@ -173,7 +173,7 @@ async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Opt
 }
 
 async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<Checked, String> {
-    let (site, _) = email::site_of(app, account.site).map_err(|problem| problem.detail)?;
+    let (site, _) = site_of(app, account.site).map_err(|problem| problem.detail)?;
     app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
 }
 

@@ -4,7 +4,6 @@
 use super::call::{self, Target};
 use super::show::render;
 use crate::admin::table;
-use crate::http::openapi;
 use crate::http::route::{Method, Route};
 use crate::util::saved_text;
 use anyhow::{Context, bail};
@@ -85,7 +84,7 @@ fn with_verbs(noun: Command) -> Command {
 }
 
 fn document() -> Value {
-    serde_json::to_value(openapi::document()).expect("a document is plain data")
+    serde_json::to_value(crate::admin::document()).expect("a document is plain data")
 }
 
 fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command {

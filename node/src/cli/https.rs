@@ -1,6 +1,7 @@
 //! Prints the HTTPS certificates in `everdesk status`.
 
-use crate::https::{HttpsStatus, format_time};
+use crate::https::HttpsStatus;
+use crate::util::time::format_time;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -22,6 +22,7 @@ mod terminal;
 
 use crate::audit::verify::Broken;
 use crate::startup::config::Config;
+use crate::telemetry::copy_progress::CopyView;
 use anyhow::Context;
 use call::{Target, call};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
@@ -354,7 +355,7 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
             .map(|replica| {
                 let lag = if replica["lag"].is_null() { "-".into() } else { replica["lag"].to_string() };
                 let role = if replica["voter"] == false { " learner" } else { "" };
-                let copy = serde_json::from_value::<crate::admin::shards::CopyView>(replica["copy"].clone());
+                let copy = serde_json::from_value::<CopyView>(replica["copy"].clone());
                 let progress = copy.map_or(lag, |copy| format!("copy: {copy}"));
                 format!("{}{role} ({progress})", text(&replica["node"]))
             })

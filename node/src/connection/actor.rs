@@ -6,6 +6,7 @@ use crate::app::App;
 use crate::connection::frame_limit::Checked;
 use crate::connection::{negotiation, requests};
 use crate::health::tcp_watch;
+use crate::http::refusal::{refuse, refuse_with};
 use crate::util::tcp_connection::Ends;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
 use actix_http::ws::Codec;
@@ -36,16 +37,13 @@ const USER_AGENT_CHARS_MAX: usize = 256;
 /// 400 without the subprotocol or a proper handshake, 503 when the node is full or is shutting down.
 pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> Result<HttpResponse, actix_web::Error> {
     let Some((subprotocol, format)) = negotiation::subprotocol(&request) else {
-        return Ok(crate::gateway::refuse(
-            ErrorCode::BadRequest,
-            "the client must request the WebSocket subprotocol everdesk.v1.json",
-        ));
+        return Ok(refuse(ErrorCode::BadRequest, "the client must request the WebSocket subprotocol everdesk.v1.json"));
     };
     let mut response = match ws::handshake_with_protocols(&request, &[subprotocol]) {
         Ok(response) => response,
         Err(error) => {
             let message = format!("invalid WebSocket handshake: {error}");
-            let mut refusal = crate::gateway::refuse_with(ErrorInfo::new(ErrorCode::BadRequest, message));
+            let mut refusal = refuse_with(ErrorInfo::new(ErrorCode::BadRequest, message));
             // Source: RFC 6455, section 4.4.
             refusal.headers_mut().insert(header::SEC_WEBSOCKET_VERSION, HeaderValue::from_static("13"));
             return Ok(refusal);
@@ -53,7 +51,7 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
     };
     let socket = match admit(&request, &app, format) {
         Ok(socket) => socket,
-        Err(refused) => return Ok(crate::gateway::refuse_with(refused)),
+        Err(refused) => return Ok(refuse_with(refused)),
     };
     let compression = negotiation::compression(&request);
     socket.with(|state| state.compression = compression);

@@ -2,13 +2,14 @@
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};
-use crate::auth::visitor_login::{self, LoginStatus};
+use crate::auth::identity_keys::{LoginStatus, login_status};
 use crate::connection::watch;
 use crate::push::Hub;
 use crate::util::secrets::{Bearer, IdentityKey};
+use futures_util::future::BoxFuture;
 use proto::client::limits::PING_EVERY;
 use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, SessionHead, Welcome};
-use proto::ids::{AgentId, SessionId};
+use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AgentRole, Target, TokenHash};
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
 use proto::testing::mutants::Mutant;
@@ -91,7 +92,7 @@ async fn visitor(
 ) -> Result<Sessions, ErrorInfo<'static>> {
     if proven_by.is_some() {
         let Some(node) = hub.node() else { return Err(error_of(&ShardReply::Unknown)) };
-        match visitor_login::login_status(&node, proven_by).await {
+        match login_status(&node, proven_by).await {
             LoginStatus::Valid => {}
             LoginStatus::Ended => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
             LoginStatus::Unknown => return Err(error_of(&ShardReply::Unknown)),
@@ -227,4 +228,10 @@ fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
     for SessionHead { session, head } in found.deferred {
         hub.attach_later(socket, session, head, move |socket, found| may_follow(socket, session, found, true));
     }
+}
+
+/// A page of another origin that has opened a socket. CORS does not apply to WebSockets, so the hello checks it.
+pub trait OriginCheck: Send + Sync {
+    /// Whether the site allows this page. Returns `None` if the site's list of origins cannot be read now.
+    fn is_allowed(&self, site: SiteId) -> BoxFuture<'_, Option<bool>>;
 }

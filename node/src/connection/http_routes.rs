@@ -5,9 +5,11 @@
 use super::actor::admit;
 use super::http_connection::{HttpConnection, ReceiveOutcome, Transport, new_name, node_of};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask};
-use crate::gateway::{allow_origins, refuse, refuse_with};
+use crate::calls::ask::ask;
+use crate::gateway::allow_origins;
+use crate::http::refusal::{refuse, refuse_with};
 use crate::http::registry::register_public;
+use crate::peer_request::PeerRequest;
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
@@ -15,7 +17,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use futures_util::Stream;
 use proto::client::limits::{FRAME_BYTES_MAX, PING_EVERY};
 use proto::client::{ErrorCode, ErrorInfo, Format};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -160,7 +162,7 @@ async fn continue_poll(app: Data<App>, name: Path<String>, query: Query<PollQuer
     let (name, after) = (name.into_inner(), query.after);
     let answer = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_WITHIN).await,
-        Some(node) => ask(&app, node, &Ask::Poll { connection: name, after }).await.ok().flatten(),
+        Some(node) => ask(&app, node, &PollRequest { connection: name, after }).await.ok().flatten(),
         None => None,
     };
     let Some(answer) = answer else { return unknown() };
@@ -181,7 +183,7 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
         Some(node) if node == app.cluster.me => app.hub.http_connections.take(&name, query.n, &body),
         Some(node) => {
             let frames = String::from_utf8_lossy(&body).into_owned();
-            let passed_on = Ask::Frames { connection: name, n: query.n, frames };
+            let passed_on = FramesRequest { connection: name, n: query.n, frames };
             // Without an answer, nobody knows whether the frames were handled. The client sends them again over its next connection.
             ask(&app, node, &passed_on).await.unwrap_or(ReceiveOutcome::Unknown)
         }
@@ -200,4 +202,29 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
 /// Answers a poll that another node passed on.
 pub async fn forwarded_poll(hub: &crate::push::Hub, name: &str, after: u64) -> Option<String> {
     hub.http_connections.poll(name, after, FORWARD_TIMEOUT).await
+}
+
+/// Requests that a node handles frames from a client whose HTTP connection it holds.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FramesRequest {
+    pub connection: String,
+    pub n: Option<u64>,
+    pub frames: String,
+}
+
+impl PeerRequest for FramesRequest {
+    const NAME: &str = "frames";
+    type Response = ReceiveOutcome;
+}
+
+/// Requests the frames that are waiting for a client whose HTTP connection another node holds.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PollRequest {
+    pub connection: String,
+    pub after: u64,
+}
+
+impl PeerRequest for PollRequest {
+    const NAME: &str = "poll";
+    type Response = Option<String>;
 }

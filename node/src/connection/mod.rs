@@ -7,7 +7,7 @@ mod delivery;
 pub(crate) mod frame_limit;
 /// The same connection over plain HTTP requests, for clients without a WebSocket.
 mod http_connection;
-mod http_routes;
+pub(crate) mod http_routes;
 mod moderation;
 mod negotiation;
 mod page_visit;
@@ -24,6 +24,7 @@ mod socket_tests;
 pub use actor::upgrade;
 pub use client_view::{client_event, client_party, with_names};
 pub use delivery::{Pumped, Subscription, WAITING_BYTES_MAX};
+pub use hello::OriginCheck;
 pub use http_connection::{HttpConnections, ReceiveOutcome};
 pub use http_routes::{configure, forwarded_poll};
 pub use moderation::passes_moderation;

@@ -9,8 +9,8 @@ mod visitor;
 use super::hello::{HelloRequest, hello};
 use super::sent::Sent;
 use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
-use crate::calls::ask::{Ask, ask_node};
-use crate::calls::sessions::SessionView;
+use crate::calls::ask::ask_node;
+use crate::calls::sessions::{SessionRequest, SessionView};
 use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{moderation, watch};
 use crate::push::Hub;
@@ -387,7 +387,7 @@ fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlie
     ask_target(socket, id, Target::Session(earlier), move |router, shard| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
-        let asked: Option<SessionView> = ask_node(&node, leader, &Ask::Session { session: earlier }).await;
+        let asked: Option<SessionView> = ask_node(&node, leader, &SessionRequest { session: earlier }).await;
         let view = asked.filter(|view| own.is_some() && view.merged_into == own);
         let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
         match router.call(shard, call).await {

@@ -1,11 +1,11 @@
 //! The state of one client connection: who it is, the sessions it follows, its requests under way, and the frames it must get.
 //! Invariant: the state changes only under one short lock, and the actor is woken after that.
 
+use super::hello::OriginCheck;
 use crate::connection::client_view::{client_event, client_party, with_names};
 use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BYTES_MAX};
 use crate::connection::page_visit::Visited;
 use crate::connection::sent::Sent;
-use crate::gateway::ForeignPage;
 use crate::http::compression::{Compression, has_secrets};
 use crate::push::Hub;
 use crate::site::site_lists::Hold;
@@ -54,7 +54,7 @@ pub struct State {
     pub who: Option<Who>,
     pub hello_said: bool,
     /// The page that opened the socket, if it has another origin than the chat.
-    pub page: Option<Arc<ForeignPage>>,
+    pub page: Option<Arc<dyn OriginCheck>>,
     /// The welcome is queued: events and new subscriptions may follow it.
     pub welcomed: bool,
     /// An agent's token, and the generation of the account for which it was issued.

@@ -143,7 +143,7 @@ fn writes(state: &MetaState, site: SiteId) -> Option<Writes> {
 impl EmailWorker {
     /// Reads a part of the feed. True when there may be more.
     async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
-        let EmailProgress { stands, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
+        let EmailProgress { position: stands, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
         let Some((version, after)) = stands else {
             // Start a little before the newest entry: a site may have switched emails on, and got messages, before this first check. Messages
             // from before it did so are left out by their time.

@@ -20,8 +20,9 @@ mod sender;
 mod smtp;
 
 /// Whether a visitor has a page open.
-mod presence;
+pub(crate) mod presence;
 
+pub(crate) mod downloads;
 /// Requests of visitors and their browsers.
 mod visitors;
 
@@ -33,12 +34,16 @@ pub use presence::on_this_node;
 pub use refusals::Fault;
 pub use sender::{Mailer, SmtpSettings};
 pub use smtp::{Failure as SmtpFailure, Server, Stage};
-pub use visitors::{Downloads, TranscriptRange, address_of, configure, open_routes, order, site_of};
+pub use visitors::{TranscriptRange, address_of, configure, open_routes, order};
 
+use crate::app::App;
+use crate::calls::meta::read_meta;
+use crate::http::problem::Problem;
 use crate::leader_tasks::LeaderTasks;
 use crate::push::Hub;
 use cluster::shard::Shard;
 use proto::ids::SiteId;
+use proto::model::email::EmailRules;
 use proto::peer::ShardReply;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -73,4 +78,12 @@ pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply
     let limit = (limit as usize).min(LIST_MAX);
     let reply = |(emails, total)| ShardReply::Emails { emails, total };
     shard.read_or_halt(|state, rows| state.emails(rows, site, limit), reply).await
+}
+
+/// A site's name and email settings.
+pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
+    read_meta(app, |state| {
+        let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
+        (name, state.site_emails.get(&site).map(|row| row.rules.clone()).unwrap_or_default())
+    })
 }

@@ -1,10 +1,12 @@
 //! Finds out whether a visitor has a page open, on any node.
 //! Invariant: a node that does not answer counts as having no open page, because it has most likely failed.
 
-use crate::calls::ask::{Ask, ask_every_node};
+use crate::calls::ask::ask_every_node;
+use crate::peer_request::PeerRequest;
 use crate::push::Hub;
 use cluster::node::ClusterNode;
 use proto::ids::SessionId;
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Whether the visitor has a socket open on this node.
@@ -17,5 +19,16 @@ pub async fn anywhere(hub: &Hub, node: &Arc<ClusterNode>, session: SessionId) ->
     if on_this_node(hub, session) {
         return true;
     }
-    ask_every_node::<bool>(node, &Ask::Present { session }).await.contains(&true)
+    ask_every_node(node, &PresenceRequest { session }).await.contains(&true)
+}
+
+/// Asks whether a visitor has a page open on a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PresenceRequest {
+    pub session: SessionId,
+}
+
+impl PeerRequest for PresenceRequest {
+    const NAME: &str = "present";
+    type Response = bool;
 }

@@ -4,16 +4,15 @@
 use super::address;
 use super::compose::{self, Site, page};
 use super::texts::{self, Texts};
-use crate::api::conversations::{call_session, done};
 use crate::api::transcript::{
     Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
 };
 use crate::app::App;
 use crate::attachments::only;
 use crate::auth::visitor_login::{authenticate, check_open};
-use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionView, of};
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_session, call_shard, done};
+use crate::email::site_of;
 use crate::http::compression::compressed;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -27,14 +26,12 @@ use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;
 use lettre::Address;
-use parking_lot::Mutex;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
-use proto::model::email::{EmailChange, EmailLanguage, EmailRules};
+use proto::model::email::{EmailChange, EmailLanguage};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
 use std::time::Instant;
 use tokio::sync::Semaphore;
 use utoipa::{IntoParams, ToSchema};
@@ -42,33 +39,8 @@ use utoipa::{IntoParams, ToSchema};
 /// Transcripts that a node writes for visitors at the same time.
 static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
 
-/// Transcripts that one visitor may read from one node in a minute.
-const DOWNLOADS_PER_MINUTE: u32 = 10;
-/// Visitors whose downloads are counted. Above it, further visitors are refused until the minute is over.
-const VISITORS_MAX: usize = 100_000;
-const MINUTE_S: u64 = 60;
 /// The first version in which a transcript can be of one conversation.
 const PARTS_SINCE: u16 = 2;
-
-/// How many transcripts each visitor has read in the current minute.
-#[derive(Default)]
-pub struct Downloads(Mutex<Option<(Instant, HashMap<SessionId, u32>)>>);
-
-impl Downloads {
-    fn may(&self, session: SessionId, now: Instant) -> bool {
-        let mut held = self.0.lock();
-        let (_, seen) = match &mut *held {
-            Some(minute) if (now - minute.0).as_secs() < MINUTE_S => minute,
-            stale => stale.insert((now, HashMap::new())),
-        };
-        if seen.len() >= VISITORS_MAX && !seen.contains_key(&session) {
-            return false;
-        }
-        let count = seen.entry(session).or_default();
-        *count += 1;
-        *count <= DOWNLOADS_PER_MINUTE
-    }
-}
 
 /// The routes by which visitors get their transcript.
 pub fn open_routes() -> Vec<Route<Open>> {
@@ -177,14 +149,6 @@ async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<Trans
     let view = of(&app, authenticate(&app, &request).await?).await?;
     let can_send = app.mailer.is_some() && site_of(&app, view.site)?.1.on;
     Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
-}
-
-/// A site's name and email settings.
-pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
-    read_meta(app, |state| {
-        let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
-        (name, state.site_emails.get(&site).map(|row| row.rules.clone()).unwrap_or_default())
-    })
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]

@@ -2,15 +2,16 @@
 //! Invariant: a missing or wrong key stops the start before any file changes.
 
 mod maintenance;
+pub(crate) mod requests;
 mod routes;
 mod source;
 mod status;
 
 pub use maintenance::maintain;
-pub use routes::{Request, answer, routes};
+pub use routes::routes;
 pub use source::{EncryptionSettings, KeySource};
 
-use crate::startup::config::Config;
+use crate::util::secrets::Secret;
 use at_rest::{KEYS_FILE, KeyError, Keyring, MasterKeys, StoredFile};
 use cluster::shard::now_ms;
 use parking_lot::Mutex;
@@ -72,10 +73,10 @@ pub fn unlock(dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Key
 /// Loads the master keys, and checks them against the data directory or the join token. Changes no file.
 /// # Errors
 /// `KeyError`, or the key command fails.
-pub fn check(config: &Config) -> anyhow::Result<MasterKeys> {
-    let mut masters = config.encryption.source.load()?;
-    let is_encrypted = unlock(&config.data_dir, &masters)?.is_some();
-    match cluster::node::check_mark(&config.data_dir) {
+pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secret>) -> anyhow::Result<MasterKeys> {
+    let mut masters = settings.source.load()?;
+    let is_encrypted = unlock(dir, &masters)?.is_some();
+    match cluster::node::check_mark(dir) {
         Ok(Some(version)) if version < VERSION && !is_encrypted && !masters.0.is_empty() => {
             let advice = "start without the key, run `everdesk admin upgrade finalize`, and then add the key";
             let text =
@@ -83,7 +84,7 @@ pub fn check(config: &Config) -> anyhow::Result<MasterKeys> {
             return Err(KeyError(text).into());
         }
         Ok(None) => {
-            let marked = config.token.as_ref().and_then(|token| token.expose().split_once(TOKEN_MARK));
+            let marked = join_token.and_then(|token| token.expose().split_once(TOKEN_MARK));
             if let Some(id) = marked.and_then(|(_, rest)| rest.split('.').next()?.to_owned().try_into().ok()) {
                 masters.find(id, "the cluster")?;
                 masters.0.sort_by_key(|key| key.id() != id);
@@ -97,11 +98,11 @@ pub fn check(config: &Config) -> anyhow::Result<MasterKeys> {
 /// Turns encryption on for this process if there is a key. The data directory must be locked.
 /// # Errors
 /// The directory cannot be read or written.
-pub fn start(config: &Config, masters: MasterKeys) -> anyhow::Result<()> {
-    if let Some(keyring) = config.encryption.open(&config.data_dir, &masters)? {
+pub fn start(settings: &EncryptionSettings, dir: &Path, masters: MasterKeys) -> anyhow::Result<()> {
+    if let Some(keyring) = settings.open(dir, &masters)? {
         tracing::info!(master_key = %keyring.master().id(), "encryption at rest is on");
-        let source = config.encryption.source.clone();
-        if source.is_in(&config.data_dir) {
+        let source = settings.source.clone();
+        if source.is_in(dir) {
             tracing::warn!(
                 "the key file is in the data directory, so it protects no copy of it: move it to another disk"
             );

@@ -1,19 +1,17 @@
 //! The admin routes for encryption at rest, and each node's part in them.
 //! Invariant: no node changes to a master key before every node has loaded it.
 
-use super::Encryption;
 use super::source::COMMAND_TIMEOUT;
 use super::status::{EncryptionState, EncryptionView, Report};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_within, members};
+use crate::calls::ask::{ask_within, members};
+use crate::encryption::requests::Request;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::route::Route;
 use actix_web::web::{self, Data, Json};
 use cluster::shard::now_ms;
-use proto::ids::NodeId;
 use proto::log::command::Role::{Admin, Monitor};
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -47,16 +45,6 @@ pub fn routes() -> Vec<Route> {
         .audited()
         .answers::<EncryptionView>(200),
     ]
-}
-
-/// What a node does before it reports its status.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Request {
-    Status,
-    Reload,
-    Rotate { master_key: String },
-    Rewrite { before_ms: u64 },
 }
 
 async fn status(app: Data<App>) -> Answer<EncryptionView> {
@@ -111,7 +99,7 @@ async fn on_every_node(app: &App, request: Request) -> Result<Vec<Report>, Probl
 
 async fn ask_members(app: &App, request: Request) -> Vec<Report> {
     let extra = if matches!(request, Request::Status) { Duration::ZERO } else { COMMAND_TIMEOUT };
-    let question = &Ask::Encryption(request);
+    let question = &request;
     let asked = members(&app.cluster).into_iter().map(|node| async move {
         if node != app.cluster.me && !app.cluster.is_reachable(node) {
             let error = format!("{node} is not responding: start it, or remove it from the cluster");
@@ -121,28 +109,4 @@ async fn ask_members(app: &App, request: Request) -> Vec<Report> {
         report.unwrap_or_else(|problem| Report::empty(node, EncryptionState::Unknown, Some(problem.detail)))
     });
     futures_util::future::join_all(asked).await
-}
-
-/// Carries out a request on this node.
-/// # Errors
-/// The keys cannot be loaded or saved.
-pub async fn answer(me: NodeId, request: Request) -> Result<Report, Problem> {
-    let Some(encryption) = Encryption::get() else { return Ok(Report::empty(me, EncryptionState::Off, None)) };
-    let work = move || {
-        let keyring = &encryption.keyring;
-        match request {
-            Request::Status => {}
-            Request::Reload => encryption.reload()?,
-            Request::Rotate { master_key } => {
-                keyring.rotate(encryption.masters().find(master_key.try_into()?, "the cluster")?, now_ms())?;
-            }
-            Request::Rewrite { before_ms } => {
-                keyring.new_data_key(None, before_ms)?;
-                keyring.record(|progress| progress.rewrite_before_ms = Some(before_ms))?;
-            }
-        }
-        anyhow::Ok(encryption.report(me)?)
-    };
-    let done = cluster::blocking(work).await.unwrap_or_else(|error| Err(error.into()));
-    done.map_err(|error| Problem::conflict(format!("{me}: {error:#}")))
 }

@@ -1,8 +1,8 @@
 //! An experiment as the API and the meta group have it, and the buckets that map visitors to its variants.
 //! Invariant: a variant other than the control keeps all of its visitors unless its own percentage is lowered.
 
-use crate::api::rules::ConditionView;
 use crate::bots::settings::conditions;
+use crate::site::routing::ConditionView;
 use chat::limits::LABEL_BYTES_MAX;
 use chat::text::is_same;
 use proto::codec::encode_bare;

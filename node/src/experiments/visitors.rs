@@ -2,11 +2,10 @@
 
 use super::Experiment;
 use super::settings::GOAL_BYTES_MAX;
-use crate::api::conversations::call_session;
 use crate::app::App;
 use crate::auth::visitor_login;
 use crate::calls::sessions::{self, SessionView};
-use crate::calls::shards::call_shard;
+use crate::calls::shards::{call_session, call_shard, done};
 use crate::gateway::read_body;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -46,7 +45,7 @@ pub async fn enroll(app: Data<App>, request: HttpRequest) -> Answer<VisitorVaria
             ShardReply::Done if shown.greeting.is_empty() => shown.greeting.clone_from(&variant.greeting),
             // The conditions do not match.
             ShardReply::Refused(_) => {}
-            other => drop(crate::api::done(other)?),
+            other => drop(done(other)?),
         }
     }
     Ok(Json(shown))

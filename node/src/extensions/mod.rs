@@ -4,13 +4,10 @@ mod outbound;
 
 pub(crate) use outbound::{Attempt, Outbound};
 
-use crate::api::done;
 use crate::app::App;
 use crate::attachments::{check_visitor, of_channel};
-use crate::calls::shards::call_shard;
-use crate::http::problem::Problem;
+use crate::calls::shards::{call_shard, done};
 use crate::util::background;
-use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use host::{Error, FetchError, File, Host, Request, Response};
 use proto::ids::{AttachmentId, SessionId, SiteId};
@@ -64,19 +61,5 @@ impl Host for NodeHost {
 
     fn now_ms(&self) -> u64 {
         cluster::shard::now_ms()
-    }
-}
-
-impl From<Problem> for Error {
-    fn from(Problem { kind, status, detail, retry_after_ms, .. }: Problem) -> Error {
-        Error { status, detail, kind: Some(kind), retry_after_ms }
-    }
-}
-
-impl From<Error> for Problem {
-    fn from(Error { status, detail, kind, retry_after_ms }: Error) -> Problem {
-        let problem = Problem::new(StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), detail);
-        let retry_after_ms = retry_after_ms.or(problem.retry_after_ms);
-        Problem { kind: kind.unwrap_or(problem.kind), retry_after_ms, ..problem }
     }
 }

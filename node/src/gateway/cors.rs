@@ -2,10 +2,11 @@
 //! Invariant: people are known by a token that the page sends itself, never by a cookie. So an allowed origin gains no access that it did not have.
 //! Source: the Fetch standard, "CORS protocol".
 
-use super::visitors::site_named;
 use crate::app::App;
 use crate::attachments::bearer;
+use crate::calls::meta::site_named;
 use crate::calls::sessions::of;
+use crate::connection::OriginCheck;
 use crate::http::problem::Problem;
 use crate::util::secrets::{self, Bearer};
 use actix_web::body::{BoxBody, MessageBody};
@@ -15,6 +16,7 @@ use actix_web::http::header::{self, HeaderMap, HeaderValue};
 use actix_web::middleware::Next;
 use actix_web::web::{Data, Path};
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
+use futures_util::future::BoxFuture;
 use proto::ids::{SessionId, SiteId};
 use std::sync::Arc;
 
@@ -71,7 +73,7 @@ pub async fn allow_operators_pages<B: MessageBody + 'static>(
     answer(request, next, ALL_METHODS, allowed).await
 }
 
-/// A page of another origin that has opened a socket. CORS does not apply to WebSockets, so the hello checks it.
+/// A page of another origin that has opened a socket.
 pub struct ForeignPage {
     app: Data<App>,
     origin: String,
@@ -79,7 +81,7 @@ pub struct ForeignPage {
 
 impl ForeignPage {
     /// Returns `None` for the cluster's own pages, and for clients that are no browsers.
-    pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<ForeignPage>> {
+    pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<dyn OriginCheck>> {
         let origin = request.headers().get(header::ORIGIN).filter(|origin| !is_member(app, origin))?;
         let origin = String::from_utf8_lossy(origin.as_bytes()).into_owned();
         let host = origin.split_once("://").map_or("", |(_, host)| host);
@@ -87,12 +89,15 @@ impl ForeignPage {
         let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
         let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| request.headers().get(name));
         let is_own = own.any(|own| names.iter().any(|name| own == name));
-        (!is_own).then(|| Arc::new(ForeignPage { app: app.clone(), origin }))
+        (!is_own).then(|| Arc::new(ForeignPage { app: app.clone(), origin }) as _)
     }
+}
 
-    /// Whether the site allows this page. `None`: its list cannot be read now.
-    pub async fn is_allowed(&self, site: SiteId) -> Option<bool> {
-        Some(self.app.hub.public_sites.appearance(&self.app, site).await.ok()?.allows(&self.origin))
+impl OriginCheck for ForeignPage {
+    fn is_allowed(&self, site: SiteId) -> BoxFuture<'_, Option<bool>> {
+        Box::pin(
+            async move { Some(self.app.public_sites.appearance(&self.app, site).await.ok()?.allows(&self.origin)) },
+        )
     }
 }
 
@@ -153,7 +158,7 @@ fn is_own(origin: &HeaderValue, headers: &HeaderMap) -> bool {
 async fn is_allowed(app: &Data<App>, request: &ServiceRequest, origin: &HeaderValue) -> bool {
     let Ok(origin) = origin.to_str() else { return false };
     let appearance = match site_of(app, request).await {
-        Ok(Some(site)) => app.hub.public_sites.appearance(app, site).await,
+        Ok(Some(site)) => app.public_sites.appearance(app, site).await,
         // A preflight has no token, so the site is not known yet. The request itself will have one.
         Ok(None) => return true,
         Err(problem) => Err(problem),

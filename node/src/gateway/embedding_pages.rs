@@ -1,12 +1,7 @@
 //! Remembers the pages that loaded a site's widget, so that whoever puts it into a page sees that it is there.
 //! Invariant: memory is bounded, whatever browsers say, and nothing is kept of a page's address that may be secret.
 
-use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
-use crate::http::extractors::Answer;
-use crate::http::tenant::Tenant;
 use actix_web::http::header::{self, HeaderMap};
-use actix_web::web::{Data, Json};
 use parking_lot::Mutex;
 use proto::ids::SiteId;
 use serde::{Deserialize, Serialize};
@@ -29,12 +24,6 @@ pub struct EmbeddingPage {
     pub url: Option<String>,
     /// When the page last loaded the widget, as a Unix timestamp in milliseconds.
     pub at_ms: u64,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub struct EmbeddingPagesView {
-    /// Up to 20 pages, newest first. Each node's list is cleared when it restarts.
-    pub pages: Vec<EmbeddingPage>,
 }
 
 /// The pages that loaded the widget from this node.
@@ -71,7 +60,7 @@ fn address(text: &str) -> Option<String> {
 }
 
 /// Each page once, the newest first.
-fn newest(mut pages: Vec<EmbeddingPage>) -> Vec<EmbeddingPage> {
+pub fn newest(mut pages: Vec<EmbeddingPage>) -> Vec<EmbeddingPage> {
     pages.sort_by_key(|page| std::cmp::Reverse(page.at_ms));
     let mut found: Vec<EmbeddingPage> = Vec::new();
     for page in pages {
@@ -80,14 +69,6 @@ fn newest(mut pages: Vec<EmbeddingPage>) -> Vec<EmbeddingPage> {
         }
     }
     found
-}
-
-/// The pages that loaded the site's widget, from any node.
-/// # Errors
-/// None: nodes that do not answer are left out.
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<EmbeddingPagesView> {
-    let found: Vec<(_, Vec<EmbeddingPage>)> = ask_all(&app, || Ask::EmbeddingPages { site }).await;
-    Ok(Json(EmbeddingPagesView { pages: newest(found.into_iter().flat_map(|(_, pages)| pages).collect()) }))
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Logs agents in with site, name and password. Invariant: an unknown name takes as much time as a wrong password.
 
-use super::{Account, refuse, refuse_with};
+use super::Account;
 use crate::api::LoggedIn;
 use crate::app::App;
 use crate::audit;
 use crate::connection::error_of;
+use crate::http::refusal::{refuse, refuse_with};
 use crate::sign_in::{Denied, Proof, admit};
 use crate::telemetry::excerpt;
 use crate::util::secrets::{self, Bearer};

@@ -2,7 +2,7 @@
 //! Invariant: an attempt counts before its password is checked, so attempts at the same time cannot pass the limit. Nobody can lock out an agent at an
 //! address where that agent has logged in before.
 
-use crate::startup::config::half_the_cores;
+use crate::util::background::half_the_cores;
 use crate::util::client_address::network_of;
 use crate::util::secrets;
 use parking_lot::Mutex;

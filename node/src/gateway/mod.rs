@@ -10,9 +10,10 @@ mod visitors;
 mod cors;
 pub(crate) mod embedding_pages;
 mod pages;
-mod pictures;
-mod public_sites;
+pub(crate) mod pictures;
+pub(crate) mod public_sites;
 mod widget;
+pub(crate) mod widget_view;
 
 pub use chat::session_of;
 pub use cors::{ForeignPage, allow as allow_origins, allow_members, allow_operators_pages};
@@ -25,7 +26,7 @@ pub use public_sites::PublicSites;
 pub use visitors::new_visitor;
 
 use crate::http::body::{self, BodyError};
-use crate::http::problem::PROBLEM_JSON;
+use crate::http::refusal::{refuse, refuse_with};
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
 use crate::util::saved_text::NotUnicode;
@@ -33,7 +34,6 @@ use crate::{connection, health};
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;
-use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::middleware::{Next, from_fn};
 use actix_web::web::{self, ServiceConfig};
@@ -41,71 +41,6 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use proto::client::limits::HTTP_BODY_BYTES_MAX;
 use proto::client::{ErrorCode, ErrorInfo};
 use std::time::Duration;
-
-/// How long a client should wait when nothing says how long it will take.
-const RETRY_AFTER: Duration = Duration::from_millis(500);
-
-/// Turns an error into a response. 429 and 503 always say when to try again.
-pub fn refuse_with(info: ErrorInfo<'_>) -> HttpResponse {
-    refusal(info, None, None)
-}
-
-fn refuse_with_challenge(info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>) -> HttpResponse {
-    refusal(info, challenge, None)
-}
-
-pub(crate) fn refuse_with_ticket(info: ErrorInfo<'_>, ticket: &str) -> HttpResponse {
-    refusal(info, None, Some(ticket))
-}
-
-fn refusal(mut info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>, ticket: Option<&str>) -> HttpResponse {
-    let status = StatusCode::from_u16(info.code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    if info.retry_after_ms.is_none() && matches!(status.as_u16(), 429 | 503) {
-        info = ErrorInfo::retry(info.code, info.message, RETRY_AFTER);
-    }
-    let mut response = HttpResponse::build(status);
-    if let Some(wait_ms) = info.retry_after_ms {
-        response.insert_header(retry_after(wait_ms));
-    }
-    response.content_type(PROBLEM_JSON).json(Refusal {
-        kind: format!("urn:everdesk:problem:{}", info.code),
-        title: status.canonical_reason().unwrap_or("error"),
-        status: status.as_u16(),
-        detail: &info.message,
-        retry_after_ms: info.retry_after_ms,
-        error: &info,
-        challenge,
-        ticket,
-    })
-}
-
-/// The body of a refusal: the fields of RFC 9457, and the error as a socket would send it.
-#[derive(serde::Serialize)]
-struct Refusal<'a> {
-    #[serde(rename = "type")]
-    kind: String,
-    title: &'static str,
-    status: u16,
-    detail: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    retry_after_ms: Option<u64>,
-    error: &'a ErrorInfo<'a>,
-    /// The work that gets a new visitor in at once.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    challenge: Option<&'a altcha::Challenge>,
-    /// Lets an agent continue with a second factor.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ticket: Option<&'a str>,
-}
-
-pub fn refuse(code: ErrorCode, message: &'static str) -> HttpResponse {
-    refuse_with(ErrorInfo::new(code, message))
-}
-
-/// The header holds whole seconds, rounded up; the body has the exact time.
-pub fn retry_after(wait_ms: u64) -> (header::HeaderName, String) {
-    (header::RETRY_AFTER, wait_ms.div_ceil(1000).max(1).to_string())
-}
 
 /// Registers all routes of the clients' listener.
 pub fn routes(config: &mut ServiceConfig) {

@@ -2,11 +2,12 @@
 //! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
 
 use super::login::{self, login};
-use super::widget::{WidgetView, site_key, suggestions, widget};
+use super::widget::{site_key, suggestions, widget};
 use super::{pictures, visitors};
 use crate::api::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
 use crate::bots::public_questions::PublicQuestions;
 use crate::experiments::visitors::{Conversion, VisitorVariant, convert, enroll};
+use crate::gateway::widget_view::WidgetView;
 use crate::http::route::{Open, Route};
 use actix_web::web;
 use proto::client::http::{Login, SiteState, VisitorCreated};

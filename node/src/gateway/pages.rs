@@ -4,11 +4,11 @@
 //! A link can make a page connect only to members of the cluster.
 
 use super::cors::operators_origins;
-use super::refuse;
 use crate::api::has_tag;
 use crate::app::App;
-use crate::http::clients_server::is_https;
+use crate::http::refusal::refuse;
 use crate::http::registry::register_public;
+use crate::http::scheme::is_https;
 use actix_web::http::header;
 use actix_web::web::{self, Bytes, Data, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
@@ -248,8 +248,8 @@ async fn ancestors(app: &Data<App>, request: &HttpRequest, site: Option<String>)
         }
     };
     let Some(found) = app.cluster.with_meta(find).flatten() else { return OWN.to_owned() };
-    app.hub.embedding_pages.note(found, request.headers());
-    match app.hub.public_sites.appearance(app, found).await {
+    app.activity.embedding_pages.note(found, request.headers());
+    match app.public_sites.appearance(app, found).await {
         Ok(appearance) if appearance.origins.is_empty() => ANY.to_owned(),
         Ok(appearance) => format!("{OWN} {}", appearance.origins.join(" ")),
         // The site's list cannot be read now. Loading the page again is better than showing it where it is not allowed.

@@ -2,10 +2,11 @@
 
 use crate::api::{LOGO_OWNER, picture_number};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::ask::{ask, leader_of};
 use crate::calls::meta::read_meta;
 use crate::calls::shards::{led, read_as_leader};
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::{Bytes, Data, Path};
@@ -14,6 +15,7 @@ use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::Target;
 use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
 
 fn unknown() -> Problem {
     Problem::not_found("no such picture")
@@ -36,7 +38,7 @@ pub async fn logo(app: Data<App>, path: Path<(String, String)>) -> Result<HttpRe
     let (name, id) = path.into_inner();
     let site = read_meta(&app, |state| state.site_by_name(&name).map(|(site, _)| site))?.ok_or_else(unknown)?;
     let number = parse_number(&id)?;
-    let appearance = app.hub.public_sites.appearance(&app, site).await?;
+    let appearance = app.public_sites.appearance(&app, site).await?;
     let is_current = appearance.logo.as_ref().is_some_and(|url| url.ends_with(&id));
     serve(&app, site, (LOGO_OWNER, number), is_current).await
 }
@@ -47,7 +49,7 @@ fn parse_number(text: &str) -> Result<u64, Problem> {
 
 async fn serve(app: &App, site: SiteId, key: (AgentId, u64), is_current: bool) -> Result<HttpResponse, Problem> {
     // The cache can hold a picture that was deleted or replaced since.
-    let bytes = match app.hub.public_sites.picture(key).filter(|_| is_current) {
+    let bytes = match app.public_sites.picture(key).filter(|_| is_current) {
         Some(bytes) => bytes,
         None => read(app, site, key).await?,
     };
@@ -62,14 +64,14 @@ async fn serve(app: &App, site: SiteId, key: (AgentId, u64), is_current: bool) -
 
 async fn read(app: &App, site: SiteId, (agent, number): (AgentId, u64)) -> Result<Bytes, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
-    let text: Option<String> = ask(app, leader, &Ask::Picture { site, agent }).await?;
+    let text: Option<String> = ask(app, leader, &PictureRequest { site, agent }).await?;
     let bytes = text.and_then(|text| Base64::decode_vec(&text).ok()).ok_or_else(unknown)?;
     // A newer picture has replaced it.
     if picture_number(&bytes) != number {
         return Err(unknown());
     }
     let bytes = Bytes::from(bytes);
-    app.hub.public_sites.cache_picture((agent, number), bytes.clone());
+    app.public_sites.cache_picture((agent, number), bytes.clone());
     Ok(bytes)
 }
 
@@ -82,4 +84,16 @@ pub async fn kept(node: &ClusterNode, site: SiteId, agent: AgentId) -> Result<Op
     let item =
         read_as_leader(&shard, "site", |state, rows| state.item_of(rows, site, ItemKind::Picture, &name)).await?;
     Ok(item.map(|item| item.text))
+}
+
+/// Requests an agent's picture, in Base64.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PictureRequest {
+    pub site: SiteId,
+    pub agent: AgentId,
+}
+
+impl PeerRequest for PictureRequest {
+    const NAME: &str = "picture";
+    type Response = Option<String>;
 }

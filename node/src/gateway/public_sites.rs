@@ -3,7 +3,7 @@
 
 use crate::api::{Appearance, appearance_of};
 use crate::app::App;
-use crate::gateway::widget::WidgetView;
+use crate::gateway::widget_view::WidgetView;
 use crate::http::problem::Problem;
 use actix_web::web::Bytes;
 use parking_lot::Mutex;

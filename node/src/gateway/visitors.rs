@@ -1,11 +1,13 @@
 //! Creates visitors and logs them out, and says whether a site is open. Invariant: a token is sent only once its session is durable.
 
-use super::{read_body, refuse, refuse_with, refuse_with_challenge};
+use super::read_body;
 use crate::app::App;
 use crate::auth::visitor_identity::{self, Given, VerifiedIdentity};
+use crate::calls::meta::find_site;
 use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
 use crate::connection::error_of;
+use crate::http::refusal::{refuse, refuse_with, refuse_with_challenge};
 use crate::rate_limits;
 use crate::shedding::{self, Work};
 use crate::site::storage_quota;
@@ -66,7 +68,7 @@ pub async fn create(
             if let Err(shed) = shedding::admit(Work::NewVisitors) {
                 return refuse_with(shed.into());
             }
-            if let Err(full) = storage_quota::check_room(&app, site) {
+            if let Err(full) = storage_quota::check_room(&app.hub, &app.cluster, site) {
                 return refuse_with(ErrorInfo::retry(ErrorCode::Overloaded, full.detail, storage_quota::RETRY_AFTER));
             }
             let network = client_address::of(&request, &app.trusted_proxies).and_then(client_address::public_network);
@@ -249,32 +251,6 @@ pub async fn site(app: Data<App>, site: Path<String>) -> HttpResponse {
         Some(Ok(state)) => HttpResponse::Ok().json(state),
         Some(Err(error)) => refuse_with(error),
         None => refuse(ErrorCode::Internal, "internal server error"),
-    }
-}
-
-/// Like [`find_site`], for callers on the HTTP threads.
-pub(super) async fn site_named(app: &App, name: String) -> Result<SiteId, ErrorInfo<'static>> {
-    let cluster = app.cluster.clone();
-    let found = app.on_raft(async move { find_site(&cluster, &name).await }).await;
-    found.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Unavailable, "the node is stopping")))
-}
-
-/// Finds a site by its name, for visitors.
-/// # Errors
-/// There is none, or it is closed.
-pub(super) async fn find_site(cluster: &ClusterNode, name: &str) -> Result<SiteId, ErrorInfo<'static>> {
-    let look = |state: &MetaState| state.site_by_name(name).map(|(site, _)| (site, state.is_closed(site)));
-    let find = || cluster.with_meta(look).flatten();
-    let mut found = find();
-    if found.is_none() {
-        // The site may be newer than this node's replica of the meta group.
-        cluster.meta_catch_up(META_WITHIN).await;
-        found = find();
-    }
-    match found {
-        Some((site, false)) => Ok(site),
-        Some((_, true)) => Err(ErrorInfo::new(ErrorCode::Forbidden, "this site is closed")),
-        None => Err(ErrorInfo::new(ErrorCode::NotFound, "no such site")),
     }
 }
 

@@ -1,16 +1,16 @@
 //! Tells everybody what a site's widget shows before the visitor writes: how it looks, whether the site is open, whom one can write to.
 //! Invariant: the answer holds only what visitors may see: no login names, no rules, no list of allowed pages.
 
-use super::visitors::site_named;
-use super::{refuse, refuse_with};
-use crate::api::desk::{self, State};
-use crate::api::{Appearance, ProfileView, all_resources, appearance_of, has_tag, median_response_ms, tag_of};
+use crate::api::{all_resources, appearance_of, desk, has_tag, median_response_ms, tag_of};
 use crate::app::App;
 use crate::bots::Bots;
-use crate::calls::meta::read_meta;
+use crate::calls::meta::{read_meta, site_named};
 use crate::email::site_of;
+use crate::gateway::widget_view::{AgentOfWidget, ProfileView, TeamOfWidget, WidgetView};
 use crate::http::problem::Problem;
+use crate::http::refusal::{refuse, refuse_with};
 use crate::http::tenant::Tenant;
+use crate::site::desk::State;
 use crate::triggers::Rule;
 use actix_web::http::header;
 use actix_web::web::{Bytes, Data, Path};
@@ -20,9 +20,7 @@ use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::bot::BotDesk;
 use proto::model::connector::ConnectorKind;
 use proto::model::resources::ItemKind;
-use serde::Serialize;
 use std::collections::BTreeSet;
-use utoipa::ToSchema;
 
 /// How long browsers and proxies may keep the answer.
 const CACHE: &str = "public, max-age=60";
@@ -30,64 +28,13 @@ const CACHE: &str = "public, max-age=60";
 const AGENTS_MAX: usize = 50;
 const MINUTE_MS: u64 = 60_000;
 
-/// The configuration and status that a site's widget displays.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct WidgetView {
-    open: bool,
-    /// When the site next opens, as a Unix timestamp in milliseconds. Omitted if it is open or the time is unknown.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    opens: Option<u64>,
-    /// Whether the site is open and at least one agent is online to take conversations.
-    available: bool,
-    /// Whether a bot is on duty. Its conditions for individual visitors are not evaluated.
-    bot: bool,
-    /// Whether replies that a visitor misses are sent by email.
-    email_replies: bool,
-    /// Whether transcripts can be sent by email.
-    email_transcripts: bool,
-    /// Whether the site has an enabled trigger.
-    triggers: bool,
-    /// Whether the site has selected two or more teams for visitors to choose from during business hours.
-    choose_team: bool,
-    /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
-    greeting_experiments: bool,
-    /// Whether new conversations must be end-to-end encrypted. Omitted if not.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    end_to_end: bool,
-    appearance: Appearance,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    teams: Vec<TeamOfWidget>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    agents: Vec<AgentOfWidget>,
-    /// The median first response time over the last seven days, in minutes.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reply_minutes: Option<u64>,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-struct TeamOfWidget {
-    #[schema(value_type = String, example = "t2")]
-    team: TeamId,
-    name: String,
-    /// Whether the site is open and one of the team's agents is online to take conversations.
-    available: bool,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-struct AgentOfWidget {
-    #[serde(flatten)]
-    profile: ProfileView,
-    /// Whether the agent is currently accepting conversations.
-    online: bool,
-}
-
 /// `GET /v1/sites/{site}/widget`
 pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site: Path<String>) -> HttpResponse {
     let site = match site_named(&app, site.into_inner()).await {
         Ok(site) => site,
         Err(error) => return refuse_with(error),
     };
-    let view = match app.hub.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
+    let view = match app.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
         Ok(view) => view,
         Err(problem) if problem.status == 503 => {
             return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
@@ -115,11 +62,11 @@ pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -
         Ok(site) => site,
         Err(error) => return Ok(refuse_with(error)),
     };
-    if !app.hub.public_sites.appearance(&app, site).await?.suggestions {
+    if !app.public_sites.appearance(&app, site).await?.suggestions {
         return Err(Problem::not_found("suggestions are turned off for this site"));
     }
     let load = Box::pin(crate::bots::public_questions::load(&app, &bots, site));
-    let body = Bytes::clone(&*app.hub.public_sites.questions(site, load).await?);
+    let body = Bytes::clone(&*app.public_sites.questions(site, load).await?);
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, CACHE)).content_type("application/json").body(body))
 }
 
@@ -162,7 +109,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     })?;
     agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
-    let pace = app.hub.public_sites.pace(site, async {
+    let pace = app.public_sites.pace(site, async {
         let median_ms = median_response_ms(app, site).await?;
         Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
     });

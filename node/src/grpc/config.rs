@@ -1,11 +1,11 @@
 //! Reads and writes the settings of the cluster or of a site as names and values, with a revision.
 
-use crate::admin::settings;
 use crate::api::{Caller, site};
 use crate::app::App;
 use crate::calls::meta::{META_WITHIN, propose, read_meta};
 use crate::http::json_errors;
 use crate::http::problem::Problem;
+use crate::settings::Setting;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};
@@ -47,8 +47,8 @@ fn revision(state: &MetaState, site: SiteId) -> String {
 
 fn values(state: &MetaState, site: SiteId) -> Values {
     if site == CLUSTER_SETTINGS {
-        let value = |of: &settings::Setting| state.setting(of.name).or(of.default).unwrap_or_default().to_owned();
-        return settings::known().map(|setting| (setting.name.to_owned(), value(setting))).collect();
+        let value = |of: &Setting| state.setting(of.name).or(of.default).unwrap_or_default().to_owned();
+        return crate::settings::known().map(|setting| (setting.name.to_owned(), value(setting))).collect();
     }
     let text = |value: &Value| match value {
         // Identity keys have routes of their own.
@@ -96,7 +96,7 @@ pub async fn put(
 fn cluster_change(values: Values) -> Result<ConfigChange, Problem> {
     let check = |(name, value): (String, String)| match value.trim() {
         "" => Ok((name, None)),
-        value => settings::check(&name, value).map(|()| (name, Some(value.to_owned()))),
+        value => crate::settings::check(&name, value).map(|()| (name, Some(value.to_owned()))),
     };
     values.into_iter().map(check).collect::<Result<_, _>>().map(ConfigChange::Cluster)
 }

@@ -2,7 +2,8 @@
 //! Invariant: a call has the access rule of the HTTP route for the same settings, and is audited by the same code.
 
 use super::config;
-use crate::api::{Access, Caller};
+use crate::admin::OperatorGuard;
+use crate::api::{Access, Caller, SiteGuard};
 use crate::app::App;
 use crate::auth::credentials::Permit;
 use crate::http::extractors::limits;
@@ -66,8 +67,8 @@ impl Guard {
                 .await
                 .map_err(|()| anyhow::anyhow!("invalid routes"))
         };
-        let cluster = service(|config| register(config, &CLUSTER, |resource| resource)).await?;
-        let site = service(|config| register(config, &SITE, |resource| resource)).await?;
+        let cluster = service(|config| register::<OperatorGuard, _>(config, &CLUSTER, |resource| resource)).await?;
+        let site = service(|config| register::<SiteGuard, _>(config, &SITE, |resource| resource)).await?;
         let (sender, mut calls) = mpsc::channel(CALLS_MAX);
         let (guard, running) = (Guard(sender), Arc::new(Semaphore::new(CALLS_MAX)));
         actix_web::rt::spawn(async move {

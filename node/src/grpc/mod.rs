@@ -5,8 +5,8 @@ mod guard;
 mod service;
 
 use crate::app::App;
+use crate::http::listener::bind;
 use crate::https::http2::ThisThread;
-use crate::startup::bind;
 use actix_web::web::Data;
 use grpc::config_service_server::ConfigServiceServer;
 use guard::{Guard, Peer};

@@ -2,7 +2,7 @@
 //! It also passes the free space and the copy rate to the cluster, which limits held logs and snapshots by them.
 
 use super::recent_figures::{DiskSpace, disk_space};
-use crate::admin::settings;
+use crate::settings::{COPY_RATE, FREE_PERCENT_MIN, number};
 use crate::telemetry::warnings::{self, Debounce, Warning};
 use cluster::node::ClusterNode;
 use cluster::raft::Disk;
@@ -14,8 +14,6 @@ use tokio::time::MissedTickBehavior;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Slower syncs are reported: every message waits for one.
 const SYNC_MAX: Duration = Duration::from_millis(150);
-/// The setting for the free space, in percent, below which a disk is almost full.
-pub const FREE_PERCENT_MIN: &str = "disk_free_percent_min";
 
 /// Watches the disk until the node is gone.
 pub async fn watch(weak: Weak<ClusterNode>) {
@@ -31,8 +29,8 @@ pub async fn watch(weak: Weak<ClusterNode>) {
         let slow = syncs.measured(slow, Instant::now());
         warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "disk latency is back to normal");
         let dir = node.data_dir().to_owned();
-        let percent = settings::number(&node, FREE_PERCENT_MIN);
-        node.set_copy_rate(settings::number(&node, settings::COPY_RATE) << 20);
+        let percent = number(&node, FREE_PERCENT_MIN);
+        node.set_copy_rate(number(&node, COPY_RATE) << 20);
         drop(node);
         // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
         let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
@@ -47,11 +45,6 @@ pub async fn watch(weak: Weak<ClusterNode>) {
             "the disk has enough free space again",
         );
     }
-}
-
-/// Whether this node's disk was almost full at the last look.
-pub fn is_almost_full() -> bool {
-    warnings::all().iter().any(|warning| matches!(warning, Warning::DiskSpace { .. }))
 }
 
 fn is_below(DiskSpace { free_bytes, bytes }: DiskSpace, percent: u64) -> bool {

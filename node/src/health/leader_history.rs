@@ -1,13 +1,14 @@
 //! Remembers which node led each shard, as this node saw it. `admin/history.rs` puts together what all nodes saw.
 //! Invariant: of each shard, the newest leader comes last, and there are at most `SEEN_MAX` records.
 
-use crate::push::Hub;
+use crate::activity::RecentActivity;
+use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, META_SHARD, NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// Most leaders that a node remembers.
@@ -111,11 +112,10 @@ impl LeaderHistory {
 }
 
 /// Follows who leads the meta group, until the node is gone. The cluster's hooks tell of the other shards only.
-pub async fn watch_meta(hub: Weak<Hub>) {
+pub async fn watch_meta(node: Weak<ClusterNode>, activity: Arc<RecentActivity>) {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = hub.upgrade().map(|hub| hub.node()) else { return };
-        let Some(node) = node else { continue };
+        let Some(node) = node.upgrade() else { return };
         let me = node.me;
         let meta = node.running().into_iter().find(|running| running.shard.is_none());
         drop(node);
@@ -123,15 +123,13 @@ pub async fn watch_meta(hub: Weak<Hub>) {
         let Some(mut leadership) = meta.map(|meta| meta.group.watch_leadership()) else { continue };
         loop {
             let now = *leadership.borrow_and_update();
-            let Some(hub) = hub.upgrade() else { return };
             if !now.serving {
-                hub.leaders.ended(META_SHARD, me);
+                activity.leaders.ended(META_SHARD, me);
             }
             // If this node itself leads, that counts only once it serves.
             if let Some((_, leader)) = now.leader.filter(|(_, leader)| *leader != me || now.serving) {
-                hub.leaders.began(META_SHARD, leader, now.epoch);
+                activity.leaders.began(META_SHARD, leader, now.epoch);
             }
-            drop(hub);
             if leadership.changed().await.is_err() {
                 break;
             }

@@ -2,8 +2,9 @@
 
 use super::memory::AllocatorStats;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_responsive};
+use crate::calls::ask::ask_responsive;
 use crate::http::route::Route;
+use crate::peer_request::PeerRequest;
 use crate::shedding;
 use crate::telemetry::cpu_time::{self, CpuUse};
 use actix_web::web::{self, Data, Json};
@@ -63,6 +64,15 @@ pub fn route() -> Route {
 }
 
 async fn show(app: Data<App>) -> Json<ClusterLoad> {
-    let nodes = ask_responsive(&app, || Ask::Load, RESPONSE_TIMEOUT).await;
+    let nodes = ask_responsive(&app, &LoadRequest, RESPONSE_TIMEOUT).await;
     Json(ClusterLoad { nodes: nodes.into_iter().map(|(_, load)| load).collect() })
+}
+
+/// Requests a node's load and diagnostics.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LoadRequest;
+
+impl PeerRequest for LoadRequest {
+    const NAME: &str = "load";
+    type Response = NodeLoad;
 }

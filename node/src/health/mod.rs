@@ -11,8 +11,8 @@ pub(crate) mod recent_figures;
 pub(crate) mod tcp_watch;
 
 use crate::app::App;
-use crate::gateway::{refuse, retry_after};
-use crate::http::clients_server::is_https;
+use crate::http::refusal::{refuse, retry_after};
+use crate::http::scheme::is_https;
 use crate::util::client_address;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};

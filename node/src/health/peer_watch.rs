@@ -1,13 +1,15 @@
 //! Asks the other nodes for their time, and warns when this node's clock differs from theirs, because a leader dates messages by its own clock, or when the
 //! network to them is slow. Invariant: a node calls its clock wrong only when it differs from most of the cluster. Of two nodes, both report the difference.
 
-use crate::calls::ask::clock_of;
+use crate::calls::ask::ask_node;
+use crate::peer_request::PeerRequest;
 use crate::telemetry::warnings::{self, Debounce, Warning};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use proto::ids::NodeId;
+use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -71,7 +73,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
 
 async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
     let (asked, asked_ms) = (Instant::now(), now_ms());
-    let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, clock_of(node, peer)).await.ok().flatten();
+    let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, ask_node(node, peer, &ClockRequest)).await.ok().flatten();
     let took = asked.elapsed();
     let then_ms = asked_ms + took.as_millis() as u64 / 2;
     ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
@@ -113,6 +115,15 @@ fn median_offset(ahead_ms: &mut [i64]) -> i64 {
         [one, other] => *if *one == 0 { other } else { one },
         all => all.get(all.len() / 2).copied().unwrap_or(0),
     }
+}
+
+/// Requests a node's time, in milliseconds since 1970.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ClockRequest;
+
+impl PeerRequest for ClockRequest {
+    const NAME: &str = "clock";
+    type Response = u64;
 }
 
 #[cfg(test)]

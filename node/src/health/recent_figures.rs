@@ -120,7 +120,7 @@ pub async fn follow(app: Data<App>) {
             let seconds = at.duration_since(*since).as_secs_f64().max(f64::MIN_POSITIVE);
             let acks = bucket_deltas(known, &buckets);
             let count = acks.last().map_or(0, |bucket| bucket.count);
-            app.hub.figures.add(NodeFigure {
+            app.activity.figures.add(NodeFigure {
                 at_ms: now_ms(),
                 sockets: app.hub.sockets(0, 0).1 as u64,
                 acks_per_s: count as f64 / seconds,

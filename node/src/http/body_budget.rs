@@ -2,7 +2,7 @@
 //! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the others.
 
 use crate::app::App;
-use crate::gateway::refuse_with;
+use crate::http::refusal::refuse_with;
 use crate::util::client_address;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};

@@ -7,6 +7,7 @@ use super::listener::{KEEP_ALIVE, protect};
 use super::upgraded::{self, Connection};
 use crate::app::App;
 use crate::bots::Bots;
+use crate::http::scheme::Scheme;
 use crate::https::Https;
 use actix_codec::Framed;
 use actix_http::error::DispatchError;
@@ -19,7 +20,7 @@ use actix_web::dev::{AppConfig, Server, ServiceFactory, ServiceResponse, fn_fact
 use actix_web::middleware::from_fn;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
-use actix_web::{App as HttpApp, Error, HttpRequest};
+use actix_web::{App as HttpApp, Error};
 use paced::Paced;
 use proto::client::limits::UNTAKEN_MAX;
 use std::net::{SocketAddr, TcpListener};
@@ -39,17 +40,6 @@ pub struct Listener {
     pub bots: Data<Bots>,
     pub stops: GracefulShutdownSignal,
     pub scheme: Scheme,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scheme {
-    Http,
-    Https,
-}
-
-/// Whether a request came through the node's own HTTPS listener.
-pub fn is_https(request: &HttpRequest) -> bool {
-    request.app_data::<Scheme>() == Some(&Scheme::Https)
 }
 
 /// Starts the server. `connections`: the most that each thread accepts, on all listeners together.

@@ -1,13 +1,10 @@
 //! The limits and errors of the extractors that both APIs use.
 
-use crate::http::problem::Problem;
+use crate::http::problem::{BODY_BYTES_MAX, Problem};
 use actix_web::HttpRequest;
 use actix_web::http::header;
 use actix_web::web::{Json, JsonConfig, PathConfig, Payload, PayloadConfig, QueryConfig};
 use futures_util::StreamExt;
-
-/// Largest body, in bytes: the rules of a site with all its routes.
-pub const BODY_BYTES_MAX: usize = 256 << 10;
 
 /// The result of a handler.
 pub(crate) type Answer<T> = Result<Json<T>, Problem>;

@@ -6,6 +6,7 @@ use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use actix_web::middleware::Next;
+use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 /// How long an idle connection stays open: longer than the 60 s of nginx and of the load balancers in clouds. The proxy must close first. Otherwise
@@ -81,6 +82,17 @@ fn complete(headers: &mut HeaderMap, may_be_framed: bool) {
     {
         headers.insert(header::CONTENT_SECURITY_POLICY, whole);
     }
+}
+
+/// Opens a port.
+/// # Errors
+/// The address is in use or not allowed.
+pub fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    cluster::transport::listen(address).map_err(|error| {
+        let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
+        let hint = if is_denied { " (ports below 1024 require the capability CAP_NET_BIND_SERVICE)" } else { "" };
+        anyhow::Error::new(error).context(format!("cannot listen on {address}{hint}"))
+    })
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@
 use super::json_errors;
 use super::problem::Problem;
 use super::tenant::Tenant;
-use crate::api::desk::{TeamView, desk_of};
+use crate::api::desk::desk_of;
 use crate::app::App;
 use crate::calls::meta::read_meta;
+use crate::site::desk::TeamView;
 use actix_web::dev::Payload;
 use actix_web::web::{Data, Json};
 use actix_web::{FromRequest, HttpRequest};
@@ -158,10 +159,17 @@ fn each(
     }
 }
 
+/// The agent that a path names.
+pub fn known_agent(app: &App, agent: &str) -> Result<AgentId, Problem> {
+    let agent = agent_of(app, None, agent)?;
+    let is_known = read_meta(app, |state| state.agents.contains_key(&agent))?;
+    is_known.then_some(agent).ok_or_else(|| Problem::not_found("no such agent"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::desk::Team;
+    use crate::site::desk::Team;
     use serde_json::json;
 
     fn team(team: u32, name: &str) -> TeamView {

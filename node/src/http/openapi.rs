@@ -2,8 +2,7 @@
 //! Invariant: each route is listed with every status that it may answer.
 
 use super::problem::{PROBLEM_JSON, Problem};
-use super::route::{Content as Success, Method, Route, Shape, role_name};
-use crate::admin::table;
+use super::route::{Content as Success, Method, Route, Shape};
 use crate::http::idempotency;
 use utoipa::ToSchema;
 use utoipa::openapi::KnownFormat::Binary;
@@ -16,12 +15,6 @@ use utoipa::openapi::{
     Components, ComponentsBuilder, Content, InfoBuilder, OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required,
     ResponseBuilder, Schema,
 };
-
-/// The OpenAPI document of the admin API.
-pub fn document() -> OpenApi {
-    let about = "Each route lists the minimum role that its token must have. See docs/ADMIN.md.";
-    of_table("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
-}
 
 /// The OpenAPI document of a table of routes. `needs` says in a sentence who may use a route.
 pub fn of_table<A>(title: &str, about: &str, table: &[Route<A>], needs: impl Fn(&Route<A>) -> String) -> OpenApi {

@@ -1,6 +1,6 @@
 //! Refusals as `application/problem+json` (RFC 9457). Invariant: a 503 says when to try again.
 
-use crate::gateway::retry_after;
+use crate::http::refusal::retry_after;
 use actix_web::error::JsonPayloadError;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
@@ -113,6 +113,9 @@ pub fn of_body(error: &JsonPayloadError) -> Problem {
 }
 
 pub fn too_large() -> Problem {
-    let detail = format!("the body is larger than {} bytes", crate::http::extractors::BODY_BYTES_MAX);
+    let detail = format!("the body is larger than {} bytes", BODY_BYTES_MAX);
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
 }
+
+/// Largest body, in bytes: the rules of a site with all its routes.
+pub const BODY_BYTES_MAX: usize = 256 << 10;

@@ -1,5 +1,6 @@
 //! Reads the queries of requests. Invariant: a refusal names the parameter or its value, and says what to send.
 
+use super::problem::Problem;
 use actix_web::HttpRequest;
 use actix_web::error::QueryPayloadError;
 use jiff::Timestamp;
@@ -8,10 +9,7 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeSet;
 use std::str::FromStr;
-use std::sync::LazyLock;
 use utoipa::openapi::path::Parameter;
-
-use super::problem::Problem;
 
 /// A time in a query: milliseconds since 1970, a time with its offset from UTC, or a date or time of a time zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,13 +57,14 @@ impl<'de> Deserialize<'de> for QueryTime {
     }
 }
 
-/// The parameters that are whole numbers, each with the path of its route.
-static NUMBERS: LazyLock<BTreeSet<(&'static str, String)>> = LazyLock::new(|| {
-    let of_operators = crate::admin::table().into_iter().map(|route| (route.path, route.query));
-    let of_sites = crate::api::table().into_iter().map(|route| (route.path, route.query));
-    let all = of_operators.chain(of_sites).flat_map(|(path, query)| query.into_iter().map(move |one| (path, one)));
-    all.filter(|(_, one)| is_number(one)).map(|(path, one)| (path, one.name)).collect()
-});
+/// The names of a path's query parameters that are whole numbers.
+pub(super) struct NumberParameters(BTreeSet<String>);
+
+impl NumberParameters {
+    pub(super) fn of<'a>(parameters: impl Iterator<Item = &'a Parameter>) -> NumberParameters {
+        NumberParameters(parameters.filter(|one| is_number(one)).map(|one| one.name.clone()).collect())
+    }
+}
 
 fn is_number(parameter: &Parameter) -> bool {
     serde_json::to_value(parameter).is_ok_and(|one| one["schema"]["type"] == "integer")
@@ -73,11 +72,10 @@ fn is_number(parameter: &Parameter) -> bool {
 
 /// The refusal for a query that cannot be read.
 pub fn refusal(error: &QueryPayloadError, request: &HttpRequest) -> Problem {
-    let path = request.match_pattern().unwrap_or_default();
-    Problem::bad_request(reason(error, &path, request.query_string()))
+    Problem::bad_request(reason(error, request.app_data(), request.query_string()))
 }
 
-fn reason(error: &QueryPayloadError, path: &str, query: &str) -> String {
+fn reason(error: &QueryPayloadError, numbers: Option<&NumberParameters>, query: &str) -> String {
     let told = match error {
         QueryPayloadError::Deserialize(error) => error.to_string(),
         other => other.to_string(),
@@ -89,7 +87,7 @@ fn reason(error: &QueryPayloadError, path: &str, query: &str) -> String {
     let is_wrong = |value: &str| value.parse::<u64>().is_err() && value.parse::<QueryTime>().is_err();
     let mut given = url::form_urlencoded::parse(query.as_bytes());
     let wrong =
-        given.find(|(name, value)| is_wrong(value) && NUMBERS.iter().any(|(of, number)| *of == path && number == name));
+        given.find(|(name, value)| is_wrong(value) && numbers.is_some_and(|numbers| numbers.0.contains(name.as_ref())));
     wrong.map_or(told, |(name, value)| format!("{name} must be a whole number, not `{value}`"))
 }
 
@@ -122,8 +120,9 @@ mod tests {
     #[test]
     fn a_refusal_names_the_number_that_is_none() {
         let error = Query::<BTreeMap<String, u32>>::from_query("limit=ten").unwrap_err();
-        let told = reason(&error, "/v1/search", "q=a&from=2026-12-17&limit=ten");
+        let numbers = NumberParameters(["limit".to_owned()].into());
+        let told = reason(&error, Some(&numbers), "q=a&from=2026-12-17&limit=ten");
         assert_eq!(told, "limit must be a whole number, not `ten`");
-        assert!(reason(&error, "/", "limit=ten").contains("digit"), "no route has this path");
+        assert!(reason(&error, None, "limit=ten").contains("digit"), "the parameter is not known");
     }
 }

@@ -2,6 +2,7 @@
 //! Invariant: the guard is part of the route that the router has matched. It never looks up a route by the request's path.
 
 use super::problem::Problem;
+use super::query::NumberParameters;
 use super::route::Route;
 use crate::app::App;
 use actix_web::body::BoxBody;
@@ -12,22 +13,26 @@ use actix_web::middleware::{Next, from_fn};
 use actix_web::web::{self, Data, ServiceConfig};
 use actix_web::{Resource, ResponseError};
 
-/// The access rule of a table's routes.
-pub trait Guard: Sized + 'static {
+/// Enforces the access rules of a table's routes.
+#[expect(async_fn_in_trait, reason = "actix-web needs no `Send` futures")]
+pub trait Guard: 'static {
+    /// The rule that each route of the table has.
+    type Access;
+
     /// Authenticates the caller, checks the route's rule, writes the audit log, and only then calls `next`.
     /// Without a route, any valid credential is enough.
     async fn guard(
         app: Data<App>,
-        route: Option<&'static Route<Self>>,
+        route: Option<&'static Route<Self::Access>>,
         request: ServiceRequest,
         next: Next<BoxBody>,
     ) -> Result<ServiceResponse<BoxBody>, actix_web::Error>;
 }
 
 /// Registers one resource for each path of a table, in the table's order. `finish` adds the resource's settings and middleware.
-pub fn register<A: Guard, S: HttpServiceFactory + 'static>(
+pub fn register<G: Guard, S: HttpServiceFactory + 'static>(
     config: &mut ServiceConfig,
-    table: &'static [Route<A>],
+    table: &'static [Route<G::Access>],
     finish: impl Fn(Resource) -> S,
 ) {
     let mut paths: Vec<&str> = Vec::new();
@@ -37,19 +42,21 @@ pub fn register<A: Guard, S: HttpServiceFactory + 'static>(
         }
     }
     for path in paths {
-        let mut resource = web::resource(path);
+        let routes = table.iter().filter(|route| route.path == path);
+        let numbers = NumberParameters::of(routes.clone().flat_map(|route| &route.query));
+        let mut resource = web::resource(path).app_data(numbers);
         let mut methods = Vec::new();
-        for route in table.iter().filter(|route| route.path == path) {
-            resource = resource.route(guarded(Some(route), (route.handler)()));
+        for route in routes {
+            resource = resource.route(guarded::<G>(Some(route), (route.handler)()));
             methods.push(route.method.name());
         }
-        add(config, finish(resource.default_service(authenticated::<A>(only(&methods)))));
+        add(config, finish(resource.default_service(authenticated::<G>(only(&methods)))));
     }
 }
 
 /// Registers a handler that needs a valid credential with any role.
-pub fn register_authenticated<A: Guard>(config: &mut ServiceConfig, path: &str, handler: actix_web::Route) {
-    add(config, web::resource(path).route(authenticated::<A>(handler)));
+pub fn register_authenticated<G: Guard>(config: &mut ServiceConfig, path: &str, handler: actix_web::Route) {
+    add(config, web::resource(path).route(authenticated::<G>(handler)));
 }
 
 /// Registers a service that anybody can reach. If it needs a visitor's token or a signature, its handler checks that.
@@ -58,13 +65,13 @@ pub fn register_public(config: &mut ServiceConfig, service: impl HttpServiceFact
 }
 
 /// Requires a valid credential with any role for a handler that is in no table.
-pub fn authenticated<A: Guard>(handler: actix_web::Route) -> actix_web::Route {
-    guarded::<A>(None, handler)
+pub fn authenticated<G: Guard>(handler: actix_web::Route) -> actix_web::Route {
+    guarded::<G>(None, handler)
 }
 
-fn guarded<A: Guard>(route: Option<&'static Route<A>>, handler: actix_web::Route) -> actix_web::Route {
+fn guarded<G: Guard>(route: Option<&'static Route<G::Access>>, handler: actix_web::Route) -> actix_web::Route {
     handler.wrap(from_fn(move |app: Data<App>, request: ServiceRequest, next: Next<BoxBody>| {
-        A::guard(app, route, request, next)
+        G::guard(app, route, request, next)
     }))
 }
 

@@ -314,7 +314,6 @@ pub fn role_name(role: Role) -> &'static str {
 }
 
 /// For tests: checks that the guide has a table row for each route. `cells` writes the middle cells of a row.
-#[cfg(test)]
 pub fn assert_routes_documented<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>) -> String) {
     let row = |route: &Route<A>| {
         let refusals: Vec<String> = route.refusals().iter().map(u16::to_string).collect();
@@ -322,12 +321,14 @@ pub fn assert_routes_documented<A>(guide: &str, table: &[Route<A>], cells: impl 
         format!("| {method} | `{}` | {} | {success} | {} |\n", route.path, cells(route), refusals.join(" "))
     };
     let rows: String = table.iter().map(row).collect();
-    let path = format!("../docs/{guide}");
-    assert!(std::fs::read_to_string(path).unwrap().contains(&rows), "docs/{guide} must hold:\n{rows}");
+    let path = format!("../../docs/{guide}");
+    assert!(
+        std::fs::read_to_string(path).expect("the guide exists").contains(&rows),
+        "docs/{guide} must hold:\n{rows}"
+    );
 }
 
 /// For tests: checks that each schema name stands for one schema. Of two, one would replace the other in the document.
-#[cfg(test)]
 pub fn assert_unique_schema_names<A>(table: &[Route<A>]) {
     let mut known: std::collections::BTreeMap<&str, String> = std::collections::BTreeMap::new();
     for route in table {
@@ -335,7 +336,7 @@ pub fn assert_unique_schema_names<A>(table: &[Route<A>]) {
         for shape in route.body.iter().chain(told) {
             let own = std::iter::once((&shape.name, &shape.schema));
             for (name, schema) in own.chain(shape.uses.iter().map(|(name, schema)| (name, schema))) {
-                let text = serde_json::to_string(schema).unwrap();
+                let text = serde_json::to_string(schema).expect("a schema is plain data");
                 assert_eq!(known.entry(name).or_insert_with(|| text.clone()), &text, "{name}: say `as`");
             }
         }

@@ -89,12 +89,6 @@ pub fn server_config(family: Family, certified: CertifiedKey, protocols: &[&[u8]
     config
 }
 
-/// Formats milliseconds since 1970 as `2027-01-31 12:00 UTC`.
-pub fn format_time(at_ms: u64) -> String {
-    let time = i64::try_from(at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    time.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d %H:%M UTC").to_string()
-}
-
 /// Returns at least one certificate.
 fn parse_chain(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, &'static str> {
     let text = text_of(bytes);

@@ -1,10 +1,11 @@
 //! Loads a certificate and its key from files, and again when they change.
 //! Invariant: files that cannot be used leave the current certificate in place.
 
-use super::certificate::{Certificate, Unusable, format_time};
+use super::certificate::{Certificate, Unusable};
 use super::family::Family;
 use super::served;
 use crate::telemetry::warnings;
+use crate::util::time::format_time;
 use cluster::shard::now_ms;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -2,8 +2,8 @@
 //! Invariant: a request counts toward its connection's limit until its handler has ended, even if the client resets the stream.
 
 use super::server::TlsStream;
-use crate::gateway::refuse;
 use crate::http::listener::KEEP_ALIVE;
+use crate::http::refusal::refuse;
 use actix_http::body::{BodySize, BoxBody, MessageBody};
 use actix_http::header::{self, HeaderName, HeaderValue};
 use actix_http::{BoxedPayloadStream, Method, Payload, Request, Response, Version};

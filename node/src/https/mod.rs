@@ -17,12 +17,12 @@ mod proxy_protocol;
 mod redirect;
 mod server;
 
-pub use certificate::format_time;
 pub use settings::HttpsSettings;
 pub use status::{HttpsStatus, status};
 
 use crate::http::clients_server::Listener;
-use crate::startup::bind;
+use crate::http::listener::bind;
+use crate::http::scheme::set_origin;
 use acme::Acme;
 use actix_server::ServerBuilder;
 use family::Family;
@@ -30,7 +30,6 @@ use files::Files;
 use rustls::server::ClientHello;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const HTTP_PORT: u16 = 80;
@@ -45,15 +44,8 @@ pub struct Https {
     proxy_protocol: bool,
 }
 
-/// `https://` with the first name of the certificate that is not a wildcard.
-static ORIGIN: OnceLock<String> = OnceLock::new();
 static USES_ACME: AtomicBool = AtomicBool::new(false);
 static SM_ONLY: AtomicBool = AtomicBool::new(false);
-
-/// The start of links to this node for people, if the node knows its public name.
-pub fn origin() -> Option<&'static str> {
-    ORIGIN.get().map(String::as_str)
-}
 
 /// The TLS settings for a new connection. `None` until the node has a certificate.
 pub(crate) fn tls_config(hello: &ClientHello<'_>) -> Option<std::sync::Arc<rustls::ServerConfig>> {
@@ -91,7 +83,7 @@ impl Https {
             && !settings.sm_only
         {
             let port = listener.local_addr()?.port();
-            ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));
+            set_origin(format!("https://{domain}{}", port_suffix(port)));
         }
         Ok(Some(Https { listener, redirect, files, acme, proxy_protocol: settings.proxy_protocol }))
     }

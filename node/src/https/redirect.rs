@@ -3,8 +3,8 @@
 use super::acme::challenge;
 use super::port_suffix;
 use crate::app::App;
-use crate::gateway::refuse;
 use crate::http::clients_server::DISCONNECT_TIMEOUT;
+use crate::http::refusal::refuse;
 use actix_http::uri::Authority;
 use actix_http::{HttpMessage, HttpService, KeepAlive, Request, header};
 use actix_server::ServerBuilder;

@@ -1,7 +1,8 @@
 //! Holds the certificates that this node presents to new connections. Invariant: a certificate is only ever replaced by another one.
 
-use super::certificate::{Certificate, format_time};
+use super::certificate::Certificate;
 use super::family::Family;
+use crate::util::time::format_time;
 use parking_lot::RwLock;
 use std::sync::Arc;
 

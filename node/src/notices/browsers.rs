@@ -2,8 +2,8 @@
 //! Invariant: a browser belongs to a login, and gets nothing once that login has ended.
 
 use super::signature::SiteKey;
-use crate::api::Logins;
-use crate::calls::ask::{Ask, ask_leader};
+use crate::calls::agents::{Logins, LoginsRequest};
+use crate::calls::ask::ask_leader;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
@@ -146,7 +146,7 @@ pub async fn with_login(node: &ClusterNode, site: SiteId, agent: AgentId, browse
     if own.is_empty() {
         return own;
     }
-    let logins = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &Ask::Logins { agent }).await;
+    let logins = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &LoginsRequest { agent }).await;
     // Without an answer nobody knows whether they hold, and nothing is sent.
     let Some(Logins { logins }) = logins else { return Vec::new() };
     let (good, ended): (Vec<Browser>, Vec<Browser>) = own.into_iter().partition(|browser| {

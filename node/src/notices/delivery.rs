@@ -6,9 +6,9 @@ use super::encryption::BrowserKeys;
 use super::events::{self, Activity, Kind, Notice, Offers};
 use super::is_agent_active;
 use super::signature::{SiteKey, Tokens, usable_contact};
-use crate::calls::ask::{Ask, ask_leader};
+use crate::calls::ask::ask_leader;
 use crate::push::Hub;
-use crate::shard_calls::inbox::Lines;
+use crate::shard_calls::inbox::{Lines, LinesRequest};
 use crate::util::egress::{Allowed, Egress, Senders};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use cluster::node::ClusterNode;
@@ -231,7 +231,7 @@ fn topic(session: SessionId) -> String {
 
 /// The text of a notice, before it is encrypted.
 async fn payload(node: &ClusterNode, notice: &Notice) -> Vec<u8> {
-    let ask = Ask::InboxLines { site: notice.site, sessions: vec![notice.session] };
+    let ask = LinesRequest { site: notice.site, sessions: vec![notice.session] };
     let found: Option<Lines> = ask_leader(node, node.router.shard_of(Target::Session(notice.session)), &ask).await;
     let line = found.and_then(|found| found.lines.into_iter().next());
     let (name, last) = line.map(|line| (line.name, line.text)).unwrap_or_default();

@@ -15,7 +15,8 @@ pub use browsers::{Browser, agents_here, allow, forbid, has, login_text, site_ke
 pub use delivery::watch;
 pub use encryption::BrowserKeys;
 
-use crate::calls::ask::{Ask, ask_every_node};
+use crate::calls::ask::ask_every_node;
+use crate::peer_request::PeerRequest;
 use crate::push::Hub;
 use chat::Effect;
 use cluster::node::ClusterNode;
@@ -127,7 +128,7 @@ pub fn local_activity(hub: &Hub, agent: AgentId) -> AtWork {
 
 /// Whether the agent has a page in front, at whichever node. A node that does not answer has none.
 async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
-    let told: Vec<AtWork> = ask_every_node(node, &Ask::AtWork { agent }).await;
+    let told: Vec<AtWork> = ask_every_node(node, &AtWorkRequest { agent }).await;
     told.iter().any(|at| at.has_page) && told.iter().any(|at| at.acted)
 }
 
@@ -140,7 +141,27 @@ pub async fn learn(hub: Weak<Hub>) {
         if node.version() < ItemKind::PushSubscription.version() {
             continue;
         }
-        let agents: Vec<Vec<AgentId>> = ask_every_node(&node, &Ask::NoticesWanted).await;
+        let agents: Vec<Vec<AgentId>> = ask_every_node(&node, &NoticeRecipientsRequest).await;
         hub.notices.want(agents.into_iter().flatten());
     }
+}
+
+/// Requests the agents who allow notifications, at the desks that a node leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct NoticeRecipientsRequest;
+
+impl PeerRequest for NoticeRecipientsRequest {
+    const NAME: &str = "notices_wanted";
+    type Response = Vec<AgentId>;
+}
+
+/// Asks whether an agent is active on a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct AtWorkRequest {
+    pub agent: AgentId,
+}
+
+impl PeerRequest for AtWorkRequest {
+    const NAME: &str = "at_work";
+    type Response = AtWork;
 }

@@ -2,8 +2,8 @@
 //! Invariant: each action is identified by its event and position, so a retried event applies it once.
 
 use super::Plugin;
-use crate::api::done;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
+use crate::calls::shards::done;
 use crate::connection::client_event;
 use crate::push::Hub;
 use crate::site::label_names::with_site_spelling;

@@ -3,10 +3,6 @@
 
 use super::admission::{Admission, HelloAdmission, SocketLimits};
 use crate::connection::{HttpConnections, Socket, Who};
-use crate::gateway::PublicSites;
-use crate::gateway::embedding_pages::EmbeddingPages;
-use crate::health::leader_history::LeaderHistory;
-use crate::health::recent_figures::RecentMetrics;
 use crate::node_handle::NodeHandle;
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
@@ -20,7 +16,6 @@ use crate::telemetry::message_trace::Trace;
 use crate::telemetry::metrics::StageMetrics;
 use crate::triggers::Triggers;
 use crate::util::sparse_map::shrink_if_sparse;
-use crate::webhooks::DeliveryLog;
 use cluster::router::ReplyTo;
 use parking_lot::{Mutex, RwLock};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame, TypingNotice};
@@ -64,16 +59,11 @@ pub struct Hub {
     pub handle: Arc<NodeHandle>,
     pub metrics: StageMetrics,
     pub trace: Trace,
-    pub(crate) leaders: LeaderHistory,
-    pub(crate) figures: RecentMetrics,
     /// The networks and words that sites block.
     pub(crate) blocklists: SiteLists<Blocklist>,
     pub(crate) labels: SiteLists<LabelNames>,
     pub(crate) triggers: Triggers,
     pub(crate) notices: Notices,
-    pub(crate) public_sites: PublicSites,
-    pub(crate) embedding_pages: EmbeddingPages,
-    pub(crate) deliveries: Arc<DeliveryLog>,
     pub(crate) http_connections: HttpConnections,
     pub(crate) rate_limits: RateLimits,
     pub(crate) storage_quotas: StorageQuotas,
@@ -102,15 +92,10 @@ impl Hub {
             handle: NodeHandle::new(runtime),
             metrics: StageMetrics::new(),
             trace: Trace::default(),
-            leaders: LeaderHistory::default(),
-            figures: RecentMetrics::default(),
             blocklists: SiteLists::default(),
             labels: SiteLists::default(),
             triggers: Triggers::default(),
             notices: Notices::default(),
-            public_sites: PublicSites::default(),
-            embedding_pages: EmbeddingPages::default(),
-            deliveries: Arc::default(),
             http_connections: HttpConnections::default(),
             rate_limits: RateLimits::default(),
             storage_quotas: StorageQuotas::default(),

@@ -2,9 +2,9 @@
 //! Invariant: a node asks once per site for all its agents. A change that it misses shows when the page loads the list again.
 
 use super::hub::Hub;
-use crate::calls::ask::{Ask, ask_node, members};
+use crate::calls::ask::{ask_node, members};
 use crate::connection::{Socket, Who};
-use crate::shard_calls::inbox::{Changes, ChangesRequest, LINES_MAX};
+use crate::shard_calls::inbox::{ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
 use proto::client::{Format, Inbox, Reply, ServerFrame};
 use proto::ids::{ShardId, SiteId};
@@ -80,8 +80,8 @@ impl Hub {
         let mut inbox = Inbox { lines: Vec::new(), gone: Vec::new() };
         let Some(node) = self.node() else { return inbox };
         let after = self.inboxes.seen.lock().get(&site).cloned().unwrap_or_default();
-        let ask = Ask::InboxChanges(ChangesRequest { site, after: after.clone() });
-        let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node::<Changes>(&node, to, &ask));
+        let ask = ChangesRequest { site, after: after.clone() };
+        let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node(&node, to, &ask));
         let asked = members(&node).into_iter().map(ask_one);
         for changes in futures_util::future::join_all(asked).await.into_iter().flatten().flatten() {
             let mut seen = self.inboxes.seen.lock();

@@ -9,7 +9,7 @@ mod queue_position;
 mod repair;
 mod retry;
 mod subscribe;
-mod subscriptions;
+pub mod subscriptions;
 mod visitors;
 
 pub use accounts::watch_accounts;

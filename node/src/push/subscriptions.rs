@@ -2,12 +2,12 @@
 //! Invariant: a node may be listed too long, but never missing: nodes subscribe again after every change of leader or link.
 
 use crate::util::sparse_map::shrink_if_sparse;
-use chat::Effect;
+use chat::{AgentView, Effect};
 use cluster::shard::Shard;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId};
 use proto::log::command::Party;
-use proto::peer::Push;
+use proto::peer::{AgentState, Push};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -156,7 +156,7 @@ impl Subscribers {
         let view = shard.peek(|state, rows| state.agent(rows, agent));
         let Ok(Some(view)) = view else { return };
         tracing::debug!(%agent, version = view.version, ?nodes, "an agent's conversations changed");
-        let state = crate::agent::agent_state(view);
+        let state = agent_state(view);
         for node in nodes {
             let push = Push::Agent { agent, state: state.clone() };
             rounds.entry(node).or_default().push(push);
@@ -169,4 +169,10 @@ impl Subscribers {
         self.to_session(session, &Push::Typing { session, party, on, draft }, &mut rounds);
         rounds
     }
+}
+
+/// The agent's state as it is sent to the nodes with their sockets.
+pub fn agent_state(view: AgentView) -> AgentState {
+    let AgentView { site, name, version, open, offers, state, mentions, .. } = view;
+    AgentState { site, name, version, open, offers, state, mentions }
 }

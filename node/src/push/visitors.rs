@@ -2,7 +2,7 @@
 //! Invariant: this node's copy of the meta group's state decides, as soon as it has changed.
 
 use super::hub::Hub;
-use crate::auth::visitor_login::is_still_verified;
+use crate::auth::identity_keys::is_still_verified;
 use crate::connection::{Socket, Who};
 use cluster::meta::{IdentityKeysRow, MetaState, SiteRulesRow};
 use cluster::node::ClusterNode;

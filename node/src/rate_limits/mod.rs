@@ -3,14 +3,13 @@
 
 mod buckets;
 mod challenge;
-mod rules;
 
+pub use crate::rate_limit_rules::Limit;
 pub(crate) use challenge::admit_visitor;
-pub(crate) use rules::{Limit, SETTINGS};
 
-use crate::admin::settings;
 use crate::http::problem::Problem;
 use crate::push::Hub;
+use crate::settings::{FREE_PERCENT_MIN, RATE_LIMITS_MODE};
 use crate::shedding::{self, UPDATE_INTERVAL, Work};
 use actix_web::http::StatusCode;
 use buckets::{Buckets, Denied, Rate};
@@ -26,8 +25,6 @@ use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// The setting that holds the [`Mode`].
-pub const MODE: &str = "rate_limits";
 /// Challenges are given out at up to this many times a limit's rate.
 const CHALLENGE_FACTOR: u32 = 10;
 /// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
@@ -153,8 +150,9 @@ impl RateLimits {
 
     /// Applies the cluster's settings. A change resets all counts.
     fn configure(&self, node: &ClusterNode) {
-        let mode = Mode::from_str(&settings::text(node, MODE), false).expect("the setting allows only modes");
-        let number = |name| u32::try_from(settings::number(node, name)).expect("the settings' limits fit");
+        let mode = Mode::from_str(&crate::settings::text(node, RATE_LIMITS_MODE), false)
+            .expect("the setting allows only modes");
+        let number = |name| u32::try_from(crate::settings::number(node, name)).expect("the settings' limits fit");
         let rate = |limit: &Limit| {
             let (per_minute, burst) = limit.settings();
             Rate { interval: Duration::from_secs(60) / number(per_minute), burst: number(burst) }
@@ -199,7 +197,7 @@ pub(crate) async fn follow_settings(hub: Weak<Hub>) {
 
 /// Stores the mode of a new cluster. A cluster without one was upgraded, and only counts.
 pub(crate) async fn set_first_mode(node: &ClusterNode, mode: Mode) {
-    let command = MetaCommand::SetSetting { name: MODE.into(), value: Some(mode.name().into()) };
+    let command = MetaCommand::SetSetting { name: RATE_LIMITS_MODE.into(), value: Some(mode.name().into()) };
     if node.meta_propose(command, Duration::from_secs(10)).await != MetaReply::Done {
         tracing::warn!("failed to save the rate_limits setting: limits are counted but not enforced");
     }
@@ -209,12 +207,12 @@ pub(crate) async fn set_first_mode(node: &ClusterNode, mode: Mode) {
 pub(crate) fn advice(node: &ClusterNode) -> Option<String> {
     let text = "Rate limits are counted but not enforced. Check the metric chat_rate_limited_total, then run \
         `everdesk admin settings set rate_limits --value enforce`.";
-    node.with_meta(|state| state.setting(MODE).is_none())?.then(|| text.to_owned())
+    node.with_meta(|state| state.setting(RATE_LIMITS_MODE).is_none())?.then(|| text.to_owned())
 }
 
 /// Shows every series of the metric before its first hit.
 pub(crate) fn register_metrics() {
-    for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([crate::health::disk_watch::FREE_PERCENT_MIN]) {
+    for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([FREE_PERCENT_MIN]) {
         for mode in [Mode::Observe, Mode::Enforce] {
             hits(limit, mode).absolute(0);
         }

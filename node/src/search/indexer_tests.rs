@@ -2,15 +2,13 @@
 
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};
-use crate::archive::MARKER;
-use crate::archive::retention::Aging;
+use crate::bare_node::{self, TestArchive};
 use crate::search::background_thread::BackgroundThread;
 use crate::search::indexer::{Follower, Turn};
-use crate::startup::tasks::ExternalServices;
-use crate::testing::test_node;
-use chat::{HistoryRange, archived_range};
+use chat::{Archived, HistoryRange, archived_range};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use futures_util::future::BoxFuture;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
@@ -18,10 +16,22 @@ use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
 use proto::peer::{ShardCall, ShardReply};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 const OTHER: SiteId = SiteId(2);
 const DEADLINE: Duration = Duration::from_secs(60);
+
+/// An archive that has lost every object, once it can be read.
+struct EmptyArchive {
+    is_available: Arc<AtomicBool>,
+}
+
+impl TestArchive for EmptyArchive {
+    fn fetch(&self, _: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+        Box::pin(std::future::ready(self.is_available.load(Ordering::Relaxed).then_some(Archived::Lost)))
+    }
+}
 
 struct Node {
     cluster: Arc<ClusterNode>,
@@ -30,11 +40,12 @@ struct Node {
 
 impl Node {
     async fn start() -> Node {
-        Self::start_with(ExternalServices::nowhere()).await
+        Self::start_with(()).await
     }
 
-    async fn start_with(outside: ExternalServices) -> Node {
-        let (cluster, data) = test_node::alone_with(outside).await;
+    async fn start_with(archive: impl TestArchive) -> Node {
+        let data = tempfile::tempdir().unwrap();
+        let cluster = bare_node::start_without_actors(data.path(), archive).await;
         let node = Node { cluster, data };
         for (id, site) in [(1, SITE), (2, OTHER)] {
             let (session, visitor) = (SessionId(id), VisitorId(id));
@@ -275,9 +286,8 @@ fn walk_of_a_released_build_is_continued() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_read_before_the_archive_failed_is_found_once() {
-    let (place, day) = (tempfile::tempdir().unwrap(), Duration::from_secs(86_400));
-    let aging = Aging::new(day, place.path().to_str()).unwrap();
-    let node = Node::start_with(ExternalServices { aging, ..ExternalServices::nowhere() }).await;
+    let is_available = Arc::new(AtomicBool::new(false));
+    let node = Node::start_with(EmptyArchive { is_available: is_available.clone() }).await;
     node.say(1, 1, "one parcel").await;
     node.say(2, 1, "an archived parcel").await;
     let archived = SessionId(2);
@@ -292,11 +302,10 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
     let head = node.shard().feed_head();
     left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
 
-    // Without its marker the archive cannot be read.
     let (mut follower, now) = (node.follower(), Instant::now());
     assert_eq!(follower.turn(now), Turn::Idle);
     assert!(follower.searchable().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
-    std::fs::write(place.path().join(MARKER), "").unwrap();
+    is_available.store(true, Ordering::Relaxed);
     assert_eq!(found(&catch_up(&mut follower), SITE, "parcel"), [1]);
     drop(follower);
     node.cluster.stop().await;

@@ -10,6 +10,7 @@ mod tests;
 
 use crate::bots::Bots;
 use crate::push::Subscribers;
+use crate::settings::{SESSION_IDLE, number};
 use crate::util::actors::{Active, Actors, Kind};
 use actor::{Session, SessionArguments, SessionMessage};
 use cluster::config::OVERLOADED_RETRY_MS;
@@ -28,9 +29,6 @@ use tokio::sync::Semaphore;
 const ACTORS_MAX: usize = 50_000;
 /// Calls that may wait in mailboxes or be under way, for all sessions of a node together.
 const CALLS_MAX: usize = 16 << 10;
-/// Name of the setting for how long an actor without calls is kept, in seconds.
-/// An idle actor takes 7 KiB, most of it for its four mailboxes.
-pub const IDLE: &str = "session_idle_s";
 /// How often idle actors are passivated.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
 
@@ -120,7 +118,7 @@ impl Sessions {
     fn sweep(&self) {
         let now = Instant::now();
         let Some(node) = self.node.upgrade() else { return };
-        let idle_max = Duration::from_secs(crate::admin::settings::number(&node, IDLE));
+        let idle_max = Duration::from_secs(number(&node, SESSION_IDLE));
         self.passivate(|active| now.duration_since(active.used) > idle_max);
         let mut ages = self.actors.map(|active| active.used);
         if let over @ 1.. = ages.len().saturating_sub(ACTORS_MAX) {

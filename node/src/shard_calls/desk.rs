@@ -32,7 +32,7 @@ pub fn places(shard: &Arc<Shard>, site: SiteId, sessions: &[SessionId]) -> Shard
     if shard.serving().is_none() {
         return shard.not_leader();
     }
-    match shard.peek(|state, rows| state.places(rows, site, sessions)) {
+    match shard.peek(|state, rows| state.positions(rows, site, sessions)) {
         Ok(places) => ShardReply::Places(places),
         Err(error) => shard.halt(&error.to_string()),
     }

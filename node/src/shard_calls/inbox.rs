@@ -1,10 +1,11 @@
 //! Reads a site's conversation lists from the shards that this node leads. The caller merges the answers of all nodes.
 //! Invariant: an answer has a size limit and comes from replicas that lead.
 
-use crate::api::customers::Customer;
-use crate::api::desk::ChannelName;
 use crate::calls::sessions::SessionState;
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
+use crate::shard_calls::customers::Customer;
+use crate::site::desk::ChannelName;
 use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
@@ -141,7 +142,7 @@ impl InboxRequest {
             rating: self.rating,
             from_ms: self.from_ms,
             to_ms: self.to_ms,
-            who: self.who.clone(),
+            search_terms: self.who.clone(),
         }
     }
 }
@@ -265,10 +266,10 @@ fn read_list<Line>(
                     Some(sla) => state.inbox_by_sla(rows, (filter, (sla, now_ms())), order, after, limit - count),
                     None => state.inbox(rows, filter, order, after, limit - count),
                 })?;
-                count += page.places.len();
+                count += page.positions.len();
                 found.open += page.open;
                 after = page.next;
-                places.extend(page.places.into_iter().map(|place| (Place(place), shard.clone())));
+                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone())));
                 if after.is_none() || count >= limit {
                     break;
                 }
@@ -341,6 +342,39 @@ pub fn local_changes(node: &ClusterNode, ask: &ChangesRequest) -> Result<Changes
 
 fn line(shard: &Shard, session: SessionId) -> Result<Option<InboxLine>, Problem> {
     peek(shard, |state, rows| state.inbox_line(rows, session))
+}
+
+impl PeerRequest for InboxRequest {
+    const NAME: &str = "inbox";
+    type Response = InboxPart;
+}
+
+/// Requests the number of conversations in a site's lists.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CountsRequest {
+    pub site: SiteId,
+}
+
+impl PeerRequest for CountsRequest {
+    const NAME: &str = "inbox_counts";
+    type Response = Counts;
+}
+
+/// Requests the inbox rows of these sessions, whether or not a list contains them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LinesRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for LinesRequest {
+    const NAME: &str = "inbox_lines";
+    type Response = Lines;
+}
+
+impl PeerRequest for ChangesRequest {
+    const NAME: &str = "inbox_changes";
+    type Response = Changes;
 }
 
 #[cfg(test)]

@@ -2,16 +2,18 @@
 //! Invariant: nothing here waits.
 
 pub(crate) mod attachments;
+pub(crate) mod customers;
 pub mod desk;
 pub mod inbox;
-pub(crate) mod questions;
 mod reads;
 pub(crate) mod reports;
 
+use crate::activity::RecentActivity;
 use crate::agent::Agents;
 use crate::archive::Archive;
 use crate::bots::Bots;
-use crate::calls::ask::{Ask, ask_node_within};
+use crate::calls::ask::ask_node_within;
+use crate::peer_request::PeerRequest;
 use crate::push::{Hub, Missed, Subscribers};
 use crate::search::Indexes;
 use crate::session::Sessions;
@@ -27,6 +29,7 @@ use proto::ids::{AgentId, Epoch, NodeId, SessionId, ShardId};
 use proto::log::command::Target;
 use proto::model::archive::ArchivedObject;
 use proto::peer::{Push, Pushes, ShardCall};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -47,20 +50,31 @@ pub struct NodeHooks {
     archive: Arc<Archive>,
     bots: Arc<Bots>,
     runtime: Handle,
-    allow_drills: bool,
+    activity: Arc<RecentActivity>,
+    answer: Box<AnswerPeer>,
+}
+
+/// Answers a request from another node.
+type AnswerPeer = dyn Fn(Local, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync;
+
+/// The parts of a node that the hooks work with.
+pub struct Parts {
+    pub hub: Arc<Hub>,
+    pub activity: Arc<RecentActivity>,
+    pub archive: Arc<Archive>,
+    pub indexes: Arc<Indexes>,
+    pub bots: Arc<Bots>,
 }
 
 impl NodeHooks {
-    /// `allow_drills`: operators may cause faults on this node for tests. `indexes`: the search indexes of this node.
+    /// Starts the actors on the current runtime. `answer` handles the requests of other nodes.
     pub fn new(
         node: Weak<ClusterNode>,
-        hub: Arc<Hub>,
-        runtime: Handle,
-        allow_drills: bool,
-        archive: Arc<Archive>,
-        indexes: Arc<Indexes>,
-        bots: Arc<Bots>,
+        parts: Parts,
+        answer: impl Fn(Local, Bytes) -> BoxFuture<'static, Vec<u8>> + Send + Sync + 'static,
     ) -> Arc<NodeHooks> {
+        let Parts { hub, activity, archive, indexes, bots } = parts;
+        let runtime = Handle::current();
         let subscribers = Arc::new(Subscribers::default());
         bots.start(hub.handle.clone(), subscribers.clone());
         let sessions = Sessions::start(subscribers.clone(), bots.clone(), node.clone(), &runtime);
@@ -77,7 +91,8 @@ impl NodeHooks {
             archive,
             bots,
             runtime,
-            allow_drills,
+            activity,
+            answer: Box::new(answer),
         })
     }
 }
@@ -88,19 +103,19 @@ pub struct Local {
     pub hub: Arc<Hub>,
     pub subscribers: Arc<Subscribers>,
     pub sessions: Arc<Sessions>,
-    pub(crate) plugins: Arc<crate::plugins::Plugins>,
-    pub allow_drills: bool,
+    pub plugins: Arc<crate::plugins::Plugins>,
+    pub activity: Arc<RecentActivity>,
 }
 
 impl NodeHooks {
-    pub fn local(&self) -> Local {
+    fn local(&self) -> Local {
         Local {
             node: self.node.clone(),
             hub: self.hub.clone(),
             subscribers: self.subscribers.clone(),
             sessions: self.sessions.clone(),
             plugins: self.bots.plugins.clone(),
-            allow_drills: self.allow_drills,
+            activity: self.activity.clone(),
         }
     }
 
@@ -163,15 +178,15 @@ impl Hooks for NodeHooks {
         metrics::histogram!("chat_stage_push_seconds").record(started.elapsed().as_secs_f64());
     }
 
-    fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
-        let local = self.local();
-        Box::pin(async move { crate::shard_calls::questions::answer(&local, &question).await })
+    fn handle_node_call(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
+        (self.answer)(self.local(), question)
     }
 
     fn replica_report(&self, to: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>> {
         let node = self.node.upgrade();
         Box::pin(async move {
-            let report: Option<_> = ask_node_within(&*node?, to, &Ask::Replica { shard }, REPORT_TIMEOUT).await?;
+            let report: Option<_> =
+                ask_node_within(&*node?, to, &ReplicaReportRequest { shard }, REPORT_TIMEOUT).await?;
             let (log_needed_after, state_bytes, is_index_rebuilding) = report?;
             Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding })
         })
@@ -181,12 +196,12 @@ impl Hooks for NodeHooks {
         self.indexes.is_rebuilding(shard)
     }
 
-    fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+    fn fetch_archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.fetched(object).await })
     }
 
-    fn lost(&self, object: &str) {
+    fn report_lost_object(&self, object: &str) {
         self.archive.report_lost(object);
     }
 
@@ -194,8 +209,8 @@ impl Hooks for NodeHooks {
         let _entered = self.runtime.enter();
         let me = self.node.upgrade().map(|node| node.me);
         match (me, epoch) {
-            (Some(me), Some(epoch)) => self.hub.leaders.began(shard.id, me, epoch),
-            (Some(me), None) => self.hub.leaders.ended(shard.id, me),
+            (Some(me), Some(epoch)) => self.activity.leaders.began(shard.id, me, epoch),
+            (Some(me), None) => self.activity.leaders.ended(shard.id, me),
             // The node is stopping.
             (None, _) => {}
         }
@@ -222,13 +237,13 @@ impl Hooks for NodeHooks {
             && known == leader
             && leader != node.me
         {
-            self.hub.leaders.began(shard, leader, epoch);
+            self.activity.leaders.began(shard, leader, epoch);
         }
         self.hub.reattach(shard);
     }
 
     fn peer_changed(&self, peer: NodeId, up: bool) {
-        self.hub.leaders.link_changed(peer, up);
+        self.activity.leaders.link_changed(peer, up);
         if !up {
             self.subscribers.forget_node(peer);
             self.missed.forget_node(peer);
@@ -256,4 +271,15 @@ fn presence(
     for to in nodes {
         rounds.entry(to).or_default().push(Push::Presence { agent, online, open: open.clone() });
     }
+}
+
+/// Requests the fields of a `ReplicaReport` for a node's replica of a group.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReplicaReportRequest {
+    pub shard: ShardId,
+}
+
+impl PeerRequest for ReplicaReportRequest {
+    const NAME: &str = "replica";
+    type Response = Option<(Option<u64>, u64, bool)>;
 }

@@ -2,12 +2,14 @@
 //! Invariant: an answer has a size limit, comes from a replica that leads, and includes everything acknowledged before.
 
 use crate::http::problem::Problem;
+use crate::peer_request::PeerRequest;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
 use proto::peer::ShardReply;
 use proto::peer::report::{ConversationTimes, ReportRequest};
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Roll-ups that one answer reads. This takes a few milliseconds, during which the shard applies nothing.
@@ -42,4 +44,16 @@ pub fn local_times(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> 
         }
     }
     Ok(found)
+}
+
+/// Requests the times of these sessions' last conversations, in the shards that a node leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ConversationTimesRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for ConversationTimesRequest {
+    const NAME: &str = "conversation_times";
+    type Response = SessionTimes;
 }

@@ -10,6 +10,7 @@ pub(crate) use settings::{MODES, SETTINGS};
 pub(crate) use watch::{last_sample, watch};
 
 use crate::http::problem::Problem;
+use crate::telemetry::warnings::{self, Warning};
 use proto::client::{ErrorCode, ErrorInfo};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
@@ -78,4 +79,14 @@ impl From<Shed> for ErrorInfo<'static> {
     fn from(_: Shed) -> Self {
         ErrorInfo::retry(ErrorCode::Overloaded, OVERLOADED, RETRY_AFTER)
     }
+}
+
+/// Sets this node's level, and the warning that goes with it.
+pub fn set_level(level: u8, pinned: bool) {
+    if LEVEL.swap(level, Ordering::Relaxed) > 0 && level == 0 {
+        tracing::info!("load shedding has ended");
+    }
+    let warning = (level > 0).then_some(Warning::LoadShedding { level, pinned });
+    warnings::replace(warning, |known| matches!(known, Warning::LoadShedding { .. }));
+    metrics::gauge!("chat_load_shedding_level").set(level);
 }

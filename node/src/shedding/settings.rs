@@ -1,7 +1,7 @@
 //! The cluster settings for load shedding, the batching delay and the message size.
 
 use super::level::Thresholds;
-use crate::admin::settings::{self, Kind, Setting};
+use crate::settings::{Kind, Setting};
 use cluster::node::ClusterNode;
 use proto::client::limits::TEXT_BYTES_MAX;
 
@@ -48,7 +48,7 @@ pub(super) fn pinned_level(node: &ClusterNode, flag: &str) -> Option<u8> {
 }
 
 pub(super) fn thresholds(node: &ClusterNode) -> Thresholds {
-    let number = |name| settings::number(node, name);
+    let number = |name| crate::settings::number(node, name);
     Thresholds { latency_ms: LATENCY.map(number), memory_percent: MEMORY.map(number) }
 }
 

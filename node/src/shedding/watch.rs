@@ -1,14 +1,13 @@
 //! Measures the load once a second, and applies the level and the settings to this node.
 
 use super::level::{Level, Sample};
-use super::{LEVEL, message_size, settings};
-use crate::admin::settings::number;
+use super::{message_size, settings};
 use crate::app::App;
 use crate::health::{memory, peer_watch};
-use crate::telemetry::warnings::{self, Warning};
+use crate::settings::number;
+use crate::shedding::set_level;
 use actix_web::web::{self, Data};
 use parking_lot::Mutex;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,13 +34,4 @@ pub(crate) async fn watch(app: Data<App>, flag: String) {
         set_level(pinned.unwrap_or(measured.current()), pinned.is_some());
         tokio::time::sleep(SAMPLE_INTERVAL).await;
     }
-}
-
-fn set_level(level: u8, pinned: bool) {
-    if LEVEL.swap(level, Ordering::Relaxed) > 0 && level == 0 {
-        tracing::info!("load shedding has ended");
-    }
-    let warning = (level > 0).then_some(Warning::LoadShedding { level, pinned });
-    warnings::replace(warning, |known| matches!(known, Warning::LoadShedding { .. }));
-    metrics::gauge!("chat_load_shedding_level").set(level);
 }

@@ -3,10 +3,10 @@
 
 use super::expired;
 use super::store::{self, Account};
-use crate::admin::accounts::known_agent;
 use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::http::extractors::Answer;
+use crate::http::names::known_agent;
 use crate::http::problem::Problem;
 use crate::util::secrets::hash_token;
 use actix_web::http::StatusCode;

@@ -12,6 +12,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use signin::factors::Factors;
 use signin::signer::Signer;
+use url::Url;
+use utoipa::ToSchema;
 
 /// How often a change is computed again because another one came first.
 const ATTEMPTS_MAX: usize = 5;
@@ -30,7 +32,7 @@ pub struct Account {
 #[serde(default)]
 pub struct Policy {
     pub require_second_factor: bool,
-    pub sso: Option<super::site::SsoSettings>,
+    pub sso: Option<SsoSettings>,
 }
 
 #[derive(Clone, Default, PartialEq)]
@@ -117,4 +119,55 @@ pub async fn signer(app: &App) -> Result<Signer, Problem> {
         Ok(Signer::new(&stored.secret))
     })
     .await
+}
+
+pub const FIELD_BYTES_MAX: usize = 512;
+
+/// An OpenID Connect provider.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SsoSettings {
+    /// The provider's name on the sign-in button.
+    pub label: String,
+    #[schema(example = "https://accounts.google.com")]
+    pub issuer: String,
+    pub client_id: String,
+    /// The address at which agents open Everdesk. The redirect URI is `PUBLIC_URL/v1/sites/SITE/sso/callback`.
+    #[schema(example = "https://chat.example.com")]
+    pub public_url: String,
+    /// An email domain. People with an address at this domain become agents when they first sign in.
+    #[serde(default)]
+    #[schema(example = "example.com")]
+    pub create_agents_for: Option<String>,
+    /// If true, only owners can sign in without the provider.
+    #[serde(default)]
+    pub required: bool,
+}
+
+impl SsoSettings {
+    /// Trims what was pasted, and checks the result.
+    pub fn normalize(self) -> Result<SsoSettings, Problem> {
+        let field = |name: &str, text: &str| match text.trim() {
+            text if (1..=FIELD_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control) => Ok(text.into()),
+            _ => Err(Problem::refused(format!("sso.{name}: enter one line of 1 to {FIELD_BYTES_MAX} bytes"))),
+        };
+        let url = |name: &str, text: &str| {
+            let text: String = field(name, text.trim().trim_end_matches("/.well-known/openid-configuration"))?;
+            let is_plain =
+                |url: Url| matches!(url.scheme(), "http" | "https") && url.query().or(url.fragment()).is_none();
+            match Url::parse(&text).is_ok_and(is_plain) {
+                true => Ok(text.trim_end_matches('/').to_owned()),
+                false => Err(Problem::refused(format!("sso.{name}: enter a URL such as https://example.com"))),
+            }
+        };
+        let domain = self.create_agents_for.as_deref().map(|domain| domain.trim().trim_start_matches('@'));
+        Ok(SsoSettings {
+            label: field("label", &self.label)?,
+            issuer: url("issuer", &self.issuer)?,
+            client_id: field("client_id", &self.client_id)?,
+            public_url: url("public_url", &self.public_url)?,
+            create_agents_for: domain.map(|domain| field("create_agents_for", domain)).transpose()?,
+            required: self.required,
+        })
+    }
 }

@@ -84,7 +84,7 @@ impl Blocklist {
 /// blanks.
 fn folded(text: &str) -> String {
     let joins = |c: char| matches!(c, '_' | '.' | ':' | '\'' | '\u{2019}' | '\u{2018}' | '\u{b7}' | '\u{2027}');
-    chat::text::usual(text).to_lowercase().chars().map(|c| if joins(c) { ' ' } else { c }).collect()
+    chat::text::normalized(text).to_lowercase().chars().map(|c| if joins(c) { ' ' } else { c }).collect()
 }
 
 /// Where words begin and end, ascending. In scripts without blanks between words, every character ends one.

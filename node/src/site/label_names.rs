@@ -2,7 +2,6 @@
 
 use super::site_lists::SiteList;
 use crate::push::Hub;
-use chat::text::known;
 use cluster::shard::Shard;
 use proto::ids::SiteId;
 use proto::log::command::Command;

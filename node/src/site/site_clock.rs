@@ -1,8 +1,8 @@
 //! Writes times for people, by the clock of a site: the time zone of its opening hours.
 
 use super::business_hours::zone;
-use crate::api::desk::DeskView;
-use crate::calls::ask::{Ask, ask_leader};
+use crate::calls::ask::ask_leader;
+use crate::site::desk::{DeskRequest, DeskView};
 use cluster::node::ClusterNode;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -18,7 +18,7 @@ impl SiteClock {
     /// Call it on the cluster's runtime.
     pub async fn of(node: &ClusterNode, site: SiteId) -> SiteClock {
         let desk: Option<DeskView> =
-            ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site, only_seat: None }).await;
+            ask_leader(node, node.router.shard_of(Target::Desk(site)), &DeskRequest { site, only_seat: None }).await;
         SiteClock(desk.and_then(|desk| desk.rules.hours).and_then(|hours| zone(&hours.zone)))
     }
 
@@ -30,10 +30,8 @@ impl SiteClock {
             None => format!("{} UTC", time.to_zoned(TimeZone::UTC).strftime(form)),
         }
     }
-}
 
-#[cfg(test)]
-impl SiteClock {
+    /// A clock in the named time zone, for tests.
     pub fn in_zone(name: &str) -> SiteClock {
         SiteClock(zone(name))
     }

@@ -2,25 +2,21 @@
 //! Each leader measures its shards in the background, and each node adds up the results.
 //! Invariant: messages in open conversations are never refused here, and nothing is measured while no site has a quota.
 
-use crate::app::App;
-use crate::calls::ask::{Ask, ask_every_node};
-use crate::calls::meta::{catch_up, propose};
-use crate::http::extractors::Answer;
+use crate::calls::ask::ask_every_node;
 use crate::http::problem::Problem;
-use crate::http::tenant::Tenant;
+use crate::peer_request::PeerRequest;
 use crate::push::Hub;
+use crate::settings::FREE_PERCENT_MIN;
+use crate::telemetry::warnings::is_disk_almost_full;
 use actix_web::http::StatusCode;
-use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use parking_lot::Mutex;
 use proto::ids::{ShardId, SiteId};
-use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use utoipa::ToSchema;
 
 /// A quota is a setting whose name is this prefix and the site's id.
 const SETTING_PREFIX: &str = "storage_quota_mib.";
@@ -48,7 +44,7 @@ impl StorageQuotas {
     }
 
     /// `None`: the site has not been measured yet.
-    fn used_bytes(&self, site: SiteId) -> Option<u64> {
+    pub fn used_bytes(&self, site: SiteId) -> Option<u64> {
         self.shards.lock().values().filter_map(|sites| sites.get(&site).copied()).reduce(|sum, bytes| sum + bytes)
     }
 }
@@ -56,13 +52,13 @@ impl StorageQuotas {
 /// Checks that there is room for a new visitor or an upload.
 /// # Errors
 /// 507 with the reason.
-pub fn check_room(app: &App, site: SiteId) -> Result<(), Problem> {
+pub fn check_room(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Problem> {
     let full = |detail| Problem::new(StatusCode::INSUFFICIENT_STORAGE, detail).of_kind("storage-full");
-    if crate::health::disk_watch::is_almost_full() {
-        let counted = app.hub.rate_limits.exceeded(crate::health::disk_watch::FREE_PERCENT_MIN, RETRY_AFTER);
+    if is_disk_almost_full() {
+        let counted = hub.rate_limits.exceeded(FREE_PERCENT_MIN, RETRY_AFTER);
         counted.map_err(|_| full("the server's disk is almost full: try again later"))?;
     }
-    if is_full(app, site) {
+    if is_full(hub, node, site) {
         return Err(full(
             "the site has used up its storage quota: erase conversations, or ask the operator to raise it",
         ));
@@ -70,14 +66,14 @@ pub fn check_room(app: &App, site: SiteId) -> Result<(), Problem> {
     Ok(())
 }
 
-fn is_full(app: &App, site: SiteId) -> bool {
-    quota_bytes(&app.cluster, site).is_some_and(|quota| app.hub.storage_quotas.used_bytes(site) >= Some(quota))
+fn is_full(hub: &Hub, node: &ClusterNode, site: SiteId) -> bool {
+    quota_bytes(node, site).is_some_and(|quota| hub.storage_quotas.used_bytes(site) >= Some(quota))
 }
 
 /// Returns a warning for `everdesk status` about each site that has used up its quota.
-pub fn warnings(app: &App) -> Vec<String> {
-    let full = sites_with_quota(&app.cluster).into_iter().filter(|site| is_full(app, *site));
-    let names = full.filter_map(|site| app.cluster.with_meta(|state| Some(state.sites.get(&site)?.name.clone()))?);
+pub fn warnings(hub: &Hub, node: &ClusterNode) -> Vec<String> {
+    let full = sites_with_quota(node).into_iter().filter(|site| is_full(hub, node, *site));
+    let names = full.filter_map(|site| node.with_meta(|state| Some(state.sites.get(&site)?.name.clone()))?);
     let warning = |name| {
         format!(
             "the site {name} has used up its storage quota and refuses new visitors: raise it with `everdesk admin sites set-quota`"
@@ -93,11 +89,12 @@ fn sites_with_quota(node: &ClusterNode) -> Vec<SiteId> {
     sites.unwrap_or_default()
 }
 
-fn setting(site: SiteId) -> String {
+/// The name of the setting that stores the quota.
+pub fn setting(site: SiteId) -> String {
     format!("{SETTING_PREFIX}{site}")
 }
 
-fn quota_bytes(node: &ClusterNode, site: SiteId) -> Option<u64> {
+pub fn quota_bytes(node: &ClusterNode, site: SiteId) -> Option<u64> {
     let mib = node.with_meta(|state| state.setting(&setting(site))?.parse::<u32>().ok())??;
     Some(u64::from(mib) << 20)
 }
@@ -116,7 +113,7 @@ pub async fn watch(hub: Weak<Hub>) {
             measured.extend(measure(&shard, &sites).await.map(|sums| (shard.id, sums)));
         }
         *hub.storage_quotas.measured.lock() = measured;
-        let all = ask_every_node::<Usage>(&node, &Ask::StorageUsage).await.into_iter().flatten();
+        let all = ask_every_node(&node, &UsageRequest).await.into_iter().flatten();
         hub.storage_quotas.shards.lock().extend(all.map(|(shard, sums)| (shard, sums.into_iter().collect())));
     }
 }
@@ -144,29 +141,11 @@ async fn measure(shard: &Arc<Shard>, sites: &[SiteId]) -> Option<Vec<(SiteId, u6
     sites.iter().map(with_files).collect()
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub struct StorageView {
-    /// The size of the site's messages and files in bytes, as last measured. Null if the site has no quota or has not been measured yet.
-    pub used_bytes: Option<u64>,
-    /// Null when the site has no quota.
-    pub quota_bytes: Option<u64>,
-}
+/// Requests the storage that sites with a quota use in the shards that a node leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UsageRequest;
 
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct QuotaBody {
-    /// The quota in MiB. Set to 0 to remove the quota.
-    pub mib: u32,
-}
-
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
-    let quota_bytes = quota_bytes(&app.cluster, site);
-    Ok(Json(StorageView { used_bytes: quota_bytes.and_then(|_| app.hub.storage_quotas.used_bytes(site)), quota_bytes }))
-}
-
-pub async fn set(app: Data<App>, tenant: Tenant, body: Json<QuotaBody>) -> Answer<StorageView> {
-    let value = (body.mib > 0).then(|| body.mib.to_string());
-    propose(&app, MetaCommand::SetSetting { name: setting(tenant.0), value }).await?;
-    catch_up(&app).await;
-    show(app, tenant).await
+impl PeerRequest for UsageRequest {
+    const NAME: &str = "storage_usage";
+    type Response = Usage;
 }

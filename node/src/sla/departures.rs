@@ -2,13 +2,15 @@
 //! Invariant: each check reads a limited number of rows, however many conversations are open.
 
 use super::CHECK_INTERVAL;
-use crate::calls::ask::{Ask, ask_every_node};
+use crate::calls::ask::ask_every_node;
 use crate::node_handle::NodeHandle;
+use crate::peer_request::PeerRequest;
 use crate::push::Hub;
 use cluster::router::ReplyTo;
 use cluster::shard::Shard;
 use proto::ids::SessionId;
 use proto::log::command::Command;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -36,7 +38,7 @@ pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
         let sessions = [visitors.queued.as_slice(), visitors.left.as_slice()].concat();
         let mut present = BTreeSet::new();
         if !sessions.is_empty() {
-            let answers: Vec<Vec<SessionId>> = ask_every_node(&node, &Ask::PresentAmong { sessions }).await;
+            let answers: Vec<Vec<SessionId>> = ask_every_node(&node, &PresentSessionsRequest { sessions }).await;
             present.extend(answers.into_iter().flatten());
         }
         let now = Instant::now();
@@ -73,6 +75,17 @@ impl Absences {
     fn end_pass(&mut self) {
         self.last_pass = std::mem::take(&mut self.this_pass);
     }
+}
+
+/// Asks which of these sessions have a page open on a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PresentSessionsRequest {
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for PresentSessionsRequest {
+    const NAME: &str = "present_among";
+    type Response = Vec<SessionId>;
 }
 
 #[cfg(test)]

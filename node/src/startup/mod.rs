@@ -5,22 +5,27 @@ pub mod config;
 pub mod data_dir;
 pub(crate) mod founding;
 pub(crate) mod setup_link;
+pub(crate) mod setup_link_watch;
 pub(crate) mod tasks;
 
-use crate::admin::settings;
+use crate::activity::RecentActivity;
 use crate::app::App;
 use crate::archive::retention::Aging;
 use crate::bots::{self, Bots};
+use crate::calls::client::ClusterClient;
 use crate::email::Mailer;
 use crate::extensions::Outbound;
 use crate::gateway::LoginLimit;
 use crate::http::body_budget::{BodyBudget, limit_body};
 use crate::http::clients_server;
-use crate::http::listener::{Capacity, KEEP_ALIVE, protect};
+use crate::http::listener::{Capacity, KEEP_ALIVE, bind, protect};
 use crate::https::Https;
 use crate::push::{Hub, SocketLimits};
 use crate::rate_limits;
 use crate::search::Indexes;
+use crate::settings::{DRAIN_OVER, DRAIN_RETRY, number};
+use crate::telemetry::metric_recorder::Recorder;
+use crate::util::background::half_the_cores;
 use crate::util::egress::Allowed;
 use crate::util::geo::Geo;
 use crate::util::secrets::{self, Secret};
@@ -29,16 +34,16 @@ use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
 use anyhow::Context;
 use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
-use config::{Config, half_the_cores};
+use config::Config;
 use data_dir::DataDir;
 use parking_lot::Mutex;
 use proto::log::command::{NodeAddress, NodeState};
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tasks::ExternalServices;
+use tasks::Services;
 use tokio::runtime::{Builder, Handle};
 
 /// Open files that a process may have when the system does not say.
@@ -67,7 +72,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let _claim = open_data_dir(&config)?;
     tracing::debug!(?config, "starting");
     let capacity = capacity();
-    let metrics = crate::telemetry::metrics::install()?;
+    let metrics = install_metrics()?;
     let geo = open_geo(config.geo_file.as_deref())?;
     let (clients, peers, admin) = (bind(config.listen)?, bind(config.peer_listen)?, bind(config.admin_listen)?);
     let https = Https::open(&config.https)?;
@@ -98,12 +103,14 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
     let archive = aging.archive.clone();
     let bots = Bots::new(Some(config.data_dir.clone()), allowed.clone());
-    let outside = ExternalServices { allowed, mailer: mailer.clone(), aging, bots: bots.clone() };
-    let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
+    let activity = Arc::<RecentActivity>::default();
+    let services = Services { allowed, mailer: mailer.clone(), aging, bots: bots.clone(), activity: activity.clone() };
+    let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, services)?;
     let app = Data::new(App {
-        cluster,
+        client: ClusterClient { cluster, runtime: handle },
         hub,
-        runtime: handle,
+        activity,
+        public_sites: Default::default(),
         draining: AtomicBool::new(false),
         logins: LoginLimit::default(),
         password_seen: Mutex::default(),
@@ -113,7 +120,6 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         figures: Default::default(),
         local_token: Mutex::new(token.hash()),
         backups: Default::default(),
-        admin: crate::admin::Shared::new(config.allow_drills),
         outbound,
         audit: Default::default(),
         bodies: BodyBudget::default(),
@@ -131,23 +137,19 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
 }
 
-fn open_data_dir(config: &Config) -> anyhow::Result<DataDir> {
-    let masters = crate::encryption::check(config)?;
-    let claim = DataDir::claim(&config.data_dir)?;
-    founding::check(config)?;
-    crate::encryption::start(config, masters)?;
-    Ok(claim)
+fn install_metrics() -> anyhow::Result<Arc<Recorder>> {
+    let recorder = crate::telemetry::metrics::install()?;
+    rate_limits::register_metrics();
+    crate::channels::register_metrics();
+    Ok(recorder)
 }
 
-/// Opens a port.
-/// # Errors
-/// The address is in use or not allowed.
-pub(crate) fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    cluster::transport::listen(address).map_err(|error| {
-        let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
-        let hint = if is_denied { " (ports below 1024 require the capability CAP_NET_BIND_SERVICE)" } else { "" };
-        anyhow::Error::new(error).context(format!("cannot listen on {address}{hint}"))
-    })
+fn open_data_dir(config: &Config) -> anyhow::Result<DataDir> {
+    let masters = crate::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
+    let claim = DataDir::claim(&config.data_dir)?;
+    founding::check(config)?;
+    crate::encryption::start(&config.encryption, &config.data_dir, masters)?;
+    Ok(claim)
 }
 
 pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
@@ -184,7 +186,7 @@ fn start_cluster(
     handle: &Handle,
     hub: Arc<Hub>,
     token: &Secret,
-    outside: ExternalServices,
+    services: Services,
 ) -> anyhow::Result<Arc<ClusterNode>> {
     // Only founding a cluster uses the password. If that was interrupted, this start continues it.
     let password = secrets::mint_password()?;
@@ -205,9 +207,9 @@ fn start_cluster(
         admin_token: token.hash(),
     };
     peers.set_nonblocking(true)?;
-    let bots = outside.bots.clone();
+    let bots = services.bots.clone();
     let indexes = Indexes::new(Some(config.data_dir.clone()));
-    let make_hooks = tasks::start_with_hooks(hub.clone(), config.allow_drills, outside, indexes);
+    let make_hooks = tasks::start_with_hooks(hub.clone(), config.allow_drills, services, indexes);
     let started = handle.block_on(async move {
         let listener = tokio::net::TcpListener::from_std(peers)?;
         let password = move || secrets::hash_password(founding.expose()).map_err(|error| error.to_string());
@@ -238,10 +240,12 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
     Ok(cluster::atomic_file::replace(dir, CREDENTIAL, &[body.to_string().as_bytes()])?)
 }
 
-fn admin_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_web::dev::Server> {
+fn admin_server(app: Data<App>, listener: TcpListener, allow_drills: bool) -> std::io::Result<actix_web::dev::Server> {
+    let shared = Data::new(crate::admin::Shared::new(allow_drills));
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
+            .app_data(shared.clone())
             .wrap(from_fn(limit_body))
             .wrap(from_fn(crate::gateway::allow_operators_pages))
             .wrap(from_fn(protect))
@@ -272,7 +276,7 @@ fn serve(
             crate::grpc::start(app.clone(), address, clients.1.is_some())?;
         }
         let server = clients_server::start(&app, &bots, clients, threads)?;
-        let admin = admin_server(app.clone(), admin)?;
+        let admin = admin_server(app.clone(), admin, config.allow_drills)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
         tasks::start_on_main_thread(&app, data_dir, config.load_shedding.clone());
@@ -315,7 +319,7 @@ fn serve(
 
 /// How long sockets are told to wait before they connect elsewhere.
 fn drain_retry(app: &App) -> Duration {
-    Duration::from_millis(settings::number(&app.cluster, settings::DRAIN_RETRY))
+    Duration::from_millis(number(&app.cluster, DRAIN_RETRY))
 }
 
 async fn wait_for_forced_stop(app: &App) {
@@ -341,7 +345,7 @@ async fn watch_desired_state(app: Data<App>) {
         let goes = *wanted.borrow_and_update() != NodeState::Active;
         let went = app.draining.swap(goes, Ordering::AcqRel);
         if goes && !went {
-            let over = Duration::from_secs(settings::number(&app.cluster, settings::DRAIN_OVER));
+            let over = Duration::from_secs(number(&app.cluster, DRAIN_OVER));
             app.hub.drain(drain_retry(&app), over).await;
         }
     }

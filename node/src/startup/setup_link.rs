@@ -1,14 +1,10 @@
 //! The link with which the first owner of a cluster is created in a browser. The meta group stores its hash, so it is valid at every node.
 //! Invariant: it ends with its first use, after a day, and for good as soon as the cluster has an owner.
 
-use crate::app::App;
 use crate::util::secrets::{self, AuthError, Secret};
-use actix_web::web::{self, Data};
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use proto::log::command::{AgentRole, MetaCommand, TokenHash};
-use std::path::PathBuf;
-use std::time::Duration;
 
 /// The first word of the link's token.
 const KIND: &str = "setup";
@@ -16,11 +12,9 @@ const KIND: &str = "setup";
 const LINK_MS: u64 = 86_400_000;
 /// The meta group stores the link as a setting that no operator sees: the token's SHA-256 in hexadecimal digits, a blank, and when it expires, in
 /// milliseconds since 1970.
-const SETTING: &str = "setup_link";
+pub const SETTING: &str = "setup_link";
 /// The file with the link of the first start, when that start had no terminal.
 pub const FILE: &str = "setup-link";
-/// Longest wait for the meta group.
-const META_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A link that was just created.
 pub struct SetupLink {
@@ -45,7 +39,7 @@ impl SetupLink {
     /// The address to open. Browsers send nothing behind `#`, so the token is in no log of a proxy.
     /// `client`: the `host:port` of a node for clients, which is used unless its HTTPS certificate names a domain.
     pub fn address(&self, client: &str) -> String {
-        let origin = crate::https::origin().map_or_else(|| format!("http://{client}"), str::to_owned);
+        let origin = crate::http::scheme::origin().map_or_else(|| format!("http://{client}"), str::to_owned);
         format!("{origin}/admin/#start={}", self.token.expose())
     }
 }
@@ -71,38 +65,6 @@ pub fn is_valid(state: &MetaState, now_ms: u64, link: &TokenHash) -> bool {
 /// Whether a site of the cluster has an owner, or had one who was removed.
 pub fn has_owner(state: &MetaState) -> bool {
     state.agents.values().any(|row| row.role == AgentRole::Owner)
-}
-
-/// Ends the link and removes its file once the cluster has an owner, however that owner was created. Otherwise the link would work again after the
-/// owner got another role.
-pub async fn revoke_after_first_owner(app: Data<App>, dir: PathBuf) {
-    let mut file = Some(dir.join(FILE));
-    loop {
-        let Some(mut changes) = app.cluster.watch_meta() else {
-            // A node that is joining has no replica of the meta group yet.
-            actix_web::rt::time::sleep(Duration::from_millis(500)).await;
-            continue;
-        };
-        loop {
-            let seen = app.cluster.with_meta(|state| {
-                let is_stored = state.setting(SETTING).is_some();
-                ((is_stored || file.is_some()) && has_owner(state), is_stored)
-            });
-            let (is_over, is_stored) = seen.unwrap_or_default();
-            if is_over && let Some(file) = file.take() {
-                // Most nodes have no such file.
-                let _ = web::block(move || std::fs::remove_file(file)).await;
-            }
-            if is_over && is_stored {
-                let node = app.cluster.clone();
-                // Without an answer, the next change of the meta state leads here again.
-                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_TIMEOUT).await }).await;
-            }
-            if changes.changed().await.is_err() {
-                break;
-            }
-        }
-    }
 }
 
 #[cfg(test)]

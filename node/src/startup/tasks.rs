@@ -1,17 +1,20 @@
 //! Lists the background tasks of a node, in the order in which they start.
 //! Invariant: a task that starts with the hooks waits for the node, which is attached to the hub only after the cluster has started.
 
-use super::{founding, setup_link};
+use super::founding;
+use crate::activity::RecentActivity;
 use crate::app::App;
+use crate::archive;
 use crate::archive::retention::{self, Aging};
 use crate::bots::Bots;
 use crate::email::{self, Mailer};
 use crate::push::{self, Hub};
 use crate::search::{self, Indexes};
-use crate::shard_calls::NodeHooks;
+use crate::shard_calls::{NodeHooks, Parts};
+use crate::startup::setup_link_watch::revoke_after_first_owner;
 use crate::util::egress::Allowed;
 use crate::{
-    admin, agent, archive, backup, health, notices, rate_limits, site, sla, telemetry, triggers, util, webhooks,
+    admin, agent, backup, health, notices, peer_requests, rate_limits, site, sla, telemetry, triggers, util, webhooks,
 };
 use actix_web::web::Data;
 use cluster::hooks::Hooks;
@@ -19,40 +22,44 @@ use cluster::node::ClusterNode;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::runtime::Handle;
 
-/// Connections to services outside the cluster.
-pub struct ExternalServices {
+/// The parts of a node that its background tasks and its request handlers share.
+pub struct Services {
     /// The addresses to which webhooks and notices may be sent.
     pub allowed: Arc<Allowed>,
     /// `None`: no emails are sent.
     pub mailer: Option<Arc<Mailer>>,
     pub aging: Aging,
     pub bots: Arc<Bots>,
+    pub activity: Arc<RecentActivity>,
 }
 
-impl ExternalServices {
-    /// For tests: nothing is sent anywhere.
-    #[cfg(any(test, feature = "sim"))]
-    pub fn nowhere() -> ExternalServices {
+impl Services {
+    /// For the simulation: nothing is sent anywhere.
+    #[cfg(feature = "sim")]
+    pub fn offline() -> Services {
         let bots = Bots::new(None, Arc::default());
-        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere(), bots }
+        let aging = Aging::new(retention::DAY, None).expect("there is no archive location to validate");
+        Services { allowed: Default::default(), mailer: None, aging, bots, activity: Arc::default() }
     }
 }
 
 /// Returns the function that `ClusterNode::start` calls on the cluster's runtime, before any replica runs.
-/// It creates the hooks and starts the tasks that every node has, including simulated nodes and test nodes.
+/// It creates the hooks and starts the tasks that every node has, including simulated nodes.
 pub fn start_with_hooks(
     hub: Arc<Hub>,
     allow_drills: bool,
-    outside: ExternalServices,
+    services: Services,
     indexes: Arc<Indexes>,
 ) -> impl FnOnce(Weak<ClusterNode>) -> Arc<dyn Hooks> {
     move |node| {
-        let ExternalServices { allowed, mailer, aging: Aging { day, archive }, bots } = outside;
+        let Services { allowed, mailer, aging: Aging { day, archive }, bots, activity } = services;
         let plugins = bots.plugins.clone();
-        let hooks =
-            NodeHooks::new(node, hub.clone(), Handle::current(), allow_drills, archive.clone(), indexes.clone(), bots);
+        let deliveries = activity.deliveries.clone();
+        let parts = Parts { hub: hub.clone(), activity, archive: archive.clone(), indexes: indexes.clone(), bots };
+        let hooks = NodeHooks::new(node, parts, move |local, request| {
+            Box::pin(async move { peer_requests::answer(&local, allow_drills, &request).await })
+        });
         let (weak_hub, handle) = (|| Arc::downgrade(&hub), || Arc::downgrade(&hub.handle));
         hub.watch_positions();
         hub.watch_inboxes();
@@ -65,7 +72,7 @@ pub fn start_with_hooks(
         hub.spawn(retention::watch(handle(), day));
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
-        hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins));
+        hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));
         hub.spawn(notices::learn(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));
@@ -83,7 +90,7 @@ pub(super) fn start_watchers(app: &Data<App>) {
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
     app.runtime.spawn(site::storage_quota::watch(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(health::leader_history::watch_meta(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(health::leader_history::watch_meta(Arc::downgrade(&app.cluster), app.activity.clone()));
 }
 
 /// Starts the tasks of the main thread. Call it inside the actix system.
@@ -91,7 +98,7 @@ pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shed
     actix_web::rt::spawn(crate::shedding::watch(app.clone(), load_shedding));
     actix_web::rt::spawn(crate::alerts::watch(app.clone()));
     actix_web::rt::spawn(admin::settings::watch_log_filter(app.clone()));
-    actix_web::rt::spawn(setup_link::revoke_after_first_owner(app.clone(), data_dir.clone()));
+    actix_web::rt::spawn(revoke_after_first_owner(app.clone(), data_dir.clone()));
     actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
     actix_web::rt::spawn(util::geo::watch(Arc::downgrade(&app.geo)));
     // Not on the cluster's runtime: each check makes hundreds of system calls, which would delay messages.

@@ -2,6 +2,7 @@
 //! Invariant: every name that the workspace emits is declared here, and every label has few values.
 
 use super::metric_recorder::{Buckets, Recorder};
+use Kind::{Counter, Gauge, Histogram};
 use metrics::Unit;
 use proto::client::ErrorCode;
 use proto::model::bot::{HandoffReason, Step};
@@ -25,7 +26,6 @@ enum Kind {
     Gauge,
     Histogram,
 }
-use Kind::{Counter, Gauge, Histogram};
 
 /// Kind, name, unit and meaning of each metric, in the order in which a message passes.
 const METRICS: &[(Kind, &str, Unit, &str)] = &[
@@ -263,8 +263,6 @@ fn register() {
             Histogram => {}
         }
     }
-    crate::rate_limits::register_metrics();
-    crate::channels::register_metrics();
     for (name, label, values) in labeled_counters() {
         for value in values {
             metrics::counter!(name, label => value).absolute(0);

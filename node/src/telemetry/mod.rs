@@ -1,6 +1,7 @@
 //! Writes the log of this process: to standard error, filtered, as text or JSON.
 //! Invariant: an event is one line, whatever text it contains. Standard output is kept for what the user asked for.
 
+pub(crate) mod copy_progress;
 pub(crate) mod cpu_time;
 pub mod message_trace;
 pub(crate) mod metric_aliases;
@@ -142,6 +143,9 @@ pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
     *CURRENT.lock() = text.to_owned();
     Ok(())
 }
+
+/// Longest filter, in bytes.
+pub const FILTER_BYTES_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests {

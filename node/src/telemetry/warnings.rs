@@ -1,8 +1,9 @@
 //! Keeps the warnings for this node's operator until their cause is gone. `everdesk status` and the cluster page show those of all nodes.
 //! Invariant: there is one warning per subject, so there are never more warnings than subjects.
 
-use crate::admin::shards::CopyView;
-use crate::https::format_time;
+use crate::telemetry::copy_progress::CopyView;
+use crate::telemetry::warnings;
+use crate::util::time::format_time;
 use parking_lot::Mutex;
 use proto::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -293,6 +294,11 @@ impl Debounce {
 /// All current warnings of this node.
 pub fn all() -> Vec<Warning> {
     CURRENT.lock().clone()
+}
+
+/// Whether this node's disk was almost full at the last look.
+pub fn is_disk_almost_full() -> bool {
+    warnings::all().iter().any(|warning| matches!(warning, Warning::DiskSpace { .. }))
 }
 
 #[cfg(test)]

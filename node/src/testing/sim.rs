@@ -6,7 +6,7 @@ use crate::connection::{Socket, take};
 use crate::gateway::{NewLogin, new_token, new_visitor};
 use crate::push::Hub;
 use crate::search::Indexes;
-use crate::startup::tasks::{ExternalServices, start_with_hooks};
+use crate::startup::tasks::{Services, start_with_hooks};
 use crate::util::secrets;
 use anyhow::Context;
 use cluster::node::{ClusterNode, NodeConfig, Storage};
@@ -103,7 +103,7 @@ impl SimNode {
     /// Those of `ClusterNode::start`.
     pub async fn start(config: NodeConfig, storage: Storage, peers: Listener) -> anyhow::Result<Arc<SimNode>> {
         let hub = Hub::new(Handle::current());
-        let make_hooks = start_with_hooks(hub.clone(), false, ExternalServices::nowhere(), Indexes::new(None));
+        let make_hooks = start_with_hooks(hub.clone(), false, Services::offline(), Indexes::new(None));
         let no_password = || Ok(NO_PASSWORD.to_owned());
         let cluster = ClusterNode::start(config, Some(storage), peers, make_hooks, no_password).await?;
         hub.attach(&cluster);

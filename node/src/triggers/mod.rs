@@ -10,9 +10,9 @@ mod speak;
 pub use rule::{Known, Page, Rule, Staff};
 pub use speak::{NotFired, PageTriggers, look, speak};
 
-use crate::api::desk::{DeskView, State};
-use crate::calls::ask::{Ask, ask_leader};
+use crate::calls::ask::ask_leader;
 use crate::push::Hub;
+use crate::site::desk::{DeskRequest, DeskView, State};
 use cluster::node::ClusterNode;
 use parking_lot::RwLock;
 use proto::ids::SiteId;
@@ -106,7 +106,7 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
 
 async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
     let desk: DeskView =
-        ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site, only_seat: None }).await?;
+        ask_leader(node, node.router.shard_of(Target::Desk(site)), &DeskRequest { site, only_seat: None }).await?;
     let there = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
     Some(Staff {
         is_open: desk.closed_until_ms.is_none(),

@@ -3,8 +3,8 @@
 
 use super::{Known, Page, Rule, SiteTriggers};
 use crate::api::variables;
-use crate::calls::ask::{Ask, ask_leader};
-use crate::calls::sessions::{SessionState, SessionView};
+use crate::calls::ask::ask_leader;
+use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
 use crate::connection::{Socket, Visited, Who};
 use crate::shedding::{self, Work};
 use cluster::node::ClusterNode;
@@ -111,7 +111,7 @@ fn fits(socket: &Socket, here: &CurrentVisit, of_site: &SiteTriggers, rule: &Rul
 }
 
 async fn view_of(node: &Arc<ClusterNode>, session: SessionId) -> Option<SessionView> {
-    ask_leader(node, node.router.shard_of(Target::Session(session)), &Ask::Session { session }).await
+    ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await
 }
 
 /// Whether triggers may be shown to the visitor at all.

@@ -12,3 +12,4 @@ pub(crate) mod saved_text;
 pub mod secrets;
 pub(crate) mod sparse_map;
 pub(crate) mod tcp_connection;
+pub(crate) mod time;

@@ -122,7 +122,7 @@ fn take(
     // Delayed events come first: with a slow receiver there may be no time for more.
     let (mut batches, mut lost, mut is_behind) = (Vec::new(), Vec::new(), false);
     let is_full = |batches: &[EventBatch]| is_trial && !batches.is_empty();
-    for (session, next, upto) in queue.late(now_ms()) {
+    for (session, next, upto) in queue.due_retries(now_ms()) {
         if is_full(&batches) {
             break;
         }
@@ -132,7 +132,7 @@ fn take(
         batch.events.retain(wants);
         batches.push(batch);
     }
-    for (number, session, seq) in queue.again().into_iter().take(LATE_MAX) {
+    for (number, session, seq) in queue.replays().into_iter().take(LATE_MAX) {
         if is_full(&batches) {
             break;
         }
@@ -142,7 +142,7 @@ fn take(
             None => {}
         }
     }
-    if let Some((after, limit)) = queue.wants().filter(|_| !is_full(&batches)) {
+    if let Some((after, limit)) = queue.next_read().filter(|_| !is_full(&batches)) {
         let site = target.row.site;
         let page = shard.peek_in_place(|state, rows| state.feed(rows, site, after, few(limit), BYTES_MAX))?;
         is_behind = page.next < page.head;
@@ -154,14 +154,14 @@ fn take(
 /// The result for a dead letter whose event is no longer in the archive: it stays a dead letter.
 fn unreadable(number: u64, session: SessionId, seq: u64) -> DeliveryResult {
     let why = Some("the archive does not have the event any more".to_owned());
-    DeliveryResult { what: BatchSource::Dead(number), session, next: seq, upto: seq, why, wait_ms: 0 }
+    DeliveryResult { source: BatchSource::Dead(number), session, next: seq, upto: seq, why, wait_ms: 0 }
 }
 
 /// Reads delayed events of a session, and tells whether any of them is lost. Events of a deleted session are dropped.
 /// `None`: the archive is not available now. Other sessions need not wait for it.
 fn late(
     shard: &Shard,
-    what: BatchSource,
+    source: BatchSource,
     session: SessionId,
     (next, upto): (u64, u64),
     limit: usize,
@@ -174,15 +174,15 @@ fn late(
     };
     let (visitor, events) = found.unwrap_or_default();
     let upto = events.last().map_or(upto, |event| event.seq);
-    Ok(Some((EventBatch { what, session, visitor, events, upto }, is_lost)))
+    Ok(Some((EventBatch { source, session, visitor, events, upto }, is_lost)))
 }
 
 /// Sends the events of a batch one after the other, until one fails.
 async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: bool) -> DeliveryResult {
-    let EventBatch { what, session, visitor, events, upto } = batch;
+    let EventBatch { source, session, visitor, events, upto } = batch;
     let told = |next: u64, why: Option<String>, wait: Duration| {
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(0);
-        DeliveryResult { what, session, next, upto, why, wait_ms }
+        DeliveryResult { source, session, next, upto, why, wait_ms }
     };
     for event in events {
         let _place = target.in_flight.acquire().await;

@@ -1,12 +1,6 @@
 //! Remembers the last deliveries of each webhook, so that people see what was sent and how the receiver answered.
 //! Invariant: memory is bounded, and nothing is kept of what people wrote.
 
-use crate::api::webhooks::{WebhookPath, find};
-use crate::app::App;
-use crate::calls::ask::{Ask, ask_all};
-use crate::http::extractors::Answer;
-use crate::http::tenant::Tenant;
-use actix_web::web::{Data, Json, Path};
 use parking_lot::Mutex;
 use proto::ids::{SessionId, WebhookId};
 use serde::{Deserialize, Serialize};
@@ -35,12 +29,6 @@ pub struct Delivery {
     pub why: Option<String>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Deliveries {
-    /// Up to 50 deliveries, newest first. Each node's list is cleared when it restarts.
-    pub deliveries: Vec<Delivery>,
-}
-
 /// The last deliveries of this node.
 #[derive(Default)]
 pub struct DeliveryLog(Mutex<BTreeMap<WebhookId, VecDeque<Delivery>>>);
@@ -63,19 +51,10 @@ impl DeliveryLog {
     }
 }
 
-fn newest(mut deliveries: Vec<Delivery>) -> Vec<Delivery> {
+pub fn newest(mut deliveries: Vec<Delivery>) -> Vec<Delivery> {
     deliveries.sort_by_key(|delivery| Reverse(delivery.at_ms));
     deliveries.truncate(DELIVERIES_MAX);
     deliveries
-}
-
-/// The last deliveries of a webhook, from all nodes. Nodes that do not answer are left out.
-/// # Errors
-/// 404: there is no such webhook.
-pub async fn list(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<Deliveries> {
-    let webhook = find(&app, site, &of.name)?.webhook;
-    let found: Vec<(_, Vec<Delivery>)> = ask_all(&app, || Ask::Deliveries { webhook }).await;
-    Ok(Json(Deliveries { deliveries: newest(found.into_iter().flat_map(|(_, found)| found).collect()) }))
 }
 
 #[cfg(test)]

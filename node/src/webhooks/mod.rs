@@ -82,7 +82,7 @@ fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<Webhook
 }
 
 /// Starts and ends the delivery tasks of all webhooks, until the node stops.
-pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>) {
+pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>, deliveries: Arc<DeliveryLog>) {
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     let mut senders = Senders::default();
     let mut forgotten = None;
@@ -91,7 +91,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>)
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let Some(known) = subscribers(&node, &plugins) else { continue };
-        hub.deliveries.keep(|id| known.contains_key(id));
+        deliveries.keep(|id| known.contains_key(id));
         // Reading what the shards know of webhooks is expensive, so it is done only after a change.
         let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
         let now: Standing = (known.keys().copied().collect(), epochs);
@@ -106,7 +106,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>)
                 let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
                 let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
-                let (node, log) = (Arc::downgrade(&node), hub.deliveries.clone());
+                let (node, log) = (Arc::downgrade(&node), deliveries.clone());
                 let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
                 targets.insert(id, (Arc::new(target), LeaderTasks::default()));
             }

@@ -48,6 +48,6 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, 
     if url.is_none() {
         store(None).await?;
     }
-    app.hub.public_sites.forget(site);
+    app.public_sites.forget(site);
     Ok(Json(LogoView { logo: url }))
 }

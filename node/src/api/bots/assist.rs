@@ -2,12 +2,13 @@
 //! Invariant: nothing is stored or sent to the visitor, and only a summary reads private notes.
 
 use super::run;
-use crate::api::conversations::{SessionPath, call_session, own};
 use crate::api::transcript;
 use crate::app::App;
 use crate::bots::llm_calls::Llm;
 use crate::bots::{Bots, Site, turns, user_of};
 use crate::calls::meta::unexpected;
+use crate::calls::sessions::{SessionPath, own};
+use crate::calls::shards::call_session;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;

@@ -1,9 +1,10 @@
 //! The routes with which an agent takes a conversation over from its bot, and a custom bot answers.
 
 use crate::api::access::{Caller, Who};
-use crate::api::conversations::{SessionPath, call_session, own};
 use crate::app::App;
 use crate::bots::Bots;
+use crate::calls::sessions::{SessionPath, own};
+use crate::calls::shards::call_session;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;

@@ -13,7 +13,6 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use bots::KnowledgeBase;
 use chat::limits::KNOWLEDGE_MAX;
-use chat::text::known;
 use knowledge::Entry;
 use matcher::normalize;
 use proto::ids::SiteId;

@@ -2,11 +2,11 @@
 //! Invariant: texts are read from their sessions for each request, so an erased or recalled question never appears.
 
 use super::{assist, run};
-use crate::api::conversations::call_session;
 use crate::api::resources::{items, write_many};
 use crate::api::transcript::lines;
 use crate::app::App;
 use crate::bots::Bots;
+use crate::calls::shards::call_session;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;

@@ -2,16 +2,16 @@
 //! Invariant: repeating a request changes nothing more.
 
 use super::details::{Detail, checked_detail, visitor_of};
-use super::{Customer, find};
+use super::find;
 use crate::api::access::Caller;
 use crate::api::attributes::Definitions;
-use crate::api::conversations::{SessionPath, done};
 use crate::app::App;
-use crate::calls::sessions::{SessionState, known, of};
-use crate::calls::shards::call_shard;
+use crate::calls::sessions::{SessionPath, SessionState, known, of};
+use crate::calls::shards::{call_shard, done};
 use crate::gateway::session_of;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::shard_calls::customers::Customer;
 use crate::site::storage_quota;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -202,7 +202,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
-    storage_quota::check_room(&app, caller.site)?;
+    storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let session = upsert(&app, &caller, &definitions, body.into_inner()).await?;
     Ok(Json(find(&app, caller.site, session).await?))
@@ -237,7 +237,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     if !(1..=IMPORT_MAX).contains(&customers.len()) {
         return Err(Problem::refused("send 1 to 500 customers per request"));
     }
-    storage_quota::check_room(&app, caller.site)?;
+    storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let stored = stream::iter(customers).map(|new| upsert(&app, &caller, &definitions, new));
     let (mut stored, mut result) = (stored.buffered(IMPORT_IN_FLIGHT).enumerate(), Imported::default());

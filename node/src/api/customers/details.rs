@@ -8,8 +8,6 @@ use proto::client::limits::ATTRIBUTE_BYTES_MAX;
 use proto::ids::{SiteId, VisitorId};
 use serde_json::Value;
 
-/// The visitor attributes that every site has.
-pub const DETAILS: [&str; 3] = ["name", "email", "phone"];
 /// Short internal numbers have three digits, and E.164 allows 15 plus an extension.
 const PHONE_DIGITS: std::ops::RangeInclusive<usize> = 3..=24;
 

@@ -1,8 +1,9 @@
 //! The routes for accounts: passwords, logins, and who may still work here. Invariant: no key can set a password.
 
 use crate::api::access::{Access, Scope};
-use crate::api::password_links::{addresses, emails};
-use crate::api::{accounts, password_links};
+use crate::api::accounts;
+use crate::api::password_links::{self, addresses, emails};
+use crate::calls::agents::Logins;
 use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Viewer};
@@ -30,7 +31,7 @@ fn login_routes() -> Vec<Route<Access>> {
         .also(&[429])
         .secret(),
         Route::get("/v1/me/logins", own, "me logins", "List your logins", || web::get().to(accounts::logins))
-            .answers::<accounts::Logins>(200),
+            .answers::<Logins>(200),
         Route::delete("/v1/me/logins", own, "me log-out-everywhere", "Sign out everywhere", || {
             web::delete().to(accounts::end_own_logins)
         })

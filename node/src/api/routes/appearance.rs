@@ -1,8 +1,9 @@
 //! The routes for what visitors see: how the site looks, and who its agents are.
 
 use crate::api::access::{Access, Scope};
+use crate::api::embedding_pages::{self, EmbeddingPagesView};
 use crate::api::{appearance, profile};
-use crate::gateway::embedding_pages;
+use crate::gateway::widget_view::ProfileView;
 use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Viewer};
@@ -20,7 +21,7 @@ fn site_routes() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::ReadDesk),
             "appearance show",
             "Get the widget's appearance and allowed origins",
-            || web::get().to(appearance::show),
+            || web::get().to(crate::api::appearance_routes::show),
         )
         .answers::<appearance::Appearance>(200),
         Route::put(
@@ -28,7 +29,7 @@ fn site_routes() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::WriteDesk),
             "appearance set",
             "Set the widget's appearance",
-            || web::put().to(appearance::set),
+            || web::put().to(crate::api::appearance_routes::set),
         )
         .takes::<appearance::Appearance>()
         .answers::<appearance::Appearance>(200)
@@ -51,7 +52,7 @@ fn site_routes() -> Vec<Route<Access>> {
             "List the pages that recently loaded the widget",
             || web::get().to(embedding_pages::list),
         )
-        .answers::<embedding_pages::EmbeddingPagesView>(200),
+        .answers::<EmbeddingPagesView>(200),
     ]
 }
 
@@ -62,13 +63,13 @@ fn agent_routes() -> Vec<Route<Access>> {
         Route::get("/v1/me/profile", own, "me profile", "Get your display name and picture", || {
             web::get().to(profile::mine)
         })
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
         Route::put("/v1/me/profile", own, "me set-profile", "Set your display name", || {
             web::put().to(profile::set_mine)
         })
         .daily()
         .takes::<profile::ProfileBody>()
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
         Route::put(
             "/v1/me/picture",
             own,
@@ -78,7 +79,7 @@ fn agent_routes() -> Vec<Route<Access>> {
         )
         .takes_file()
         .daily()
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
         Route::get(
             "/v1/agents/{agent}/profile",
             Access::new(Viewer, Scope::ReadPeople),
@@ -86,13 +87,13 @@ fn agent_routes() -> Vec<Route<Access>> {
             "Get an agent's display name and picture",
             || web::get().to(profile::show),
         )
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
         Route::put("/v1/agents/{agent}/profile", write, "agents set-profile", "Set an agent's display name", || {
             web::put().to(profile::set)
         })
         .audited()
         .takes::<profile::ProfileBody>()
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
         Route::put(
             "/v1/agents/{agent}/picture",
             write,
@@ -102,6 +103,6 @@ fn agent_routes() -> Vec<Route<Access>> {
         )
         .takes_file()
         .audited()
-        .answers::<profile::ProfileView>(200),
+        .answers::<ProfileView>(200),
     ]
 }

@@ -1,8 +1,9 @@
 //! The routes for customers.
 
 use crate::api::access::{Access, Scope};
-use crate::api::customers::{self, Customer};
+use crate::api::customers;
 use crate::http::route::Route;
+use crate::shard_calls::customers::Customer;
 use actix_web::web;
 use proto::log::command::AgentRole::{Agent, Supervisor, Viewer};
 

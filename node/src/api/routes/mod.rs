@@ -16,10 +16,15 @@ pub(crate) mod visitors;
 pub(crate) mod webhooks;
 
 use super::access::{Access, Scope};
-use super::{audit, desk, events, rules};
-use super::{canned, conversations, desk_changes, dry_run, inbox, keys, macros, people, search, transcript, views};
+use super::{
+    audit, canned, conversations, desk, desk_changes, dry_run, events, inbox, keys, macros, people, rules, search,
+    views,
+};
 use crate::api::conversation_writes;
+use crate::api::transcript_route::{self, TranscriptQuery};
 use crate::http::route::Route;
+use crate::site::desk::{DeskView, Seat, TeamView};
+use crate::site::routing::Rules;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
@@ -124,9 +129,9 @@ fn conversation_routes() -> Vec<Route<Access>> {
             read,
             "conversations transcript",
             "Get a transcript",
-            || web::get().to(transcript::transcript),
+            || web::get().to(transcript_route::transcript),
         )
-        .query::<transcript::TranscriptQuery>()
+        .query::<TranscriptQuery>()
         .sends(&["text/html", "application/json"]),
         Route::post(
             "/v1/conversations/{session}/close",
@@ -215,18 +220,18 @@ fn desk_routes() -> Vec<Route<Access>> {
         Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", || {
             web::get().to(desk::show)
         })
-        .answers::<desk::DeskView>(200),
+        .answers::<DeskView>(200),
         Route::get("/v1/queue", read, "desk queue", "List queued conversations", || web::get().to(desk::queue))
             .query::<desk::QueueQuery>()
             .answers::<desk::QueueView>(200),
         Route::get("/v1/rules", read, "desk rules", "Get the routing rules", || web::get().to(rules::show))
-            .answers::<rules::Rules>(200),
+            .answers::<Rules>(200),
         Route::put("/v1/rules", write, "desk set-rules", "Update the routing rules", || {
             web::put().to(rules::set_rules)
         })
         .audited()
         .takes::<rules::RulesBody>()
-        .answers::<rules::Rules>(200)
+        .answers::<Rules>(200)
         .also(&[412]),
         Route::post(
             "/v1/rules/dry-run",
@@ -243,7 +248,7 @@ fn desk_routes() -> Vec<Route<Access>> {
         })
         .audited()
         .takes::<desk_changes::TeamChange>()
-        .answers::<desk::TeamView>(200),
+        .answers::<TeamView>(200),
         Route::delete("/v1/teams/{team}", write, "teams remove", "Remove a team", || {
             web::delete().to(desk::remove_team)
         })
@@ -253,7 +258,7 @@ fn desk_routes() -> Vec<Route<Access>> {
         })
         .audited()
         .takes::<desk_changes::SeatChange>()
-        .answers::<desk::Seat>(200),
+        .answers::<Seat>(200),
     ]
 }
 

@@ -1,6 +1,7 @@
 //! The routes for visitors, and for the settings of the whole site.
 
 use crate::api::access::{Access, Scope};
+use crate::api::storage_quota::{self, StorageView};
 use crate::api::{
     attributes, blocklist, conversation_writes, conversations, invitations, mail, mail_replies, online, site, triggers,
     visitors,
@@ -204,9 +205,9 @@ pub fn settings_routes() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::ReadDesk),
             "storage show",
             "Get storage usage and quota",
-            || web::get().to(crate::site::storage_quota::show),
+            || web::get().to(storage_quota::show),
         )
-        .answers::<crate::site::storage_quota::StorageView>(200),
+        .answers::<StorageView>(200),
         Route::put("/v1/settings", write, "settings set", "Update the site settings", || web::put().to(site::set))
             .takes::<site::SettingsBody>()
             .answers::<site::SettingsView>(200)

@@ -1,9 +1,9 @@
 //! The routes for webhooks.
 
 use crate::api::access::{Access, Scope};
+use crate::api::webhook_deliveries::{self, Deliveries};
 use crate::api::webhooks;
 use crate::http::route::Route;
-use crate::webhooks::delivery_log;
 use actix_web::web;
 use proto::log::command::AgentRole::Admin;
 
@@ -51,9 +51,9 @@ pub(super) fn webhook_routes() -> Vec<Route<Access>> {
             read,
             "webhooks deliveries",
             "List recent deliveries and their responses",
-            || web::get().to(delivery_log::list),
+            || web::get().to(webhook_deliveries::list),
         )
-        .answers::<delivery_log::Deliveries>(200),
+        .answers::<Deliveries>(200),
         Route::post("/v1/webhooks/{name}/replay", write, "webhooks replay", "Replay one or all dead letters", || {
             web::post().to(webhooks::replay)
         })

@@ -23,7 +23,7 @@ pub fn check(config: &Config, matches: &ArgMatches, file: Option<&ConfigFile>) -
     config.validate()?;
     crate::telemetry::parse(&config.log.filter).map_err(|error| anyhow!("--log {}: {error}", config.log.filter))?;
     crate::startup::open_geo(config.geo_file.as_deref())?;
-    crate::encryption::check(config)?;
+    crate::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
     config.https.check_files().map_err(anyhow::Error::msg)?;
     if let Some(proxy) = &config.channel_proxy {
         Egress::through_proxy(proxy.expose()).map_err(|error| anyhow!("--channel-proxy {error}"))?;

@@ -1,6 +1,6 @@
 //! Lists the rate limits with their defaults. Each limit has two settings: `NAME_per_minute` and `NAME_burst`.
 
-use crate::admin::settings::{Kind, Setting};
+use crate::settings::{Kind, Setting};
 
 macro_rules! limits {
     ($($variant:ident = $name:literal, $per_minute:literal, $burst:literal, $what:literal;)*) => {
@@ -17,7 +17,7 @@ macro_rules! limits {
             }
 
             /// The settings for the rate and for the burst.
-            pub(super) fn settings(self) -> (&'static str, &'static str) {
+            pub fn settings(self) -> (&'static str, &'static str) {
                 match self { $(Limit::$variant => (concat!($name, "_per_minute"), concat!($name, "_burst")),)* }
             }
         }

@@ -1,0 +1,16 @@
+//! Collects what this node remembers about its recent activity. Other nodes request it for operators and admins.
+//! Invariant: everything here is in memory and bounded, and a restart clears it.
+
+use crate::gateway::embedding_pages::EmbeddingPages;
+use crate::health::leader_history::LeaderHistory;
+use crate::health::recent_figures::RecentMetrics;
+use crate::webhooks::DeliveryLog;
+use std::sync::Arc;
+
+#[derive(Default)]
+pub struct RecentActivity {
+    pub leaders: LeaderHistory,
+    pub figures: RecentMetrics,
+    pub embedding_pages: EmbeddingPages,
+    pub deliveries: Arc<DeliveryLog>,
+}

@@ -1,0 +1,34 @@
+//! Limits how often a visitor can download a transcript.
+
+use parking_lot::Mutex;
+use proto::ids::SessionId;
+use std::collections::HashMap;
+use std::time::Instant;
+
+/// Transcripts that one visitor may read from one node in a minute.
+const DOWNLOADS_PER_MINUTE: u32 = 10;
+
+/// Visitors whose downloads are counted. Above it, further visitors are refused until the minute is over.
+const VISITORS_MAX: usize = 100_000;
+
+const MINUTE_S: u64 = 60;
+
+/// How many transcripts each visitor has read in the current minute.
+#[derive(Default)]
+pub struct Downloads(Mutex<Option<(Instant, HashMap<SessionId, u32>)>>);
+
+impl Downloads {
+    pub fn may(&self, session: SessionId, now: Instant) -> bool {
+        let mut held = self.0.lock();
+        let (_, seen) = match &mut *held {
+            Some(minute) if (now - minute.0).as_secs() < MINUTE_S => minute,
+            stale => stale.insert((now, HashMap::new())),
+        };
+        if seen.len() >= VISITORS_MAX && !seen.contains_key(&session) {
+            return false;
+        }
+        let count = seen.entry(session).or_default();
+        *count += 1;
+        *count <= DOWNLOADS_PER_MINUTE
+    }
+}

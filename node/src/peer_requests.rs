@@ -1,0 +1,164 @@
+//! Answers the requests of other nodes.
+//! Invariant: a response has a limited size, and an unknown request gets an error.
+
+use crate::admin::drills::{self, Fault};
+use crate::admin::figures::FiguresRequest;
+use crate::admin::history::LeaderHistoryRequest;
+use crate::admin::log::{LogFilterRequest, SetLogFilterRequest};
+use crate::admin::message_trace::{self, TraceRequest};
+use crate::admin::node_requests::{
+    EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
+};
+use crate::admin::replicas::{Held, ReplicasRequest};
+use crate::admin::shards::TransferLeaderRequest;
+use crate::admin::sockets::{self, SocketsRequest};
+use crate::alerts::AlertReportRequest;
+use crate::api::customers::CustomersRequest;
+use crate::api::dry_run::DryRunRequest;
+use crate::api::embedding_pages::EmbeddingPagesRequest;
+use crate::api::notices::EnableNoticesRequest;
+use crate::api::online::{BlockedRequest, OnlineRequest};
+use crate::api::plugins::PluginActivityRequest;
+use crate::api::seat::OwnSeatRequest;
+use crate::api::webhook_deliveries::DeliveriesRequest;
+use crate::calls::agents::{self, LoginsRequest, SeatRequest};
+use crate::calls::session_list::{self, SessionsRequest};
+use crate::calls::sessions::{SessionRequest, SessionView};
+use crate::connection::forwarded_poll;
+use crate::connection::http_routes::{FramesRequest, PollRequest};
+use crate::email::presence::PresenceRequest;
+use crate::encryption::requests::Request as EncryptionRequest;
+use crate::gateway::pictures::PictureRequest;
+use crate::health::load::LoadRequest;
+use crate::health::peer_watch::ClockRequest;
+use crate::http::problem::Problem;
+use crate::notices::{self, AtWorkRequest, NoticeRecipientsRequest};
+use crate::peer_request::{self, PeerRequest};
+use crate::shard_calls::customers::{self, CustomerRequest};
+use crate::shard_calls::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
+use crate::shard_calls::reports::{self, ConversationTimesRequest};
+use crate::shard_calls::{Local, ReplicaReportRequest};
+use crate::site::desk::{self, DeskRequest};
+use crate::site::storage_quota::UsageRequest;
+use crate::sla::departures::{self, PresentSessionsRequest};
+use crate::telemetry::warnings;
+use cluster::node::{ClusterNode, TransferError};
+use proto::ids::{SessionId, ShardId};
+use serde_json::Value;
+use std::sync::Arc;
+
+/// Selects a handler by the request's name. The compiler checks each response type, and warns about a name that is used twice.
+macro_rules! dispatch {
+    ($name:expr, $fields:expr, $($request:ident => |$argument:pat_param| $response:expr,)*) => {
+        match $name {
+            $($request::NAME => {
+                let $argument: $request = serde_json::from_str($fields).map_err(|_| unsupported())?;
+                encode_response::<$request>($response)
+            })*
+            _ => Err(unsupported()),
+        }
+    };
+}
+
+/// Answers an encoded request. `allow_drills`: whether operators may inject faults on this node.
+pub async fn answer(local: &Local, allow_drills: bool, request: &[u8]) -> Vec<u8> {
+    serde_json::to_vec(&handle(local, allow_drills, request).await).expect("a response is plain data")
+}
+
+async fn handle(local: &Local, allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
+    let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
+    let (node, Local { hub, activity, .. }) = (&local.node.upgrade().ok_or_else(stopping)?, local);
+    dispatch! { name, fields,
+        ReplicasRequest => |_| Ok(Held::all(node)),
+        ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
+        ClockRequest => |_| Ok(cluster::shard::now_ms()),
+        WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
+        WarningsRequest => |_| Ok(warnings::all()),
+        EncoderRequest => |_| Ok(crate::bots::encoder::status()),
+        HttpsRequest => |_| Ok(crate::https::status()),
+        EncryptionRequest => |request| crate::encryption::requests::answer(node.me, request).await,
+        UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
+        FiguresRequest => |_| Ok(activity.figures.all()),
+        LoadRequest => |_| read(node, |node| Ok(crate::health::load::local(node))).await,
+        AlertReportRequest => |_| Ok(crate::alerts::local_report()),
+        LeaderHistoryRequest => |_| Ok(activity.leaders.remembered()),
+        TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),
+        TraceRequest => |request| Ok(message_trace::steps(hub, node.me, request.session, request.seq)),
+        SocketsRequest => |request| Ok(sockets::page(hub, request.after, request.limit)),
+        LogFilterRequest => |_| Ok(crate::telemetry::filter().unwrap_or_default()),
+        SetLogFilterRequest => |request| set_log_filter(request.filter.as_deref()),
+        Fault => |fault| drills::cause(allow_drills, node, &fault),
+        SessionsRequest => |request| session_list::find(node, &request),
+        SessionRequest => |request| inspect_session(local, node, request.session).await,
+        SeatRequest => |request| agents::seat(node, request.agent).await,
+        OwnSeatRequest => |request| crate::api::local_seat(node, request.agent).await,
+        LoginsRequest => |request| agents::local_logins(node, request.agent).await,
+        DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
+        DryRunRequest => |request| crate::api::local_dry_run(node, request.site, request.body).await,
+        PictureRequest => |request| crate::gateway::kept_picture(node, request.site, request.agent).await,
+        FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
+        PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
+        InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
+        CountsRequest => |request| read(node, move |node| inbox::local_counts(node, request.site)).await,
+        LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
+        ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
+        CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
+        CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
+        OnlineRequest => |request| Ok(crate::api::on_this_node(hub, &request)),
+        BlockedRequest => |request| read(node, move |node| Ok(crate::api::local_blocked(node, request.sessions))).await,
+        UsageRequest => |_| Ok(hub.storage_quotas.measured()),
+        EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
+        DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
+        PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
+        PresenceRequest => |request| Ok(crate::email::on_this_node(hub, request.session)),
+        PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
+        ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
+        NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::agents_here(node))).await,
+        EnableNoticesRequest => |request| {
+            hub.notices.want([request.agent]);
+            Ok(())
+        },
+        AtWorkRequest => |request| Ok(notices::local_activity(hub, request.agent)),
+    }
+}
+
+fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Result<Value, Problem> {
+    serde_json::to_value(response?).map_err(|_| Problem::fault("failed to encode the response"))
+}
+
+fn unsupported() -> Problem {
+    Problem::unavailable("that node runs an older version that does not support this request: upgrade it")
+}
+
+fn stopping() -> Problem {
+    Problem::unavailable("that node is stopping: try again in a moment")
+}
+
+/// Reads rows on a thread that may wait for the disk.
+async fn read<T: Send + 'static>(
+    node: &Arc<ClusterNode>,
+    read: impl FnOnce(&ClusterNode) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let node = node.clone();
+    cluster::blocking(move || read(&node)).await.map_err(|_| stopping())?
+}
+
+fn replica_report(node: &ClusterNode, shard: ShardId) -> Option<(Option<u64>, u64, bool)> {
+    node.replica_report(shard).map(|of| (of.log_needed_after, of.state_bytes, of.is_index_rebuilding))
+}
+
+fn transfer_problem(error: TransferError) -> Problem {
+    match error {
+        TransferError::NotTaken | TransferError::NotLeader => Problem::unavailable(error.to_string()),
+        _ => Problem::refused(error.to_string()),
+    }
+}
+
+fn set_log_filter(filter: Option<&str>) -> Result<String, Problem> {
+    crate::telemetry::set_filter(filter).map_err(Problem::refused)?;
+    Ok(crate::telemetry::filter().unwrap_or_default())
+}
+
+async fn inspect_session(local: &Local, node: &ClusterNode, session: SessionId) -> Result<SessionView, Problem> {
+    crate::calls::sessions::inspect(node, session, &local.subscribers, || local.sessions.is_active(session)).await
+}
