@@ -1,1 +1,0 @@
-import{t as e}from"./code-DAKldfg4.js";import{t}from"./sheet-CmE3wQda.js";import{G as n,P as r}from"./admin-BW4ZbL2p.js";function i({title:i,about:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

@@ -1,1 +1,0 @@
-import{X as e}from"./admin-BW4ZbL2p.js";var t=()=>e();export{t};

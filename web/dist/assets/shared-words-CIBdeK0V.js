@@ -1,0 +1,1 @@
+import{X as e}from"./admin-BvsXmPoi.js";var t=()=>e();export{t};
