@@ -126,8 +126,8 @@ TEST_STAGES := build-tests test-rust simulate test-pages test-browser
 test: ## set up and run all tests and the simulation (with ARGS, which go to nextest, only those tests: make test ARGS=acked_message)
 	@$(if $(ARGS),$(MAKE) build-tests test-rust,scripts/stages.sh $(TEST_STAGES))
 
-# Selected alone, `node` would get other features and compile most dependencies again. Few crates depend on it.
-UNIT_FLAGS = $(if $(filter node everdesk,$(P)),$(TEST_FLAGS) -E 'package(everdesk)',--release --locked --config scripts/test-build.toml -p '$(P)')
+# Selected alone, a crate under node/ would get other features and compile most dependencies again.
+UNIT_FLAGS = $(if $(filter node node-% everdesk,$(P)),$(TEST_FLAGS) -E 'package(=$(patsubst node,everdesk,$(P)))',--release --locked --config scripts/test-build.toml -p '$(P)')
 
 .PHONY: unit
 unit: setup ## build and run only the unit tests of the crate P: make unit P=chat (ARGS goes to nextest)

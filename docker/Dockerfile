@@ -36,7 +36,7 @@ RUN dpkg -s busybox-static libstdc++6 ca-certificates >/dev/null 2>&1 \
 COPY --from=build /everdesk /rootfs/usr/local/bin/everdesk
 COPY docker/start.sh docker/rootfs.sh /rootfs/usr/local/lib/everdesk/
 # The binary embeds a list of common passwords, whose license must ship with it.
-COPY LICENSE node/src/passwords/common.LICENSE /rootfs/usr/share/doc/everdesk/
+COPY LICENSE node/services/src/passwords/common.LICENSE /rootfs/usr/share/doc/everdesk/
 COPY docker/everdesk.toml /rootfs/usr/share/doc/everdesk/
 RUN sh /rootfs/usr/local/lib/everdesk/rootfs.sh /rootfs /owned
 

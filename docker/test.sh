@@ -149,7 +149,7 @@ check_image() {
   ok "the image has $((bytes / 1000 / 1000)) MB"
   [ "$(docker image inspect --format '{{.Config.User}}' "$image")" = 10001:10001 ] || fail "the image runs as another user"
   docker run --rm --read-only "$image" --version | grep -q '^everdesk ' || fail "the binary does not run"
-  docker run --rm --entrypoint cat "$image" /usr/share/doc/everdesk/common.LICENSE | cmp -s - node/src/passwords/common.LICENSE \
+  docker run --rm --entrypoint cat "$image" /usr/share/doc/everdesk/common.LICENSE | cmp -s - node/services/src/passwords/common.LICENSE \
     || fail "the image lacks the license of the password list"
   ok "the binary runs as a user without rights, with a read-only root"
 }

@@ -14,7 +14,7 @@ Sources:
 - dstc8 (google-research-datasets/dstc8-schema-guided-dialogue): English, used only for measuring.
   It covers other topics, so it reveals a dictionary that overfits its training data.
 
-The dictionary is node/src/archive/chats.zdict, with ID 27. It was trained on 1,500 conversations, encoded as sessions store their events.
+The dictionary is node/backup/src/archive/chats.zdict, with ID 27. It was trained on 1,500 conversations, encoded as sessions store their events.
 To rebuild it, with the three repositories checked out in `repos`:
 
     scripts/archive-corpus.py repos corpus
@@ -23,7 +23,7 @@ To rebuild it, with the three repositories checked out in `repos`:
     cargo run -p storage --example compression -- corpus         # prints the compression ratios
 
 Never change a released dictionary: each archived object refers to its dictionary by ID.
-Give a new dictionary a new ID, and add it in node/src/archive/pack.rs.
+Give a new dictionary a new ID, and add it in node/backup/src/archive/pack.rs.
 During a rolling upgrade, compress with it only after every node can read it.
 """
 import io

@@ -163,7 +163,7 @@ def check_archive(node: Node) -> None:
     events, files = f"*/*/*/1-*-{attempt}", f"*/*/*/file-*-{attempt}"
     wait_for("the archive", lambda: any(node.archive.glob(events)) and any(node.archive.glob(files)))
     plain = node.decrypt(node.archive)
-    dictionary = ZstdCompressionDict((REPOSITORY / "node/src/archive/chats.zdict").read_bytes())
+    dictionary = ZstdCompressionDict((REPOSITORY / "node/backup/src/archive/chats.zdict").read_bytes())
     assert TEXT in ZstdDecompressor(dictionary).decompress(read(plain, events)[0])
     assert read(plain, files) == [ATTACHMENT]
 

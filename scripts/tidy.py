@@ -14,8 +14,12 @@ import sys
 import tomllib
 from pathlib import Path
 
+sys.dont_write_bytecode = True
+import node_layers
+
 ROOT = Path(__file__).resolve().parent.parent
 EXCEPTIONS = ROOT / "scripts" / "tidy-exceptions.txt"
+COUNTS = ROOT / "scripts" / "tidy-counts.txt"
 
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 75  # "about 70"
@@ -202,7 +206,7 @@ def check_dependencies():
             yield f"Cargo.toml:{start + offset}: {line.split('=')[0].strip()} carries no one-line reason"
 
     members = tomllib.loads(manifest)["workspace"]["members"]
-    own = {Path(member).name for member in members}
+    own = {crate_name(member) for member in members}
     for member in members:
         crate = tomllib.loads(read(f"{member}/Cargo.toml"))
         for kind in ("dependencies", "dev-dependencies", "build-dependencies"):
@@ -211,17 +215,65 @@ def check_dependencies():
                 if not (isinstance(spec, dict) and spec.get("workspace")):
                     yield f"{member}/Cargo.toml: {name} names a version: versions live in [workspace.dependencies]"
                 name = name.removeprefix("everdesk-")
-                if name in own and name not in may_use(Path(member).name):
+                if name in own and name not in may_use(crate_name(member)):
                     yield f"{member}/Cargo.toml: uses {name}: a crate uses only crates above it on the ladder"
                 if member.startswith("extensions/") and name.startswith(NOT_IN_EXTENSIONS):
                     yield f"{member}/Cargo.toml: uses {name}: an extension uses the Host trait instead"
 
 
+def crate_name(member):
+    return member.replace("/", "-") if member.startswith("node/") else Path(member).name
+
+
 def may_use(member):
+    parts = {f"node-{crate}" for crate in node_layers.CRATES}
     if member in MAY_USE_ALL:
-        return set(LADDER) | set(BESIDE) | {m for m in MAY_USE_ALL if m != member}
+        return set(LADDER) | set(BESIDE) | parts | {m for m in MAY_USE_ALL if m != member}
+    if member in parts:
+        return may_use("node") - parts | {f"node-{crate}" for crate in node_layers.crates_below(member[len("node-"):])}
     below = LADDER[: LADDER.index(member)] if member in LADDER else []
-    return set(below) | set(BESIDE.get(member, []))
+    return set(below) | set(BESIDE.get(member, [])) | (parts if member == "node" else set())
+
+
+def node_sources():
+    """The src/ folder of each crate under node/ -> the path of each of its files -> its code."""
+    folders = ["node/src/", *(f"node/{crate}/src/" for crate in node_layers.CRATES)]
+    files = [path for path in project_files() if path.endswith(".rs")]
+    return {at: {path[len(at):]: read(path) for path in files if path.startswith(at)} for at in folders}
+
+
+def check_crate_sizes():
+    for folder, sources in node_sources().items():
+        lines = sum(code.count("\n") for code in sources.values())
+        if lines > node_layers.CRATE_LINES_MAX:
+            yield f"{folder}: {lines} lines, the limit is {node_layers.CRATE_LINES_MAX}: split the crate"
+
+
+def counts():
+    """The name of each count that may only shrink -> the places that it counts."""
+    cycles = [
+        folder + module
+        for folder, sources in node_sources().items()
+        for module in node_layers.modules_in_cycles({path: blank_out(code) for path, code in sources.items()})
+    ]
+    sources = (path for path in project_files() if path.endswith((".rs", ".ts", ".tsx")))
+    told = [path for path in sources for _ in re.finditer(r"(?<![a-z])told(?![a-z])|Told(?![a-z])", read(path))]
+    return {"modules-in-cycles": cycles, "told": told}
+
+
+def check_counts():
+    limits = dict(re.findall(r"^([\w-]+) (\d+)$", COUNTS.read_text(), flags=re.M))
+    for name, places in counts().items():
+        if len(places) > int(limits[name]):
+            yield f"{name}: {len(places)}, the limit in {COUNTS.name} is {limits[name]}: {' '.join(sorted(set(places)))}"
+        elif len(places) < int(limits[name]):
+            yield f"{name}: {len(places)}, and {COUNTS.name} still says {limits[name]}: `make fix` lowers it"
+
+
+def fix_counts():
+    found = counts()
+    lower = lambda line: f"{line[1]} {min(int(line[2]), len(found[line[1]]))}"
+    COUNTS.write_text(re.sub(r"^([\w-]+) (\d+)$", lower, COUNTS.read_text(), flags=re.M))
 
 
 # --- Documents --------------------------------------------------------------------------------------------------------
@@ -364,6 +416,8 @@ CHECKS = {
     "sizes": check_sizes,
     "headers": check_headers,
     "dependencies": check_dependencies,
+    "crate-sizes": check_crate_sizes,
+    "counts": check_counts,
     "links": check_links,
     "paths": check_paths,
     "features": check_features,
@@ -377,6 +431,7 @@ CHECKS = {
 def main(args):
     if "--fix" in args:
         fix_exceptions()
+        fix_counts()
         args = [arg for arg in args if arg != "--fix"]
     chosen = list(CHECKS)
     if args:

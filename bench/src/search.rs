@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use hdrhistogram::Histogram;
-use node::search::{Index, IndexedMessage, ParsedQuery, Progress, Search};
+use node_search::{Index, IndexedMessage, ParsedQuery, Progress, Search};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 

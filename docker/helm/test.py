@@ -172,7 +172,7 @@ def test_uploads_and_the_addresses_of_visitors_pass_the_ingress():
     objects = render(ingress={"enabled": True})
     (ingress,) = of_kind(objects, "Ingress")
     limit = ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/proxy-body-size"]
-    limits = (CHART.parents[2] / "node/src/email/inbound_slots.rs").read_text()
+    limits = (CHART.parents[2] / "node/services/src/email/inbound_slots.rs").read_text()
     (upload,) = re.findall(r"INBOUND_BYTES_MAX: usize = (\d+) << 20", limits)
     assert limit == f"{int(upload) + 1}m", f"{limit} for e-mails of {upload} MiB"
     assert "10.0.0.0/8" in env(objects)["EVERDESK_TRUSTED_PROXY"].split(",")

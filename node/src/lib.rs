@@ -1,54 +1,9 @@
 //! The process of a node: HTTP, sockets, actors and commands. The crates `cluster` and `storage` do replication and storage.
 //! Invariant: HTTP threads and the cluster's runtime meet only through bounded queues and short locks.
 
-pub(crate) mod activity;
-pub mod admin;
-pub mod agent;
-pub(crate) mod alerts;
-pub mod api;
-pub mod app;
-mod archive;
-mod attachments;
-pub mod audit;
-mod auth;
-pub mod backup;
-pub(crate) mod bare_node;
-pub mod bots;
-mod calls;
-mod channels;
 pub mod cli;
-pub mod connection;
-mod email;
-pub mod encryption;
-mod experiments;
-mod extensions;
-pub mod gateway;
-mod grpc;
-pub mod health;
-pub mod http;
-pub mod https;
-mod leader_tasks;
-pub mod node_handle;
-pub(crate) mod notices;
-mod passwords;
-pub(crate) mod peer_request;
+#[cfg(test)]
+mod guide_tests;
 pub(crate) mod peer_requests;
-mod plugins;
-pub mod push;
-mod rate_limit_rules;
-pub mod rate_limits;
-pub(crate) mod roles;
-pub mod search;
-pub mod session;
-pub(crate) mod settings;
-pub mod shard_calls;
-mod shedding;
-mod sign_in;
-mod site;
-mod sla;
 pub mod startup;
-pub mod telemetry;
 pub mod testing;
-mod triggers;
-pub mod util;
-mod webhooks;

@@ -1,48 +1,47 @@
 //! Answers the requests of other nodes.
 //! Invariant: a response has a limited size, and an unknown request gets an error.
 
-use crate::admin::drills::{self, Fault};
-use crate::admin::figures::FiguresRequest;
-use crate::admin::history::LeaderHistoryRequest;
-use crate::admin::log::{LogFilterRequest, SetLogFilterRequest};
-use crate::admin::message_trace::{self, TraceRequest};
-use crate::admin::node_requests::{
+use cluster::node::{ClusterNode, TransferError};
+use node_actors::hooks::{Local, ReplicaReportRequest};
+use node_admin::alerts::AlertReportRequest;
+use node_admin::api::drills::{self, Fault};
+use node_admin::api::figures::FiguresRequest;
+use node_admin::api::history::LeaderHistoryRequest;
+use node_admin::api::load::LoadRequest;
+use node_admin::api::log::{LogFilterRequest, SetLogFilterRequest};
+use node_admin::api::message_trace::{self, TraceRequest};
+use node_admin::api::node_requests::{
     EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
 };
-use crate::admin::replicas::{Held, ReplicasRequest};
-use crate::admin::shards::TransferLeaderRequest;
-use crate::admin::sockets::{self, SocketsRequest};
-use crate::alerts::AlertReportRequest;
-use crate::api::customers::CustomersRequest;
-use crate::api::dry_run::DryRunRequest;
-use crate::api::embedding_pages::EmbeddingPagesRequest;
-use crate::api::notices::EnableNoticesRequest;
-use crate::api::online::{BlockedRequest, OnlineRequest};
-use crate::api::plugins::PluginActivityRequest;
-use crate::api::seat::OwnSeatRequest;
-use crate::api::webhook_deliveries::DeliveriesRequest;
-use crate::calls::agents::{self, LoginsRequest, SeatRequest};
-use crate::calls::session_list::{self, SessionsRequest};
-use crate::calls::sessions::{SessionRequest, SessionView};
-use crate::connection::forwarded_poll;
-use crate::connection::http_routes::{FramesRequest, PollRequest};
-use crate::email::presence::PresenceRequest;
-use crate::encryption::requests::Request as EncryptionRequest;
-use crate::gateway::pictures::PictureRequest;
-use crate::health::load::LoadRequest;
-use crate::health::peer_watch::ClockRequest;
-use crate::http::problem::Problem;
-use crate::notices::{self, AtWorkRequest, NoticeRecipientsRequest};
-use crate::peer_request::{self, PeerRequest};
-use crate::shard_calls::customers::{self, CustomerRequest};
-use crate::shard_calls::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
-use crate::shard_calls::reports::{self, ConversationTimesRequest};
-use crate::shard_calls::{Local, ReplicaReportRequest};
-use crate::site::desk::{self, DeskRequest};
-use crate::site::storage_quota::UsageRequest;
-use crate::sla::departures::{self, PresentSessionsRequest};
-use crate::telemetry::warnings;
-use cluster::node::{ClusterNode, TransferError};
+use node_admin::api::replicas::{Held, ReplicasRequest};
+use node_admin::api::shards::TransferLeaderRequest;
+use node_admin::api::sockets::{self, SocketsRequest};
+use node_api::customers::CustomersRequest;
+use node_api::customers::online::{BlockedRequest, OnlineRequest};
+use node_api::gateway::pictures::PictureRequest;
+use node_api::integrations::plugins::PluginActivityRequest;
+use node_api::integrations::webhook_deliveries::DeliveriesRequest;
+use node_api::members::notices::EnableNoticesRequest;
+use node_api::routing::dry_run::DryRunRequest;
+use node_api::routing::seat::OwnSeatRequest;
+use node_api::settings::embedding_pages::EmbeddingPagesRequest;
+use node_backup::encryption::requests::Request as EncryptionRequest;
+use node_base::http::problem::Problem;
+use node_base::peer_request::{self, PeerRequest};
+use node_base::telemetry::warnings;
+use node_services::email::presence::PresenceRequest;
+use node_services::health::peer_watch::ClockRequest;
+use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll};
+use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
+use node_sockets::calls::session_list::{self, SessionsRequest};
+use node_sockets::calls::sessions::{SessionRequest, SessionView};
+use node_sockets::notices::{self, AtWorkRequest, NoticeRecipientsRequest};
+use node_sockets::reads::customers::{self, CustomerRequest};
+use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
+use node_sockets::reads::reports::{self, ConversationTimesRequest};
+use node_sockets::site::desk::{self, DeskRequest};
+use node_sockets::site::storage_quota::UsageRequest;
+use node_sockets::sla::departures::{self, PresentSessionsRequest};
 use proto::ids::{SessionId, ShardId};
 use serde_json::Value;
 use std::sync::Arc;
@@ -74,28 +73,28 @@ async fn handle(local: &Local, allow_drills: bool, request: &[u8]) -> Result<Val
         ClockRequest => |_| Ok(cluster::shard::now_ms()),
         WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
         WarningsRequest => |_| Ok(warnings::all()),
-        EncoderRequest => |_| Ok(crate::bots::encoder::status()),
-        HttpsRequest => |_| Ok(crate::https::status()),
-        EncryptionRequest => |request| crate::encryption::requests::answer(node.me, request).await,
+        EncoderRequest => |_| Ok(node_services::bots::encoder::status()),
+        HttpsRequest => |_| Ok(node_listeners::https::status()),
+        EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
         UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
         FiguresRequest => |_| Ok(activity.figures.all()),
-        LoadRequest => |_| read(node, |node| Ok(crate::health::load::local(node))).await,
-        AlertReportRequest => |_| Ok(crate::alerts::local_report()),
+        LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
+        AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
         LeaderHistoryRequest => |_| Ok(activity.leaders.remembered()),
         TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),
         TraceRequest => |request| Ok(message_trace::steps(hub, node.me, request.session, request.seq)),
         SocketsRequest => |request| Ok(sockets::page(hub, request.after, request.limit)),
-        LogFilterRequest => |_| Ok(crate::telemetry::filter().unwrap_or_default()),
+        LogFilterRequest => |_| Ok(node_base::telemetry::filter().unwrap_or_default()),
         SetLogFilterRequest => |request| set_log_filter(request.filter.as_deref()),
         Fault => |fault| drills::cause(allow_drills, node, &fault),
         SessionsRequest => |request| session_list::find(node, &request),
         SessionRequest => |request| inspect_session(local, node, request.session).await,
         SeatRequest => |request| agents::seat(node, request.agent).await,
-        OwnSeatRequest => |request| crate::api::local_seat(node, request.agent).await,
+        OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
         LoginsRequest => |request| agents::local_logins(node, request.agent).await,
         DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
-        DryRunRequest => |request| crate::api::local_dry_run(node, request.site, request.body).await,
-        PictureRequest => |request| crate::gateway::kept_picture(node, request.site, request.agent).await,
+        DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
+        PictureRequest => |request| node_api::gateway::kept_picture(node, request.site, request.agent).await,
         FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
         PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
         InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
@@ -104,13 +103,13 @@ async fn handle(local: &Local, allow_drills: bool, request: &[u8]) -> Result<Val
         ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
         CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
         CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
-        OnlineRequest => |request| Ok(crate::api::on_this_node(hub, &request)),
-        BlockedRequest => |request| read(node, move |node| Ok(crate::api::local_blocked(node, request.sessions))).await,
+        OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
+        BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,
         UsageRequest => |_| Ok(hub.storage_quotas.measured()),
         EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
         DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
         PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
-        PresenceRequest => |request| Ok(crate::email::on_this_node(hub, request.session)),
+        PresenceRequest => |request| Ok(node_services::email::on_this_node(hub, request.session)),
         PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
         ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
         NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::agents_here(node))).await,
@@ -155,10 +154,41 @@ fn transfer_problem(error: TransferError) -> Problem {
 }
 
 fn set_log_filter(filter: Option<&str>) -> Result<String, Problem> {
-    crate::telemetry::set_filter(filter).map_err(Problem::refused)?;
-    Ok(crate::telemetry::filter().unwrap_or_default())
+    node_base::telemetry::set_filter(filter).map_err(Problem::refused)?;
+    Ok(node_base::telemetry::filter().unwrap_or_default())
 }
 
 async fn inspect_session(local: &Local, node: &ClusterNode, session: SessionId) -> Result<SessionView, Problem> {
-    crate::calls::sessions::inspect(node, session, &local.subscribers, || local.sessions.is_active(session)).await
+    node_sockets::calls::sessions::inspect(node, session, &local.subscribers, || local.sessions.is_active(session))
+        .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Decodes a request as a released build writes it, and checks that this build writes the same bytes.
+    fn check<R: PeerRequest>(released: &str) {
+        let (name, fields) = peer_request::split(released.as_bytes()).unwrap();
+        assert_eq!(name, R::NAME);
+        let request: R = serde_json::from_str(fields).unwrap();
+        assert_eq!(String::from_utf8(request.encode().unwrap()).unwrap(), released);
+    }
+
+    #[test]
+    fn every_form_of_request_has_its_released_bytes() {
+        check::<ReplicasRequest>(r#""held""#);
+        check::<TransferLeaderRequest>(r#"{"lead":{"shard":"g1","to":"n2"}}"#);
+        check::<SetLogFilterRequest>(r#"{"set_log_filter":{"filter":null}}"#);
+        check::<EncryptionRequest>(r#"{"encryption":"status"}"#);
+        check::<Fault>(r#"{"fault":{"mute":{"shard":"g1","for_ms":5}}}"#);
+        check::<OnlineRequest>(r#"{"online":{"site":"site1","after":null,"limit":9,"sessions":[]}}"#);
+    }
+
+    #[test]
+    fn malformed_requests_are_rejected() {
+        for request in ["", "7", "{}", r#"{"held":null,"clock":null}"#, r#"["held"]"#] {
+            assert_eq!(peer_request::split(request.as_bytes()), None, "{request}");
+        }
+    }
 }

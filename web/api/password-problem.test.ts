@@ -6,7 +6,7 @@ import { passwordProblem } from './password-problem.ts'
 const keyFor = (detail: string) => passwordProblem(new ApiError(422, Response.json({ detail })))
 
 it("recognizes every refusal in the node's password check", async () => {
-  const source = readFileSync(new URL('../../node/src/passwords/mod.rs', import.meta.url), 'utf8')
+  const source = readFileSync(new URL('../../node/services/src/passwords/mod.rs', import.meta.url), 'utf8')
   const refusals = Array.from(source.matchAll(/return Err\("(.+)"\)/g), ([, text = '']) => text)
   expect(await Promise.all(refusals.map(keyFor))).toEqual(['password.length', 'password.common'])
 })

@@ -15,7 +15,7 @@ export function nodesFromUrl(): string[] {
 
 /** Compares text, because URL parsers accept many spellings of a foreign host. */
 export function isListed(url: string): boolean {
-  // The node adds this element: see `with_nodes` in node/src/gateway/pages.rs.
+  // The node adds this element: see `with_nodes` in node/api/src/gateway/pages.rs.
   const listed = document.querySelector<HTMLMetaElement>('meta[name=everdesk-nodes]')?.content.split(' ') ?? []
   // A proxy can serve each node below a path of its own.
   const isOwnOrigin = url.startsWith(location.origin) && /^(\/[\w-]+)*\/$/.test(url.slice(location.origin.length))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Abilities, Ended, Settings, run};
+use chaos_tests::chaos::{Abilities, RunOutcome, Settings, run};
 
 const KINDS: [Kind; 12] = [
     Kind::KillLeader,
@@ -23,7 +23,7 @@ const KINDS: [Kind; 12] = [
 
 #[test]
 fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
-    let abilities = Abilities::look();
+    let abilities = Abilities::detect();
     let mut possible = Vec::new();
     for kind in KINDS {
         match kind.possible(&abilities) {
@@ -46,10 +46,10 @@ fn a_dozen_mixed_faults_lose_and_double_nothing() -> anyhow::Result<()> {
         out: dir.path().to_path_buf(),
         command: "cargo nextest run -E 'test(a_dozen_mixed_faults)'".to_owned(),
     })?;
-    if ended != Ended::Passed {
+    if ended != RunOutcome::Passed {
         // The report and the history are kept, so that the cause can be found.
         println!("kept: {}", dir.keep().display());
     }
-    ensure!(ended == Ended::Passed, "the run ended as {ended:?}; see the summary above");
+    ensure!(ended == RunOutcome::Passed, "the run ended as {ended:?}; see the summary above");
     Ok(())
 }

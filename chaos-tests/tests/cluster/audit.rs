@@ -7,7 +7,7 @@ use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::replicas;
 use chaos_tests::wait;
 use everdesk_client::http;
-use node::audit::verify::EntryView;
+use node_services::audit::verify::EntryView;
 use proto::ids::SiteId;
 use proto::log::command::Target;
 use proto::model::audit::OPERATORS;

@@ -115,7 +115,7 @@ async fn restore(location: &str, id: &str, nodes: usize) -> anyhow::Result<Clust
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(&cluster, REPLICATION_TIMEOUT).await?;
+    restored::wait_for_voters(&cluster, REPLICATION_TIMEOUT).await?;
     Ok(cluster)
 }
 
@@ -129,19 +129,19 @@ async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_ac
     ensure!(duplicates == 0, "a new device got duplicate acks");
     repeater.close(&cluster).await?;
     let mut load = Workload::start(&cluster, &shape()).await?;
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     let before = load.acked();
-    let (backup, sent) = tokio::join!(create(&cluster, &location, &[]), load.talk(500, LOAD_TIMEOUT));
+    let (backup, sent) = tokio::join!(create(&cluster, &location, &[]), load.wait_for_acks(500, LOAD_TIMEOUT));
     let (backup, ()) = (backup?, sent?);
-    load.talk(500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
-    let records = load.book.lines();
+    let records = load.recorder.lines();
 
     for nodes in [1, 5] {
         let new = restore(&location, &backup.id, nodes).await?;
         let found = oracle::histories(&new, 1, &load.visitors).await?;
-        let lost = restored::check_held(&found, &records, &before)?;
+        let lost = restored::check_history(&found, &records, &before)?;
         ensure!(lost.is_empty(), "{} acks from before the backup are lost, e.g. {:?}", lost.len(), lost[0].seq);
         for number in 2..=nodes as u64 {
             let elsewhere = oracle::histories(&new, number, &load.visitors).await?;
@@ -149,9 +149,9 @@ async fn a_backup_made_under_load_restores_to_one_node_and_to_five_with_every_ac
         }
         let (again, duplicates) = repeater.send(&new, LONG_COUNT).await?;
         ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
-        restored::check_goes_on(&new, &found, &load.visitors, &load.agents, PASSWORD).await?;
+        restored::check_conversations_continue(&new, &found, &load.visitors, &load.agents, PASSWORD).await?;
         let mut new_load = Workload::start(&new, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
-        new_load.talk(500, LOAD_TIMEOUT).await?;
+        new_load.wait_for_acks(500, LOAD_TIMEOUT).await?;
         new_load.stop().await?;
         oracle::check(&new, &new_load).await?;
         replicas::check_same_state(&new).await?;
@@ -169,7 +169,7 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     repeater.send(&cluster, LONG_COUNT).await?;
     // The workload has no agents, because their shards would change half a minute after they disconnect.
     let mut load = Workload::start(&cluster, &Shape { agents: 0, ..shape() }).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let first = create(&cluster, &location, &[]).await?;
     // Each group has at least one chunk, and the repeater's shard has two.

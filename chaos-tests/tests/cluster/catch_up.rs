@@ -72,7 +72,7 @@ async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyho
     // Once the others have purged their logs, a node that loses its database needs a copy.
     admin_call(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
     for node in [1, 2] {
-        let is_purged = async || (cluster.figure(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
+        let is_purged = async || (cluster.metric(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
         wait::until("no log is held", WITHIN, is_purged).await?;
     }
     cluster.kill(3);

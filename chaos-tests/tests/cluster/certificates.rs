@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     let old_token = cluster.join_token().await?;
     cluster.command(&["admin", "certificates", "renew"], "").await?;
     let mut last = String::new();
@@ -30,11 +30,11 @@ async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends
         .then_some(())
     });
     renewed.await.with_context(|| last)?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     // New links use the new certificates.
     for node in [2, 1] {
         cluster.kill(node);
-        load.talk(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
         cluster.restart(&[node]).await?;
     }
     let fourth = cluster.add_node(None)?;
@@ -45,8 +45,8 @@ async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends
     let status = cluster.process(fifth).context("not running")?.wait(TIMEOUT).await?;
     let log = cluster.log_tail(fifth);
     assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
-    cluster.forget(fifth);
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    cluster.mark_removed(fifth);
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
@@ -79,13 +79,13 @@ async fn links_switch_to_sm4_and_back_under_load() -> anyhow::Result<()> {
     wait_for_cipher(&cluster, "aes").await?;
     cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "sm4"], "").await?;
     wait_for_cipher(&cluster, "sm4").await?;
-    load.talk(200, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(200, LOAD_TIMEOUT).await?;
     cluster.kill(2);
     cluster.restart(&[2]).await?;
     wait_for_cipher(&cluster, "sm4").await?;
     cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "aes"], "").await?;
     wait_for_cipher(&cluster, "aes").await?;
-    load.talk(200, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(200, LOAD_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await.map(drop)
 }
@@ -94,7 +94,7 @@ async fn links_switch_to_sm4_and_back_under_load() -> anyhow::Result<()> {
 async fn wait_for_cipher(cluster: &Cluster, cipher: &str) -> anyhow::Result<()> {
     for node in 1..=3 {
         for metric in [&format!(r#"chat_peer_links{{cipher="{cipher}"}}"#), "chat_peer_links"] {
-            let is_two = async || (cluster.figure(node, metric).await.ok()? == 2.0).then_some(());
+            let is_two = async || (cluster.metric(node, metric).await.ok()? == 2.0).then_some(());
             wait::until(&format!("{metric} is 2 on node {node}"), TIMEOUT, is_two).await?;
         }
     }

@@ -19,7 +19,7 @@ async fn a_client_that_resends_everything_twice_and_hops_between_nodes_gets_each
     let shape =
         Shape { visitors: 60, send_twice: true, hop_every: Some(Duration::from_millis(700)), ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(6_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(6_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
@@ -39,13 +39,13 @@ async fn a_visitor_is_never_given_to_two_agents() -> anyhow::Result<()> {
         ..Shape::default()
     };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(3_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(3_000, LOAD_TIMEOUT).await?;
     // Kill a leader while conversations open and close. It may be the leader of the desk's shard.
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     // On a busy machine, agents close fewer conversations per message.
     let is_enough = async || {
         let histories = oracle::histories(&cluster, 1, &load.visitors).await.ok()?;

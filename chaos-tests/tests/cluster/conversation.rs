@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use chaos_tests::wait;
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{http as plain, oracle};
@@ -96,12 +96,12 @@ async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<(
         let closed = json!({"kind": "closed", "seq": id});
         loop {
             match socket.next(TIMEOUT).await? {
-                Came::Frame(frame)
+                Incoming::Frame(frame)
                     if json!({"kind": frame["event"]["kind"], "seq": frame["event"]["seq"]}) == closed =>
                 {
                     break;
                 }
-                Came::Frame(_) => {}
+                Incoming::Frame(_) => {}
                 other => anyhow::bail!("expected {closed}, got {other:?}"),
             }
         }
@@ -127,7 +127,9 @@ async fn rejected_hello_does_not_affect_other_sockets() -> anyhow::Result<()> {
     let message = json!({"session": new.session.to_string(), "cid": "1", "text": "do you hear me?"});
     sender.send(&json!({"id": 2, "send": message})).await?;
     match listener.next(TIMEOUT).await? {
-        Came::Frame(frame) => assert_eq!((&frame["event"]["seq"], &frame["event"]["cid"]), (&json!(1), &json!("1"))),
+        Incoming::Frame(frame) => {
+            assert_eq!((&frame["event"]["seq"], &frame["event"]["cid"]), (&json!(1), &json!("1")))
+        }
         other => anyhow::bail!("expected an event, got {other:?}"),
     }
     Ok(())
@@ -137,7 +139,7 @@ async fn rejected_hello_does_not_affect_other_sockets() -> anyhow::Result<()> {
 async fn healthy_cluster_passes_all_checks_and_exports_metrics() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 50, ..Shape::default() }).await?;
-    load.talk(3_000, Duration::from_secs(60)).await?;
+    load.wait_for_acks(3_000, Duration::from_secs(60)).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");

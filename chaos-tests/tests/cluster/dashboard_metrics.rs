@@ -77,7 +77,7 @@ async fn nodes_export_all_dashboard_and_alert_metrics_under_load() -> anyhow::Re
 
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 30, ..Shape::default() }).await?;
-    load.talk(1_000, Duration::from_secs(60)).await?;
+    load.wait_for_acks(1_000, Duration::from_secs(60)).await?;
 
     let mut sums: BTreeMap<String, f64> = BTreeMap::new();
     for node in cluster.nodes() {

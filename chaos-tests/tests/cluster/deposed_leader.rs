@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use chaos_tests::cluster::Cluster;
 use chaos_tests::history::EventKind;
 use chaos_tests::oracle::{self, Histories};
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use chaos_tests::workload::{Shape, Visitor, Workload};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ struct Watcher {
 async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     let (victim, shards) = cluster.busiest_leader().await?;
     let mut watchers = Vec::new();
     for visitor in load.visitors.iter().take(WATCHERS) {
@@ -47,7 +47,7 @@ async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> a
         }
     }
     ensure!(fresh_reads > 0, "no watcher got a history: the test proved nothing");
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!(
@@ -56,7 +56,7 @@ async fn a_leader_stopped_for_ten_seconds_serves_and_pushes_nothing_stale() -> a
 
     let histories = oracle::histories(&cluster, victim, &load.visitors).await?;
     for watcher in &mut watchers {
-        while let Came::Frame(push) = watcher.socket.next(Duration::from_millis(100)).await? {
+        while let Incoming::Frame(push) = watcher.socket.next(Duration::from_millis(100)).await? {
             watcher.pushes.push(push);
         }
         check_pushes(watcher, &histories)?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::{self as plain, Connection};
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ const TABS: usize = 8;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn full_node_returns_503_but_passes_its_liveness_probe() -> anyhow::Result<()> {
     let limit = format!("--nofile={FILES}:{FILES}");
-    let cluster = Cluster::start_one_behind(&["/usr/bin/prlimit", &limit], &[]).await?;
+    let cluster = Cluster::start_one_with_prefix(&["/usr/bin/prlimit", &limit], &[]).await?;
     let node = cluster.node(1);
     let mut new = http::create_visitor(&node.client, SITE).await?;
     let mut open = Vec::new();
@@ -82,12 +82,12 @@ async fn too_many_tabs_close_the_oldest_and_reject_the_next() -> anyhow::Result<
     let mut codes = Vec::new();
     loop {
         match tabs[0].next(TIMEOUT).await? {
-            Came::Frame(frame) => codes.push(frame["error"]["code"].clone()),
-            Came::Closed(code) => {
+            Incoming::Frame(frame) => codes.push(frame["error"]["code"].clone()),
+            Incoming::Closed(code) => {
                 ensure!(code == Some(1013), "{code:?}");
                 break;
             }
-            Came::Nothing => bail!("the oldest tab is still connected"),
+            Incoming::Nothing => bail!("the oldest tab is still connected"),
         }
     }
     ensure!(codes.last() == Some(&json!("rate_limited")), "{codes:?}");
@@ -95,7 +95,7 @@ async fn too_many_tabs_close_the_oldest_and_reject_the_next() -> anyhow::Result<
     ensure!(refused.to_string().contains("rate_limited"), "{refused:#}");
     for tab in &mut tabs[1..] {
         tab.send(&json!({"id": 9, "ping": {}})).await?;
-        ensure!(matches!(tab.next(TIMEOUT).await?, Came::Frame(_)), "a remaining tab was disconnected");
+        ensure!(matches!(tab.next(TIMEOUT).await?, Incoming::Frame(_)), "a remaining tab was disconnected");
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::person::Person;
 use chaos_tests::report::judged::shard_of;
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use chaos_tests::wait;
 use everdesk_client::{Config, http};
 use futures_util::future::try_join_all;
@@ -60,7 +60,7 @@ impl Listener {
         reader.spawn(async move {
             loop {
                 let next = socket.next(NEVER).await;
-                let Ok(Came::Frame(frame)) = next else {
+                let Ok(Incoming::Frame(frame)) = next else {
                     shared.lock().ended = Some(format!("{next:?}"));
                     return;
                 };
@@ -188,7 +188,7 @@ async fn a_message_whose_push_is_lost_is_shown_without_a_refresh() -> anyhow::Re
 /// conversation is among them. Returns false if the machine was so slow that the link timed out before its lane was
 /// full.
 async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Chat]) -> anyhow::Result<bool> {
-    let before = cluster.figure(leader, DROPPED).await?;
+    let before = cluster.metric(leader, DROPPED).await?;
     let start = Instant::now();
     cluster.process(at).context("not running")?.signal("STOP")?;
     let (first, others) = chats.split_first_mut().context("no conversation")?;
@@ -196,7 +196,7 @@ async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Cha
     // The frame that the link is writing and the kernel's buffers may absorb much of the first round.
     for _ in 0..2 {
         try_join_all(others.iter_mut().map(Chat::send_many)).await?;
-        is_full = cluster.figure(leader, DROPPED).await? > before;
+        is_full = cluster.metric(leader, DROPPED).await? > before;
         if is_full {
             break;
         }
@@ -204,10 +204,10 @@ async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Cha
     first.send_text("lost in the middle".to_owned()).await?;
     first.send_text("lost, and the last".to_owned()).await?;
     // All senders have stopped. If the counter still rises, the dropped pushes were resent and dropped again.
-    let now = cluster.figure(leader, DROPPED).await?;
-    let refused = async || (cluster.figure(leader, DROPPED).await.ok()? > now).then_some(());
+    let now = cluster.metric(leader, DROPPED).await?;
+    let refused = async || (cluster.metric(leader, DROPPED).await.ok()? > now).then_some(());
     let is_still_full = wait::until("the lane is still full", DROP_TIMEOUT, refused).await.is_ok();
-    let dropped = cluster.figure(leader, DROPPED).await? - before;
+    let dropped = cluster.metric(leader, DROPPED).await? - before;
     cluster.process(at).context("not running")?.signal("CONT")?;
     println!("n{at} hung for {:?}, {dropped} frames of pushes dropped, {is_full}, {is_still_full}", start.elapsed());
     Ok(is_full && is_still_full)
@@ -240,8 +240,8 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     let reader = Listener::start(&addr, &chat.visitor, 0).await?;
     let mut slow = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
     let never_reads = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
-    ensure!(cluster.figure(at, "chat_active_connections").await? == 3.0, "others are connected");
-    while cluster.figure(at, CLOSED).await? < 2.0 {
+    ensure!(cluster.metric(at, "chat_active_connections").await? == 3.0, "others are connected");
+    while cluster.metric(at, CLOSED).await? < 2.0 {
         ensure!(chat.sent.len() < UNREAD_MAX, "no socket was closed: this proved nothing");
         chat.send_many().await?;
         // Meanwhile, a client that reads receives everything.
@@ -255,13 +255,13 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     let mut seq = 0;
     let code = loop {
         match slow.next(TIMEOUT).await? {
-            Came::Frame(frame) => {
+            Incoming::Frame(frame) => {
                 let Some((next, _)) = event_in(&frame) else { continue };
                 ensure!(next == seq + 1, "seq {next} after {seq}");
                 seq = next;
             }
-            Came::Closed(code) => break code,
-            Came::Nothing => anyhow::bail!("nothing after seq {seq}, and no close"),
+            Incoming::Closed(code) => break code,
+            Incoming::Nothing => anyhow::bail!("nothing after seq {seq}, and no close"),
         }
     };
     ensure!(code == Some(1013), "closed with {code:?}");
@@ -277,11 +277,11 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     let (port, own) = (never_reads.port()?, port_of(&addr)?);
     let process = cluster.process(at).context("not running")?;
     let within = (UNTAKEN_MAX + KERNEL_SLACK).saturating_sub(closed_at.elapsed());
-    let is_gone = async || (!process.callers_of(own).contains(&port)).then_some(());
+    let is_gone = async || (!process.remote_ports_of(own).contains(&port)).then_some(());
     wait::until("the unread connection is closed", within, is_gone).await?;
     println!("the unread connection was closed after {:?}", closed_at.elapsed());
     // The two clients that read have sent nothing for a while, so the node may have closed their sockets.
-    let are_two = async || (cluster.figure(at, "chat_active_connections").await.ok()? <= 2.0).then_some(());
+    let are_two = async || (cluster.metric(at, "chat_active_connections").await.ok()? <= 2.0).then_some(());
     wait::until("the gauge counts at most the two readers", TIMEOUT, are_two).await
 }
 

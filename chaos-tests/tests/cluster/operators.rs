@@ -125,7 +125,7 @@ async fn a_node_that_was_removed_while_dead_ends_with_the_reason() -> anyhow::Re
             "{}",
             cluster.log_tail(gone)
         );
-        cluster.forget(gone);
+        cluster.mark_removed(gone);
     }
     Ok(())
 }

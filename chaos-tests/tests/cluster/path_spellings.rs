@@ -8,8 +8,8 @@ use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::Connection;
 use chaos_tests::person::SOON;
 use chaos_tests::wait;
-use node::api::Who;
-use node::http::route::Route;
+use node_services::auth::access::Who;
+use node_services::http::route::Route;
 use proto::log::command::Role;
 use serde_json::json;
 
@@ -63,7 +63,7 @@ async fn no_spelling_of_an_operators_path_skips_the_role_or_the_audit_log() -> a
         (log.contains("%61pi-tokens") && log.contains("api-%74okens")).then_some(())
     });
     logged.await?;
-    let mut routes = node::admin::table();
+    let mut routes = node_admin::api::table();
     let mut wrong = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| route.access > Role::Monitor);
     wrong.extend(not_refused(addr, monitor, &routes, 403).await?);
@@ -78,7 +78,7 @@ async fn no_spelling_of_a_site_s_path_skips_the_scope() -> anyhow::Result<()> {
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let narrow = create_key(addr, &owner, "mail", &["mail:receive"]).await?;
     let who = Who::Key { name: "mail".into(), scopes: vec!["mail:receive".into()] };
-    let mut routes = node::api::table();
+    let mut routes = node_api::table();
     let mut wrong = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| !route.access.allows(&who));
     wrong.extend(not_refused(addr, &narrow, &routes, 403).await?);

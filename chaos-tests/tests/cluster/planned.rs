@@ -19,7 +19,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(30);
 async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     let (leaving, shards) = cluster.busiest_leader().await?;
     let process = cluster.process(leaving).context("not running")?;
     let status = process.terminate(STOP_WITHIN).await.with_context(|| cluster.log_tail(leaving))?;
@@ -28,9 +28,9 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
     assert!(log.contains("transferred shard leadership") && log.contains("kept=0"), "{log}");
     let others = cluster.status(if leaving == 1 { 2 } else { 1 }).await?;
     assert_eq!(others.led_by(leaving), [] as [u64; 0], "other nodes must already lead {shards:?}");
-    load.talk(1_500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     cluster.restart(&[leaving]).await?;
-    load.talk(1_500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("stopped n{leaving}, leader of {shards:?}: {tally:?}");
@@ -82,20 +82,20 @@ async fn a_removed_node_moves_all_it_has_ends_and_is_refused_for_ever() -> anyho
     let mut cluster = Cluster::start(4).await?;
     let leaving = 2;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n2"], "").await?;
     let status = cluster.process(leaving).context("not running")?.wait(MOVED_WITHIN).await;
     let status = status.with_context(|| cluster.log_tail(leaving))?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     wait_replaced(&cluster, leaving).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
 
     cluster.spawn(leaving).await?;
     let status = cluster.process(leaving).context("not running")?.wait(STOP_WITHIN).await?;
     let log = cluster.log_tail(leaving);
     assert!(!status.success() && log.contains("this node was removed from the cluster"), "{log}");
-    cluster.forget(leaving);
+    cluster.mark_removed(leaving);
     let refused = cluster.command(&["admin", "remove", "n3"], "").await.expect_err("three nodes are the minimum");
     assert!(format!("{refused:#}").contains("fewer than three active nodes"), "{refused:#}");
     let tally = oracle::check(&cluster, &load).await?;
@@ -108,12 +108,12 @@ async fn the_replicas_of_a_dead_node_are_replaced_and_it_may_come_back() -> anyh
     let mut cluster = Cluster::start_with(4, &["--dead-after-s", "3"]).await?;
     let dead = 3;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.kill(dead);
     wait_replaced(&cluster, dead).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.restart(&[dead]).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("n{dead} was dead: {tally:?}");
@@ -124,7 +124,7 @@ async fn the_replicas_of_a_dead_node_are_replaced_and_it_may_come_back() -> anyh
 async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "drain", "n2"], "").await?;
     let drained = async || {
         let led = cluster.status(1).await.ok()?.led_by(2).len();
@@ -132,13 +132,13 @@ async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again
         (led == 0 && response.status == 503).then_some(())
     };
     wait::until("node 2 is drained", MOVED_WITHIN, drained).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "drain", "--cancel", "n2"], "").await?;
     cluster.wait_settled().await?;
     let ready =
         async || (http::get(&cluster.node(2).client, "/health/ready", &[]).await.ok()?.status == 200).then_some(());
     wait::until("node 2 serves again", MOVED_WITHIN, ready).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     assert!(tally.reconnects > 0, "no client reconnected: the drain proved nothing");
@@ -150,11 +150,11 @@ async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_is_wanted_again
 async fn nodes_that_are_added_take_their_share_while_visitors_talk() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     for _ in 0..2 {
         let added = cluster.add_node(None)?;
         cluster.run(added).await?;
-        load.talk(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     }
     let mut last = String::new();
     let shared = wait::until("five nodes share the replicas", MOVED_WITHIN, async || {
@@ -164,7 +164,7 @@ async fn nodes_that_are_added_take_their_share_while_visitors_talk() -> anyhow::
         (status.has_voters(5) && held.iter().all(|held| (3..=4).contains(held))).then_some(())
     });
     shared.await.with_context(|| last)?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("5 nodes: {tally:?}");
@@ -179,19 +179,19 @@ async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyho
     }
     cluster.wait_settled().await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n4"], "").await?;
     cluster.process(4).context("not running")?.wait(MOVED_WITHIN).await?;
-    cluster.forget(4);
+    cluster.mark_removed(4);
     wait_replaced(&cluster, 4).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
 
     // Node 3 is the only node in zone c.
     cluster.kill(3);
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     for zone in ["b", "c"] {
         cluster.run_in(zone).await?;
-        load.talk(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     }
     cluster.restart(&[3]).await?;
     let mut last = String::new();
@@ -206,7 +206,7 @@ async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyho
         (status.has_voters(5) && status.data_shards().all(is_in_all_zones)).then_some(())
     });
     spread.await.with_context(|| last)?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("4, 3, a zone lost, 5 nodes: {tally:?}");
@@ -217,14 +217,14 @@ async fn four_nodes_become_three_and_five_with_a_zone_lost_in_between() -> anyho
 async fn wiped_node_rejoins_under_a_new_id_and_replaces_itself() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &["--dead-after-s", "3"]).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     let wiped = 3;
     cluster.kill(wiped);
     std::fs::remove_dir_all(&cluster.node(wiped).data_dir)?;
     // The node restarts at the same addresses, but joins the cluster as n4.
     cluster.run(wiped).await?;
     wait_replaced(&cluster, wiped).await?;
-    load.talk(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("n{wiped} was wiped: {tally:?}");

@@ -143,10 +143,10 @@ async fn protobuf_conversations_survive_a_killed_leader() -> Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let shape = Shape { visitors: 12, agents: 3, via: Via::Protobuf, ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(60, 3 * SOON).await?;
+    load.wait_for_acks(60, 3 * SOON).await?;
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.talk(60, 3 * SOON).await?;
+    load.wait_for_acks(60, 3 * SOON).await?;
     cluster.restart(&[victim]).await?;
     load.stop().await?;
     ensure!(oracle::check(&cluster, &load).await?.reconnects > 0, "no client reconnected");

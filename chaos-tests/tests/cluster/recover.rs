@@ -66,17 +66,17 @@ async fn kill_under_load(nodes: usize) -> anyhow::Result<DeadCluster> {
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(&cluster, REPLICATION_TIMEOUT).await?;
+    restored::wait_for_voters(&cluster, REPLICATION_TIMEOUT).await?;
     let shape = Shape { visitors: 40, agents: 4, answer_every: 3, close_after: 25, ..Shape::default() };
     let load = Workload::start(&cluster, &shape).await?;
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     let safe = load.acked();
     wait_caught_up(&cluster).await?;
-    load.talk(300, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     let last = cluster.overview().await?;
     let name = last.raw["name"].as_str().context("the status names no cluster")?.to_owned();
     cluster.kill_all();
-    let (all, records) = (load.acked(), load.book.lines());
+    let (all, records) = (load.acked(), load.recorder.lines());
     let (visitors, agents) = (load.visitors.clone(), load.agents.clone());
     Ok(DeadCluster { cluster, name, visitors, agents, records, safe, all, last })
 }
@@ -132,18 +132,18 @@ async fn check_recovered(dead: &DeadCluster, cluster: &mut Cluster) -> anyhow::R
     ensure!(status.raw["name"] == dead.name.as_str(), "the cluster name changed: {}", status.raw["name"]);
     ensure!(status.raw["cluster"] != dead.last.raw["cluster"], "the cluster kept its old ID");
     let found = oracle::histories(cluster, 1, &dead.visitors).await?;
-    let missing_acks = restored::check_held(&found, &dead.records, &dead.safe)?;
+    let missing_acks = restored::check_history(&found, &dead.records, &dead.safe)?;
     ensure!(missing_acks.is_empty(), "{} acks that every replica had are lost", missing_acks.len());
-    let lost = restored::check_held(&found, &dead.records, &dead.all)?.len();
-    restored::check_goes_on(cluster, &found, &dead.visitors, &dead.agents, PASSWORD).await?;
+    let lost = restored::check_history(&found, &dead.records, &dead.all)?.len();
+    restored::check_conversations_continue(cluster, &found, &dead.visitors, &dead.agents, PASSWORD).await?;
     for _ in 0..2 {
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
     }
-    restored::wait_whole(cluster, REPLICATION_TIMEOUT).await?;
+    restored::wait_for_voters(cluster, REPLICATION_TIMEOUT).await?;
     let shape = Shape { agents: 0, visitors: 20, ..Shape::default() };
     let mut load = Workload::start(cluster, &shape).await?;
-    load.talk(500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(cluster, &load).await?;
     Ok(lost)
@@ -184,12 +184,12 @@ async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, gone: &[u6
     ensure!(!lost.is_empty() && !kept.is_empty(), "{} sessions are gone, {} kept", lost.len(), kept.len());
     let found = oracle::histories(&cluster, 1, &kept).await?;
     let safe: Vec<Acked> = dead.safe.iter().filter(|acked| !is_gone(acked.session)).cloned().collect();
-    let missing_acks = restored::check_held(&found, &dead.records, &safe)?;
+    let missing_acks = restored::check_history(&found, &dead.records, &safe)?;
     ensure!(missing_acks.is_empty(), "{} acks of shards that are not gone are lost", missing_acks.len());
     let result = oracle::histories(&cluster, 1, &lost[..1]).await;
     ensure!(result.is_err(), "an emptied shard still has a conversation: {result:?}");
     let mut load = Workload::start(&cluster, &Shape { agents: 0, visitors: 20, ..Shape::default() }).await?;
-    load.talk(500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await?;
     println!("{gone:?} began empty: {} sessions are gone, {} kept", lost.len(), kept.len());

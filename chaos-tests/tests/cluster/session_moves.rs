@@ -3,7 +3,7 @@
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::Cluster;
 use chaos_tests::http::{Connection, header};
-use chaos_tests::person::{Person, SOON, Told};
+use chaos_tests::person::{Person, Received, SOON};
 use chaos_tests::wait;
 use parking_lot::Mutex;
 use proto::client::{EventKind, HistoryFrom, Party};
@@ -16,7 +16,7 @@ const MOVES: u64 = 20;
 const KILL_AT: u64 = 10;
 
 async fn wait_for_seq(person: &Person, seq: u64) -> anyhow::Result<()> {
-    let has_seq = |received: &Told| received.events.iter().any(|event| event.seq == seq).then_some(());
+    let has_seq = |received: &Received| received.events.iter().any(|event| event.seq == seq).then_some(());
     person.wait(&format!("seq {seq} is received"), has_seq).await
 }
 
@@ -70,7 +70,7 @@ async fn moved_session_has_one_agent_at_a_time_despite_a_failover() -> anyhow::R
     let acked = Mutex::new(vec![(visitor.client.send(id, "0").await?.seq, "0".to_owned())]);
     let first = wait::until("an agent has the session", SOON, async || {
         (0..2).find(|at| {
-            agents[*at].1.told.lock().events.iter().any(|event| matches!(event.kind, EventKind::Assigned { .. }))
+            agents[*at].1.received.lock().events.iter().any(|event| matches!(event.kind, EventKind::Assigned { .. }))
         })
     });
     let mut current = first.await?;

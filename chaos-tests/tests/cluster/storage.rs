@@ -29,12 +29,12 @@ fn replicas_of(status: &Status, node: u64) -> Vec<(u64, u64, bool)> {
 async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 40, ..Shape::default() }).await?;
-    load.talk(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     let before = replicas_of(&cluster.status(1).await?, VICTIM);
     cluster.kill(VICTIM);
     let lost = cluster.wipe_wal(VICTIM)?;
     ensure!(lost > 10_000, "only {lost} bytes of log were lost: the test proved nothing");
-    load.talk(500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     cluster.spawn(VICTIM).await?;
     let mut was_learner = false;
     let mut last = Vec::new();
@@ -48,7 +48,7 @@ async fn a_replica_whose_wal_was_wiped_comes_back_as_a_learner_under_a_new_id() 
         (last.len() == before.len() && last.iter().all(is_new_voter)).then_some(())
     });
     back.await.with_context(|| format!("before {before:?}, now {last:?}\n{}", cluster.log_tail(VICTIM)))?;
-    load.talk(500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{lost} bytes lost; was seen as a learner: {was_learner}; {before:?} -> {last:?}; {tally:?}");
@@ -70,7 +70,7 @@ async fn a_full_log_disk_ends_the_process_with_75_and_one_clear_line() -> anyhow
     let (client, items) = ChatClient::start(Config::new(vec![addr], new.token, Party::Visitor(new.visitor)));
     drop(items);
     client.send(new.session, "there is room").await?;
-    disk.fill_but(4 << 20)?;
+    disk.fill_leaving(4 << 20)?;
     let mut writer = tokio::task::JoinSet::new();
     writer.spawn(async move { while client.send(new.session, "x".repeat(16_000)).await.is_ok() {} });
     let process = cluster.process(node).context("the node is not running")?;

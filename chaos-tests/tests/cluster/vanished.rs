@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::lab::net::{CLIENT_PORT, End, Network};
+use chaos_tests::lab::net::{CLIENT_PORT, Endpoint, Network};
 use chaos_tests::lab::shapes;
-use chaos_tests::person::{Person, Told};
+use chaos_tests::person::{Person, Received};
 use chaos_tests::wait;
 use everdesk_client::{Config, http};
 use proto::client::http::VisitorCreated;
@@ -34,7 +34,7 @@ fn tab(cluster: &Cluster, nodes: &[u64], visitor: &VisitorCreated) -> Person {
 }
 
 /// Returns how often a text was received. Fails if any event was repeated, missing or out of order.
-fn count_of(received: &Told, visitor: &VisitorCreated, text: &str) -> anyhow::Result<usize> {
+fn count_of(received: &Received, visitor: &VisitorCreated, text: &str) -> anyhow::Result<usize> {
     let events: Vec<_> = received.events.iter().filter(|event| event.session == visitor.session).collect();
     let mut seqs = events.iter().map(|event| event.seq);
     let first = seqs.next().unwrap_or(0);
@@ -44,9 +44,9 @@ fn count_of(received: &Told, visitor: &VisitorCreated, text: &str) -> anyhow::Re
 }
 
 async fn expect_once(person: &Person, visitor: &VisitorCreated, text: &str, within: Duration) -> anyhow::Result<()> {
-    let found = |received: &Told| count_of(received, visitor, text).ok().filter(|count| *count > 0);
+    let found = |received: &Received| count_of(received, visitor, text).ok().filter(|count| *count > 0);
     person.wait_for(&format!("`{text}` is received"), within, found).await?;
-    let count = count_of(&person.told.lock(), visitor, text)?;
+    let count = count_of(&person.received.lock(), visitor, text)?;
     ensure!(count == 1, "`{text}` was received {count} times");
     Ok(())
 }
@@ -130,18 +130,18 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
 
     wait_for_sockets(cluster, 1, 0, left(IDLE_TIMEOUT + SLACK)).await?;
     println!("both ways: the node closed the sockets after {:?}", cut_at.elapsed());
-    let is_offline = |received: &Told| received.presence.last().filter(|presence| !presence.online).map(drop);
+    let is_offline = |received: &Received| received.presence.last().filter(|presence| !presence.online).map(drop);
     other.wait_for("the agent is gone", left(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
     println!("both ways: the agent counts as gone after {:?}", cut_at.elapsed());
     let process = cluster.process(1).context("not running")?;
-    let no_callers = async || process.callers_of(CLIENT_PORT).is_empty().then_some(());
+    let no_callers = async || process.remote_ports_of(CLIENT_PORT).is_empty().then_some(());
     wait::until("no connection is left at n1", left(IDLE_TIMEOUT + UNTAKEN_MAX + SLACK), no_callers).await?;
 
     // The same clients continue once packets get through again.
     cluster.network()?.heal_all()?;
     let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, pending_send.join_next()).await;
     sent.context("the agent's send has no ack in time")?.context("nothing was sent")???;
-    let is_online = |received: &Told| received.presence.last().filter(|presence| presence.online).map(drop);
+    let is_online = |received: &Received| received.presence.last().filter(|presence| presence.online).map(drop);
     other.wait("the agent is online again", is_online).await?;
     for person in [&ann, &roaming, &other] {
         for text in ["into the dark", "from the other tab", "from the dark"] {
@@ -149,7 +149,7 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
         }
     }
     wait_for_sockets(cluster, 1, 1, SLACK).await?;
-    ensure!(cluster.figure(1, "chat_active_connections").await? == 1.0, "the connection gauge of n1 is not 1");
+    ensure!(cluster.metric(1, "chat_active_connections").await? == 1.0, "the connection gauge of n1 is not 1");
     Ok(())
 }
 
@@ -161,7 +161,7 @@ async fn drop_from_node(cluster: &Cluster) -> anyhow::Result<()> {
         person.client.send(visitor.session, text).await?;
     }
     expect_once(&roaming, &visitor, "two", SLACK).await?;
-    cluster.network()?.cut(&[(End::Node(3), End::Harness)])?;
+    cluster.network()?.cut(&[(Endpoint::Node(3), Endpoint::Harness)])?;
     let cut_at = Instant::now();
     let sent = tokio::time::timeout(ANSWER_WITHIN + SLACK, roaming.client.send(visitor.session, "three")).await;
     let ack = sent.context("no ack in time")??;
@@ -182,7 +182,7 @@ async fn drop_from_client(cluster: &Cluster) -> anyhow::Result<()> {
         person.client.send(visitor.session, text).await?;
     }
     expect_once(&roaming, &visitor, "two", SLACK).await?;
-    cluster.network()?.cut(&[(End::Harness, End::Node(2))])?;
+    cluster.network()?.cut(&[(Endpoint::Harness, Endpoint::Node(2))])?;
     let cut_at = Instant::now();
     let (chat, session) = (roaming.client.clone(), visitor.session);
     let mut sending = JoinSet::new();

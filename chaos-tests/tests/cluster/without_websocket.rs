@@ -19,12 +19,12 @@ async fn survives_a_kill(via: Via) -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let shape = Shape { visitors: 40, agents: 4, via, ..Shape::default() };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.talk(400, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(400, LOAD_TIMEOUT).await?;
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.talk(400, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(400, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.talk(400, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(400, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{via:?}: {tally:?}");

@@ -127,7 +127,7 @@ async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow:
     both_receive(&visitors[1]).await.context("in a shard that works")?;
     cluster.restart(&victims).await?;
     both_receive(&visitors[0]).await.context("in the shard that is back")?;
-    ensure!(stranger.told.lock().events.is_empty(), "an agent of another site received events");
+    ensure!(stranger.received.lock().events.is_empty(), "an agent of another site received events");
     Ok(())
 }
 
@@ -165,7 +165,7 @@ async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Resu
         });
         ensure!(texts.eq([QUESTION, ANSWER]), "session {session} has {events:?}");
     }
-    println!("{tally:?}; p99 and longest wait for an ack: {:?}", load.waits());
+    println!("{tally:?}; p99 and longest wait for an ack: {:?}", load.ack_latencies());
     Ok(())
 }
 

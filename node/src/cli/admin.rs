@@ -3,11 +3,11 @@
 
 use super::call::{self, Target};
 use super::show::render;
-use crate::admin::table;
-use crate::http::route::{Method, Route};
-use crate::util::saved_text;
 use anyhow::{Context, bail};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use node_admin::api::table;
+use node_base::util::saved_text;
+use node_services::http::route::{Method, Route};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 use std::io::{Read, Write};
@@ -84,7 +84,7 @@ fn with_verbs(noun: Command) -> Command {
 }
 
 fn document() -> Value {
-    serde_json::to_value(crate::admin::document()).expect("a document is plain data")
+    serde_json::to_value(node_admin::api::document()).expect("a document is plain data")
 }
 
 fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command {

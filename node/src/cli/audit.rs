@@ -4,10 +4,10 @@
 use super::admin::escaped;
 use super::output::Output;
 use super::{Target, call, time_text};
-use crate::api::audit::AuditView;
-use crate::audit::verify::{Broken, EntryView, PointView, Verifier};
-use crate::util::saved_text::Lines;
 use anyhow::{Context, anyhow, bail};
+use node_api::settings::audit::AuditView;
+use node_base::util::saved_text::Lines;
+use node_services::audit::verify::{Broken, EntryView, PointView, Verifier};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};

@@ -2,14 +2,14 @@
 
 use super::new_directory::NewDirectory;
 use super::{Target, call};
-use crate::backup::{self, Manifest, Place, Restored};
-use crate::encryption::{EncryptionSettings, KeySource};
 use crate::startup::founding::password_line;
-use crate::util::secrets::{self, Secret};
 use anyhow::{Context, bail};
 use at_rest::MasterKeys;
-use cluster::meta::{Ended, NewClusterParams};
+use cluster::meta::{NewClusterParams, RevokedCredentials};
 use cluster::shard::now_ms;
+use node_backup::backup::{self, Manifest, Place, Restored};
+use node_backup::encryption::{EncryptionSettings, KeySource};
+use node_base::util::secrets::{self, Secret};
 use serde_json::{Value, json};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -216,7 +216,7 @@ async fn restore(
     println!("A new admin token was saved in {}.", dir.join(crate::startup::CREDENTIAL).display());
     match password {
         Some(password) => {
-            print_revoked(&restored.drafted.ended);
+            print_revoked(&restored.drafted.revoked);
             println!("{}", password_line(&dir, &password, std::io::stdout().is_terminal())?);
         }
         None => println!(
@@ -263,7 +263,7 @@ async fn restore_into(
         restored: true,
         admin_token: Some(token.hash()),
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
-        ends_credentials: !keeps_credentials,
+        revokes_credentials: !keeps_credentials,
     };
     let restored = backup::restore(place, id, masters, dir, &fresh).await?;
     crate::startup::save_credential(dir, "", &token)?;
@@ -281,8 +281,8 @@ fn new_identity_key(site: &str) -> String {
 }
 
 /// Prints the revoked credentials, so that their owners can get new ones.
-fn print_revoked(ended: &Ended) {
-    let Ended { api_tokens, api_keys, agents } = ended;
+fn print_revoked(ended: &RevokedCredentials) {
+    let RevokedCredentials { api_tokens, api_keys, agents } = ended;
     println!(
         "These credentials were revoked because the backup may predate their revocation (use --keep-credentials to keep them):"
     );

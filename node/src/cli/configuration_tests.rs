@@ -2,8 +2,8 @@
 //! Invariant: the tables are the same on every machine. They show declared defaults, never values from the environment.
 
 use super::full_command;
-use crate::settings::{Kind, Setting};
 use clap::{Arg, Command};
+use node_base::settings::{Kind, Setting};
 use std::path::Path;
 
 const PAGE: &str = "../docs/CONFIGURATION.md";
@@ -52,14 +52,14 @@ fn sections() -> Vec<(&'static str, String)> {
     let root = full_command();
     let command = |name: &str| root.find_subcommand(name).unwrap();
     let is_rate_limit =
-        |setting: &Setting| crate::rate_limit_rules::SETTINGS.iter().any(|limit| limit.name == setting.name);
+        |setting: &Setting| node_base::rate_limit_rules::SETTINGS.iter().any(|limit| limit.name == setting.name);
     vec![
         ("start", flags_by_heading(command("start"))),
         ("admin", selected_flags(command("status"), &["admin", "data-dir", "api-token"])),
         ("health", selected_flags(command("health"), &["listen"])),
         ("chat", selected_flags(command("chat"), &["node"])),
-        ("settings", settings_table(crate::settings::known().filter(|setting| !is_rate_limit(setting)))),
-        ("rate-limits", settings_table(crate::rate_limit_rules::SETTINGS.iter())),
+        ("settings", settings_table(node_base::settings::known().filter(|setting| !is_rate_limit(setting)))),
+        ("rate-limits", settings_table(node_base::rate_limit_rules::SETTINGS.iter())),
     ]
 }
 

@@ -1,9 +1,9 @@
 //! `everdesk encryption`, and the line about encryption in `everdesk status`. Invariant: a key file is never overwritten.
 
 use super::call::{Target, call};
-use crate::encryption::KeySource;
 use anyhow::{Context, ensure};
 use at_rest::Key;
+use node_backup::encryption::KeySource;
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;

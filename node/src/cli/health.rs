@@ -1,8 +1,8 @@
 //! `everdesk health`: asks a node whether it can serve clients, for the health checks of containers.
 //! Invariant: it needs no credential and no data directory, and ends within the time that was given.
 
-use crate::util::addresses::listen_address;
 use anyhow::{Context, bail};
+use node_base::util::addresses::listen_address;
 use serde_json::Value;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Prints the HTTPS certificates in `everdesk status`.
 
-use crate::https::HttpsStatus;
-use crate::util::time::format_time;
+use node_base::util::time::format_time;
+use node_listeners::https::HttpsStatus;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -20,14 +20,14 @@ mod recover;
 mod show;
 mod terminal;
 
-use crate::audit::verify::Broken;
 use crate::startup::config::Config;
-use crate::telemetry::copy_progress::CopyView;
 use anyhow::Context;
 use call::{Target, call};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use cluster::offline::RestoreSummary;
 use config::{ConfigCommand, ConfigFile, FileError};
+use node_base::telemetry::copy_progress::CopyView;
+use node_services::audit::verify::Broken;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -387,7 +387,7 @@ fn time_text(ms: Option<u64>) -> String {
 
 /// Prints what was created, and what to do with it.
 fn print_new_cluster(drafted: &RestoreSummary, dir: &Path) {
-    let told = drafted.told;
+    let told = drafted.reconciled;
     println!(
         "single-node cluster {} on {}: {} sessions; {} conversations assigned, {} waiting; {} pending cross-shard messages reconciled",
         drafted.name, drafted.node, told.sessions, told.assigned, told.waiting, told.mails

@@ -1,9 +1,9 @@
 //! `everdesk plugin`: creates a plug-in's project, and runs a module in the same sandbox as a node does.
 
-use crate::extensions::Outbound;
-use crate::util::egress::Allowed;
 use anyhow::{Context, Error, ensure};
 use host::FetchError;
+use node_base::util::egress::Allowed;
+use node_services::extensions::Outbound;
 use parking_lot::Mutex;
 use plugins::{Budget, Hook, Input, MODULE_BYTES_MAX, Module, Runtime, Secrets, Session, Settings, templates};
 use proto::ids::SessionId;
@@ -142,7 +142,7 @@ fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
 fn read_text(path: &Path) -> anyhow::Result<String> {
     let bytes = read(path)?;
     let text =
-        crate::util::saved_text::decoded(&bytes).map_err(|error| anyhow::anyhow!("{} {error}", path.display()))?;
+        node_base::util::saved_text::decoded(&bytes).map_err(|error| anyhow::anyhow!("{} {error}", path.display()))?;
     Ok(text.into_owned())
 }
 

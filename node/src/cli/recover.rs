@@ -3,12 +3,12 @@
 
 use super::new_directory::NewDirectory;
 use super::{print_new_cluster, time_text};
-use crate::encryption::{self, EncryptionSettings};
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::meta::NewClusterParams;
 use cluster::offline::{Accepted, Choice, Survivors};
 use cluster::shard::now_ms;
+use node_backup::encryption::{self, EncryptionSettings};
 use proto::ids::{META_SHARD, ShardId};
 use proto::peer::LogPoint;
 use std::io::{BufRead, Write};
@@ -56,7 +56,7 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         restored: false,
         admin_token: None,
         admin_password: None,
-        ends_credentials: false,
+        revokes_credentials: false,
     };
     let recovered =
         args.encryption.open(&args.into, &masters).and_then(|_| Ok(survivors.recover(&args.into, &accepted, &fresh)?));

@@ -1,17 +1,15 @@
 //! `everdesk chat`: sends lines of the terminal as messages and prints what arrives, with the same client as bots and tests.
 //! Invariant: it ends only after every line was acked or finally refused.
 
+use anyhow::{Context, anyhow, bail};
+use everdesk_client::{ChatClient, Config, Item, PendingAck, Via, http};
+use node_base::util::saved_text::{Lines, password_hint};
+use proto::client::{Act, Event, EventKind, Party};
+use proto::ids::SessionId;
 use std::fs::File;
 use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
-
-use crate::util::saved_text::{Lines, password_hint};
-use anyhow::{Context, anyhow, bail};
-use proto::client::{Act, Event, EventKind, Party};
-use proto::ids::SessionId;
 use tokio::sync::mpsc;
-
-use everdesk_client::{ChatClient, Config, Item, PendingAck, Via, http};
 
 /// Most lines without an ack. At the limit, no further line is read.
 const LINES_MAX: usize = 64;

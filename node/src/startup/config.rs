@@ -1,14 +1,14 @@
 //! The settings of `everdesk start`; clap reads them from flags, the environment and the configuration file.
 //! Invariant: settings that passed `validate` need no second check, and the debug output shows no secret.
 
-use crate::email::SmtpSettings;
-use crate::encryption::EncryptionSettings;
-use crate::https::HttpsSettings;
-use crate::telemetry::LogConfig;
-use crate::util::addresses::{listen_address, network};
-use crate::util::egress::AllowedNet;
-use crate::util::secrets::Secret;
 use cluster::config::{RaftTimings, SHARDS_MAX};
+use node_backup::encryption::EncryptionSettings;
+use node_base::telemetry::LogConfig;
+use node_base::util::addresses::{listen_address, network};
+use node_base::util::egress::AllowedNet;
+use node_base::util::secrets::Secret;
+use node_listeners::https::HttpsSettings;
+use node_services::email::SmtpSettings;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -55,14 +55,14 @@ pub struct Config {
         value_enum,
         default_value = "enforce"
     )]
-    pub rate_limits: crate::rate_limits::Mode,
+    pub rate_limits: node_sockets::rate_limits::Mode,
     /// Load shedding level of this node: measured (auto), or pinned. The setting `load_shedding` overrides it.
     #[arg(
         long,
         env = "EVERDESK_LOAD_SHEDDING",
         help_heading = "Tuning",
         value_name = "LEVEL",
-        value_parser = crate::shedding::MODES,
+        value_parser = node_base::shedding::MODES,
         default_value = "auto"
     )]
     pub load_shedding: String,
@@ -134,7 +134,7 @@ pub struct Config {
     #[arg(long, env = "EVERDESK_ARCHIVE", help_heading = "Data", value_name = "PLACE")]
     pub archive: Option<String>,
     /// Length of a day for retention and the archive, in seconds. For tests.
-    #[arg(long, env = "EVERDESK_RETENTION_DAY_S", hide = true, default_value_t = crate::archive::retention::DAY.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, env = "EVERDESK_RETENTION_DAY_S", hide = true, default_value_t = node_backup::archive::retention::DAY.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
     pub retention_day_s: u64,
     #[command(flatten, next_help_heading = "HTTPS")]
     pub https: HttpsSettings,

@@ -3,13 +3,13 @@
 //! Invariant: a new cluster is founded only when that was asked for, and a secret is printed only to a terminal.
 
 use super::config::Config;
-use super::setup_link::{self, SetupLink};
 use super::{CREDENTIAL, save_credential};
-use crate::app::App;
-use crate::util::secrets::{self, Secret};
 use actix_web::web::Data;
 use anyhow::{Context, bail};
 use cluster::node::{ClusterNode, Identity};
+use node_base::setup_link::{self, SetupLink};
+use node_base::util::secrets::{self, Secret};
+use node_services::app::App;
 use proto::log::command::NodeAddress;
 use proto::peer::MetaReply;
 use std::io::IsTerminal;

@@ -4,31 +4,9 @@
 pub mod config;
 pub mod data_dir;
 pub(crate) mod founding;
-pub(crate) mod setup_link;
 pub(crate) mod setup_link_watch;
 pub(crate) mod tasks;
 
-use crate::activity::RecentActivity;
-use crate::app::App;
-use crate::archive::retention::Aging;
-use crate::bots::{self, Bots};
-use crate::calls::client::ClusterClient;
-use crate::email::Mailer;
-use crate::extensions::Outbound;
-use crate::gateway::LoginLimit;
-use crate::http::body_budget::{BodyBudget, limit_body};
-use crate::http::clients_server;
-use crate::http::listener::{Capacity, KEEP_ALIVE, bind, protect};
-use crate::https::Https;
-use crate::push::{Hub, SocketLimits};
-use crate::rate_limits;
-use crate::search::Indexes;
-use crate::settings::{DRAIN_OVER, DRAIN_RETRY, number};
-use crate::telemetry::metric_recorder::Recorder;
-use crate::util::background::half_the_cores;
-use crate::util::egress::Allowed;
-use crate::util::geo::Geo;
-use crate::util::secrets::{self, Secret};
 use actix_web::middleware::from_fn;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
@@ -36,6 +14,27 @@ use anyhow::Context;
 use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
 use config::Config;
 use data_dir::DataDir;
+use node_backup::archive::retention::Aging;
+use node_base::settings::{DRAIN_OVER, DRAIN_RETRY, number};
+use node_base::telemetry::metric_recorder::Recorder;
+use node_base::util::background::half_the_cores;
+use node_base::util::egress::Allowed;
+use node_base::util::geo::Geo;
+use node_base::util::secrets::{self, Secret};
+use node_listeners::clients;
+use node_listeners::https::Https;
+use node_search::Indexes;
+use node_services::activity::RecentActivity;
+use node_services::app::App;
+use node_services::auth::login_limit::LoginLimit;
+use node_services::bots::{self, Bots};
+use node_services::email::Mailer;
+use node_services::extensions::Outbound;
+use node_services::http::body_budget::{BodyBudget, limit_body};
+use node_services::http::listener::{Capacity, KEEP_ALIVE, bind, protect};
+use node_sockets::calls::client::ClusterClient;
+use node_sockets::push::{Hub, SocketLimits};
+use node_sockets::rate_limits;
 use parking_lot::Mutex;
 use proto::log::command::{NodeAddress, NodeState};
 use std::net::TcpListener;
@@ -67,7 +66,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     config.validate()?;
     #[cfg(feature = "failpoints")]
     proto::testing::failpoints::arm_from_environment().map_err(anyhow::Error::msg)?;
-    crate::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;
+    node_base::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;
     // Locked before the ports are opened: a second node that is started by mistake is told about the directory, not about a port.
     let _claim = open_data_dir(&config)?;
     tracing::debug!(?config, "starting");
@@ -132,23 +131,23 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     });
     tasks::start_watchers(&app);
     serve(&config, app.clone(), bots.into(), &address, (clients, https), admin, capacity)?;
-    let reason = app.cluster.watch_end().borrow().clone();
+    let reason = app.cluster.watch_shutdown().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
 }
 
 fn install_metrics() -> anyhow::Result<Arc<Recorder>> {
-    let recorder = crate::telemetry::metrics::install()?;
+    let recorder = node_base::telemetry::metrics::install()?;
     rate_limits::register_metrics();
-    crate::channels::register_metrics();
+    node_services::channels::register_metrics();
     Ok(recorder)
 }
 
 fn open_data_dir(config: &Config) -> anyhow::Result<DataDir> {
-    let masters = crate::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
+    let masters = node_backup::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
     let claim = DataDir::claim(&config.data_dir)?;
     founding::check(config)?;
-    crate::encryption::start(&config.encryption, &config.data_dir, masters)?;
+    node_backup::encryption::start(&config.encryption, &config.data_dir, masters)?;
     Ok(claim)
 }
 
@@ -241,15 +240,15 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
 }
 
 fn admin_server(app: Data<App>, listener: TcpListener, allow_drills: bool) -> std::io::Result<actix_web::dev::Server> {
-    let shared = Data::new(crate::admin::Shared::new(allow_drills));
+    let shared = Data::new(node_admin::api::Shared::new(allow_drills));
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
             .app_data(shared.clone())
             .wrap(from_fn(limit_body))
-            .wrap(from_fn(crate::gateway::allow_operators_pages))
+            .wrap(from_fn(node_services::http::cors::allow_operators_pages))
             .wrap(from_fn(protect))
-            .configure(crate::admin::configure)
+            .configure(node_admin::api::configure)
     });
     let server = server.workers(1).keep_alive(KEEP_ALIVE).disable_signals().shutdown_timeout(1);
     Ok(server.listen(listener)?.run())
@@ -273,9 +272,9 @@ fn serve(
         print_addresses(address);
         let threads = (workers, capacity.per_worker(workers));
         if let Some(address) = config.grpc_listen {
-            crate::grpc::start(app.clone(), address, clients.1.is_some())?;
+            node_admin::grpc::start(app.clone(), address, clients.1.is_some())?;
         }
-        let server = clients_server::start(&app, &bots, clients, threads)?;
+        let server = clients::start(&app, &bots, clients, threads)?;
         let admin = admin_server(app.clone(), admin, config.allow_drills)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
@@ -299,9 +298,9 @@ fn serve(
             stop_clients.stop(true).await;
             stop_admin.stop(true).await;
             let cluster = app.cluster.clone();
-            app.on_raft(
-                async move { tokio::time::timeout(ERASURE_LIST_TIMEOUT, crate::backup::flush(&cluster)).await },
-            )
+            app.on_raft(async move {
+                tokio::time::timeout(ERASURE_LIST_TIMEOUT, node_backup::backup::flush(&cluster)).await
+            })
             .await;
             let cluster = app.cluster.clone();
             let stopped =
@@ -323,14 +322,14 @@ fn drain_retry(app: &App) -> Duration {
 }
 
 async fn wait_for_forced_stop(app: &App) {
-    let mut end = app.cluster.watch_end();
+    let mut end = app.cluster.watch_shutdown();
     if end.wait_for(Option::is_some).await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
 async fn removed(app: &App) {
-    let mut wanted = app.cluster.watch_wanted();
+    let mut wanted = app.cluster.watch_desired_state();
     if wanted.wait_for(|state| *state == NodeState::Removed).await.is_err() {
         std::future::pending::<()>().await;
     }
@@ -338,7 +337,7 @@ async fn removed(app: &App) {
 
 /// Disconnects the clients while this node is being drained, and accepts them again afterwards.
 async fn watch_desired_state(app: Data<App>) {
-    let mut wanted = app.cluster.watch_wanted();
+    let mut wanted = app.cluster.watch_desired_state();
     // A node that was drained and restarted already has its state, and would see no change.
     wanted.mark_changed();
     while wanted.changed().await.is_ok() {

@@ -1,8 +1,8 @@
 //! Revokes the setup link once the cluster has an owner.
 
-use crate::app::App;
-use crate::startup::setup_link::{FILE, SETTING, has_owner, revoke};
 use actix_web::web::{self, Data};
+use node_base::setup_link::{FILE, SETTING, has_owner, revoke};
+use node_services::app::App;
 use std::path::PathBuf;
 use std::time::Duration;
 

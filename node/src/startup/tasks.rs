@@ -2,23 +2,27 @@
 //! Invariant: a task that starts with the hooks waits for the node, which is attached to the hub only after the cluster has started.
 
 use super::founding;
-use crate::activity::RecentActivity;
-use crate::app::App;
-use crate::archive;
-use crate::archive::retention::{self, Aging};
-use crate::bots::Bots;
-use crate::email::{self, Mailer};
-use crate::push::{self, Hub};
-use crate::search::{self, Indexes};
-use crate::shard_calls::{NodeHooks, Parts};
+use crate::peer_requests;
 use crate::startup::setup_link_watch::revoke_after_first_owner;
-use crate::util::egress::Allowed;
-use crate::{
-    admin, agent, backup, health, notices, peer_requests, rate_limits, site, sla, telemetry, triggers, util, webhooks,
-};
 use actix_web::web::Data;
 use cluster::hooks::Hooks;
 use cluster::node::ClusterNode;
+use node_actors::agent;
+use node_actors::hooks::{NodeHooks, Parts};
+use node_admin::api;
+use node_backup::archive;
+use node_backup::archive::retention::{self, Aging};
+use node_backup::backup;
+use node_base::util::egress::Allowed;
+use node_base::{telemetry, util};
+use node_search::Indexes;
+use node_services::activity::RecentActivity;
+use node_services::app::App;
+use node_services::bots::Bots;
+use node_services::email::{self, Mailer};
+use node_services::{health, webhooks};
+use node_sockets::push::{self, Hub};
+use node_sockets::{notices, rate_limits, site, sla, triggers};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -76,35 +80,36 @@ pub fn start_with_hooks(
         hub.spawn(notices::learn(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));
-        hub.spawn(search::watch(handle(), indexes));
+        hub.spawn(node_search::watch(handle(), indexes));
         hooks
     }
 }
 
 /// Starts the tasks that need a running cluster, on its runtime.
 pub(super) fn start_watchers(app: &Data<App>) {
-    crate::channels::start(app);
+    node_services::channels::start(app);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(crate::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
+    app.runtime.spawn(node_backup::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
     app.runtime.spawn(site::storage_quota::watch(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(health::leader_history::watch_meta(Arc::downgrade(&app.cluster), app.activity.clone()));
+    app.runtime
+        .spawn(node_services::activity::leader_history::watch_meta(Arc::downgrade(&app.cluster), app.activity.clone()));
 }
 
 /// Starts the tasks of the main thread. Call it inside the actix system.
 pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shedding: String) {
-    actix_web::rt::spawn(crate::shedding::watch(app.clone(), load_shedding));
-    actix_web::rt::spawn(crate::alerts::watch(app.clone()));
-    actix_web::rt::spawn(admin::settings::watch_log_filter(app.clone()));
+    actix_web::rt::spawn(node_services::health::load_watch::watch(app.clone(), load_shedding));
+    actix_web::rt::spawn(node_admin::alerts::watch(app.clone()));
+    actix_web::rt::spawn(api::settings::watch_log_filter(app.clone()));
     actix_web::rt::spawn(revoke_after_first_owner(app.clone(), data_dir.clone()));
     actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
     actix_web::rt::spawn(util::geo::watch(Arc::downgrade(&app.geo)));
     // Not on the cluster's runtime: each check makes hundreds of system calls, which would delay messages.
     actix_web::rt::spawn(health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
     actix_web::rt::spawn(report_repeated_lines());
-    actix_web::rt::spawn(health::recent_figures::follow(app.clone()));
+    actix_web::rt::spawn(node_services::activity::recent_figures::follow(app.clone()));
 }
 
 /// Reports log lines that were suppressed as repeats.

@@ -1,16 +1,17 @@
 //! Lets the fuzz targets reach the code that reads bytes from clients, administrators and backups.
 //! Invariant: the bytes go through the same functions that a node or command calls.
 
-pub use crate::admin::fuzzing::{json as admin_json, text as admin_text};
 pub use channels::email::fuzz as email;
 pub use channels::fuzzing as channel;
 
-use crate::backup::chunk::Chunk;
-use crate::backup::{Manifest, Place};
-use crate::connection::frame_limit::HeaderScanner;
+pub use node_admin::api::fuzzing::{json as admin_json, text as admin_text};
+
 use crate::startup::config::Config;
-use crate::util::secrets::{self, Bearer};
 use clap::Parser;
+use node_backup::backup::chunk::Chunk;
+use node_backup::backup::{Manifest, Place};
+use node_base::util::secrets::{self, Bearer};
+use node_sockets::connection::frame_limit::HeaderScanner;
 use std::net::SocketAddr;
 
 /// Reads the headers of WebSocket frames, once as a whole and once in pieces.

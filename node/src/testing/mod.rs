@@ -4,5 +4,3 @@
 pub mod fuzzing;
 #[cfg(feature = "sim")]
 pub mod sim;
-#[cfg(test)]
-pub(crate) mod test_node;

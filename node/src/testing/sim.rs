@@ -1,18 +1,18 @@
 //! Runs a node on a simulated machine: everything except HTTP. Compiled with the feature `sim` only.
 //! Invariant: sockets and calls use the code of a real node.
 
-use crate::admin::verdict::{Health, assess};
-use crate::connection::{Socket, take};
-use crate::gateway::{NewLogin, new_token, new_visitor};
-use crate::push::Hub;
-use crate::search::Indexes;
 use crate::startup::tasks::{Services, start_with_hooks};
-use crate::util::secrets;
 use anyhow::Context;
 use cluster::node::{ClusterNode, NodeConfig, Storage};
 use cluster::transport::{Listener, Socket as Stream};
 use futures_util::future::poll_fn;
 use futures_util::{SinkExt, StreamExt};
+use node_admin::api::verdict::{Health, assess};
+use node_api::gateway::{NewLogin, new_token, new_visitor};
+use node_base::util::secrets;
+use node_search::Indexes;
+use node_sockets::connection::{Socket, take};
+use node_sockets::push::Hub;
 use proto::client::ErrorInfo;
 use proto::ids::{AgentId, NodeId, SessionId, SiteId, TeamId};
 use proto::log::command::{Command, MetaCommand, NodeState, Party, Target};
@@ -87,7 +87,7 @@ pub enum Call {
 
 /// Whether `everdesk status` at this node would say `HEALTHY`.
 pub async fn is_healthy(cluster: &ClusterNode) -> bool {
-    let (nodes, shards, links) = crate::admin::nodes::survey(cluster).await;
+    let (nodes, shards, links) = node_admin::api::nodes::survey(cluster).await;
     assess(&nodes, &shards, links, Vec::new()).state == Health::Healthy
 }
 

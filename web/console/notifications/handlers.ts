@@ -1,7 +1,7 @@
 // The service worker's handlers. They show a notification for each push, and open its conversation on a click.
 import { sanitizeName } from '../../ui/text.ts'
 
-/** The payload that a node sends. See `Payload` in node/src/notices/delivery.rs. */
+/** The payload that a node sends. See `Payload` in node/sockets/src/notices/delivery.rs. */
 export interface PushPayload {
   kind: 'offer' | 'message' | 'mention'
   session: string

@@ -67,7 +67,7 @@ pub fn raft_log(bytes: &[u8]) {
         } else {
             (kind, row) = (record.kind, with_checksum(record.kind, record.value));
         }
-        let (family, key) = storage::fuzzing::place(REPLICA, kind, index);
+        let (family, key) = storage::fuzzing::row_key(REPLICA, kind, index);
         batch.put(family, &key, &row);
     }
     engine.write(batch, Durability::Synced).expect("memory is never full");

@@ -194,7 +194,7 @@ impl Machine {
         if self.has_bot {
             workers.spawn(super::bot::run(node.cluster.clone()));
         }
-        let mut end = node.cluster.watch_end();
+        let mut end = node.cluster.watch_shutdown();
         let serving = futures_util::future::join(node.clone().serve_clients(clients), node.clone().serve_calls(calls));
         tokio::select! {
             _ = serving => Ok("its listeners closed".to_owned()),

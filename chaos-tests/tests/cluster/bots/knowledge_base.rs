@@ -106,7 +106,7 @@ async fn reports_count_answers_and_handoffs() -> anyhow::Result<()> {
     let counts =
         items(&list["entries"]).iter().map(|entry| json!([entry["name"], entry["answered"], entry["handed_off"]]));
     ensure!(Value::from_iter(counts) == json!([[HANDBOOK, 0, 0], ["Hours", 3, 0], ["Returns", 1, 1]]), "{list}");
-    ensure!(shop.cluster.figure(1, "chat_bot_handoffs_total").await? == 1.0);
+    ensure!(shop.cluster.metric(1, "chat_bot_handoffs_total").await? == 1.0);
     Ok(())
 }
 

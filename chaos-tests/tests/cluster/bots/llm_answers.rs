@@ -1,14 +1,14 @@
 //! Tests how an LLM's answers reach the visitor, and what the LLM gets to read.
 
 use super::*;
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 
 /// Reads frames until one passes the check.
 async fn next_frame(socket: &mut Socket, check: impl Fn(&Value) -> bool) -> anyhow::Result<Value> {
     loop {
         match socket.next(SOON).await? {
-            Came::Frame(frame) if check(&frame) => return Ok(frame),
-            Came::Frame(_) => {}
+            Incoming::Frame(frame) if check(&frame) => return Ok(frame),
+            Incoming::Frame(_) => {}
             other => anyhow::bail!("instead of a frame: {other:?}"),
         }
     }
@@ -118,7 +118,7 @@ async fn visitor_cannot_change_cached_answer_of_others() -> anyhow::Result<()> {
     let calls = mock.requests().len();
     mock.answer(&[HANDBOOK], "No, wash it by hand.");
     shop.ask_first(UNKNOWN[0]).await?.expect_answer("llm", LLM_ANSWER)?;
-    ensure!(mock.requests().len() == calls && shop.cluster.figure(1, "chat_bot_cache_hits_total").await? >= 1.0);
+    ensure!(mock.requests().len() == calls && shop.cluster.metric(1, "chat_bot_cache_hits_total").await? >= 1.0);
     shop.put(&format!("/v1/knowledge/{HANDBOOK}"), json!({ "answer": "Wash kettles by hand." })).await?;
     shop.ask_first(UNKNOWN[0]).await?.expect_answer("llm", "No, wash it by hand.")
 }

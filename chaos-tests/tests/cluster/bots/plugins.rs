@@ -82,7 +82,7 @@ async fn new_module_handles_the_next_event() -> anyhow::Result<()> {
 async fn retried_event_applies_actions_once() -> anyhow::Result<()> {
     let (mut shop, service) = (Shop::start(3).await?, Receiver::start("127.0.0.1").await?);
     // The second event stalls, so the leader dies before it logs that the first one is done.
-    service.answer(|_, before| if before == 1 { Answer::Stall(Duration::from_secs(60)) } else { Answer::Take });
+    service.answer(|_, before| if before == 1 { Answer::Stall(Duration::from_secs(60)) } else { Answer::Accept });
     let settings = json!({ "on": false, "events": ["message"], "hosts": [service.address] });
     shop.add_plugin("crm", module_with_request(&service.url(), json!([{ "note": "synced" }]))?, settings).await?;
     let visitor = shop.visitor().await?;

@@ -74,7 +74,7 @@ impl Shop {
         restored.offline(&restore, "").await?;
         let number = restored.add_node(Some(dir.clone()))?;
         restored.run(number).await?;
-        chaos_tests::restored::wait_whole(&restored, SOON).await?;
+        chaos_tests::restored::wait_for_voters(&restored, SOON).await?;
         self.cluster = restored;
         Ok(())
     }
@@ -233,12 +233,12 @@ impl Visitor {
 
     /// The events that the visitor has received.
     pub fn events(&self) -> Vec<Value> {
-        self.person.told.lock().events.iter().map(|event| json!(event)).collect()
+        self.person.received.lock().events.iter().map(|event| json!(event)).collect()
     }
 
     /// The streamed text that the visitor has received.
     pub fn streamed(&self) -> String {
-        self.person.told.lock().drafts.concat()
+        self.person.received.lock().drafts.concat()
     }
 
     pub async fn wait_for_stream(&self) -> anyhow::Result<()> {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::race::{check_assigned_once, has_won, kill_leaders, race_count};
 use super::*;
-use chaos_tests::person::{SOON, Told};
+use chaos_tests::person::{Received, SOON};
 use proto::client::{EventKind, Offered};
 use proto::ids::SessionId;
 
@@ -26,8 +26,8 @@ async fn wait_for_offer(
     last: u64,
 ) -> anyhow::Result<(usize, Offered)> {
     wait::until("an agent gets an offer", SOON * 2, async || {
-        let newer = |received: &Told| received.offer(session).filter(|offer| offer.offer > last);
-        (0..2).find_map(|at| agents[at].devices.iter().find_map(|device| Some((at, newer(&device.told.lock())?))))
+        let newer = |received: &Received| received.offer(session).filter(|offer| offer.offer > last);
+        (0..2).find_map(|at| agents[at].devices.iter().find_map(|device| Some((at, newer(&device.received.lock())?))))
     })
     .await
 }
@@ -76,7 +76,7 @@ async fn run_visitor(
         if done.fetch_add(1, Ordering::Relaxed) >= max {
             break;
         }
-        let before = visitor.told.lock().events.len();
+        let before = visitor.received.lock().events.len();
         visitor.client.send(*session, format!("race {race}")).await?;
         let first = wait_for_offer(agents, *session, last).await?;
         let answered = if race % 3 == 0 {
@@ -87,7 +87,7 @@ async fn run_visitor(
         let (assignee, offer) = answered.with_context(|| format!("{session}, race {race}"))?;
         last = offer;
         let assignee = &agents[assignee];
-        let assignment = |received: &Told| {
+        let assignment = |received: &Received| {
             received.events[before..].iter().find_map(|event| match event.kind {
                 EventKind::Assigned { agent, .. } => Some((event.seq, agent)),
                 _ => None,
@@ -96,7 +96,7 @@ async fn run_visitor(
         let (seq, holder) = visitor.wait("the visitor receives the assignment", assignment).await?;
         ensure!(holder == assignee.agent, "{} is assigned, but the visitor sees {holder}", assignee.agent);
         for device in &assignee.devices {
-            let follows = |received: &Told| {
+            let follows = |received: &Received| {
                 let is_match = |event: &proto::client::Event<'_>| event.session == *session && event.seq == seq;
                 received.events.iter().any(is_match).then_some(())
             };

@@ -2,7 +2,7 @@
 //! survive a failover.
 
 use super::*;
-use chaos_tests::person::{SOON, Told};
+use chaos_tests::person::{Received, SOON};
 use proto::client::{Act, Event, EventKind, HistoryFrom, SeatState};
 use proto::ids::SessionId;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -83,11 +83,11 @@ async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone(
     visitor.client.act(session, Act::Edit { seq: secret.seq, text: "my card is 4222".into() }).await?;
     ann.client.act(session, Act::React { seq: secret.seq, emoji: "👀".into(), on: true }).await?;
     ann.client.reply(session, secret.seq, "please take that back").await?;
-    let draft = |received: &Told| received.drafts.iter().any(|draft| draft == "I will ta").then_some(());
+    let draft = |received: &Received| received.drafts.iter().any(|draft| draft == "I will ta").then_some(());
     wait::until("ann sees the draft", SOON, async || {
         // A draft may be lost, like any typing indicator.
         visitor.client.draft(session, "I will ta").await.ok()?;
-        draft(&ann.told.lock())
+        draft(&ann.received.lock())
     })
     .await?;
     let victim = leader(&cluster, Target::Session(session)).await?;
@@ -98,7 +98,7 @@ async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone(
     };
     let (recalled, ()) = tokio::join!(recall, killed);
     recalled.context("the recall")?;
-    let is_recalled = |received: &Told| kinds(&received.events).ends_with(&["recalled"]).then_some(());
+    let is_recalled = |received: &Received| kinds(&received.events).ends_with(&["recalled"]).then_some(());
     ann.wait("ann receives the recall", is_recalled).await?;
     for reader in [&ann.client, &visitor.client] {
         let page = reader.history(session, HistoryFrom::After(0), None).await?;
@@ -107,7 +107,7 @@ async fn edits_reactions_and_answers_reach_everyone_and_a_recalled_text_is_gone(
         let text = format!("{page:?}");
         ensure!(!text.contains("4111") && !text.contains("4222") && text.contains("take that back"), "{text}");
     }
-    ensure!(visitor.told.lock().drafts.is_empty());
+    ensure!(visitor.received.lock().drafts.is_empty());
     cluster.restart(&[victim]).await?;
     visitor.client.close(session).await?;
     wait_until_idle(&cluster).await
@@ -124,12 +124,12 @@ async fn snoozed_conversation_returns_after_a_failover() -> anyhow::Result<()> {
     ensure!(refused(ann.client.send(session, "not now").await)? == ErrorCode::Forbidden);
     let victim = leader(&cluster, Target::Session(session)).await?;
     cluster.kill(victim);
-    let is_reassigned = |received: &Told| {
+    let is_reassigned = |received: &Received| {
         let kinds = kinds(&received.events);
         kinds.ends_with(&["queued", "assigned"]).then_some(())
     };
     visitor.wait_for("the conversation is assigned again", SOON + Duration::from_secs(5), is_reassigned).await?;
-    ensure!(visitor.told.lock().holder(session) == Some(agents[0].0));
+    ensure!(visitor.received.lock().holder(session) == Some(agents[0].0));
     wait::until("ann can reply again", SOON, async || ann.client.send(session, "here I am again").await.ok().map(drop))
         .await?;
     cluster.restart(&[victim]).await?;
@@ -140,7 +140,7 @@ async fn snoozed_conversation_returns_after_a_failover() -> anyhow::Result<()> {
     ann.client.act(session, Act::Reopen { conversation: 1 }).await?;
     let holder = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
     ensure!(holder == agents[0].0, "assigned to {holder}");
-    let has_third_assignment = |received: &Told| {
+    let has_third_assignment = |received: &Received| {
         (kinds(&received.events).iter().filter(|kind| **kind == "assigned").count() == 3).then_some(())
     };
     ann.wait("ann receives the assignment", has_third_assignment).await?;

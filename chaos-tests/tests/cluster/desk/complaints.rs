@@ -27,7 +27,7 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     visitor.client.send(session, "is anybody there?").await?;
     let wait_for_offer = async |except: Option<usize>| {
         wait::until("an agent gets an offer", SOON, async || {
-            let has_offer = |at: &usize| Some(*at) != except && agents[*at].1.told.lock().offer(session).is_some();
+            let has_offer = |at: &usize| Some(*at) != except && agents[*at].1.received.lock().offer(session).is_some();
             (0..2).find(has_offer)
         })
         .await
@@ -41,11 +41,11 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     let victim = leader(&cluster, DESK).await?;
     cluster.kill(victim);
     let second = wait_for_offer(Some(first)).await?;
-    let missed = |received: &chaos_tests::person::Told| {
+    let missed = |received: &chaos_tests::person::Received| {
         received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
     agents[first].1.wait("the agent who missed the offer is set to away", missed).await?;
-    let offer = agents[second].1.told.lock().offer(session).context("the offer")?;
+    let offer = agents[second].1.received.lock().offer(session).context("the offer")?;
     match agents[first].1.client.accept(offer).await {
         Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed => {}
         other => anyhow::bail!("another agent's offer was accepted: {other:?}"),
@@ -74,7 +74,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
             visitor.wait("the first visitor is assigned", |received| received.holder(new.session)).await?;
         } else {
             let position = at as u64;
-            let is_at_position = move |received: &chaos_tests::person::Told| {
+            let is_at_position = move |received: &chaos_tests::person::Received| {
                 received.places.last().filter(|place| place.position == position).map(drop)
             };
             visitor.wait(&format!("position {position}"), is_at_position).await?;
@@ -92,7 +92,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
     ann.client.close(visitors[0].0).await?;
     visitors[2].1.wait("the next visitor is assigned", |received| received.holder(visitors[2].0)).await?;
     let last =
-        |received: &chaos_tests::person::Told| received.places.last().filter(|place| place.position == 1).map(drop);
+        |received: &chaos_tests::person::Received| received.places.last().filter(|place| place.position == 1).map(drop);
     visitors[3].1.wait("the last visitor is first in the queue", last).await?;
     let late = ann.client.take(visitors[3].0, 1).await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{late:?}");
@@ -152,7 +152,7 @@ async fn an_agent_who_reconnects_cannot_answer_over_a_colleague() -> anyhow::Res
     ensure!(matches!(&refused, Err(ClientError::Refused(error)) if error.code == ErrorCode::Forbidden), "{refused:?}");
     agents[0].1.wait("ann sees the move", |received| (received.holder(session) == Some(other)).then_some(())).await?;
     agents[1].1.client.send(session, "hello, I am Bob").await?;
-    let received = visitor.told.lock();
+    let received = visitor.received.lock();
     ensure!(received.holder(session) == Some(other) && one != other, "{received:?}");
     Ok(())
 }
@@ -176,7 +176,7 @@ async fn two_tabs_that_write_at_once_open_one_conversation() -> anyhow::Result<(
     ensure!(view["queued"] == 0 && view["seats"][0]["open"] == 1, "{view}");
     let texts = async || {
         wait::until("both tabs show both messages without a refresh", Duration::from_secs(5), async || {
-            [&first, &second].into_iter().all(|tab| tab.told.lock().events.len() == 3).then_some(())
+            [&first, &second].into_iter().all(|tab| tab.received.lock().events.len() == 3).then_some(())
         })
         .await
     };
@@ -198,7 +198,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     visitor.client.send(session, "hello").await?;
     let held_by = async |agent: AgentId| {
         let is_assigned =
-            |received: &chaos_tests::person::Told| (received.holder(session) == Some(agent)).then_some(());
+            |received: &chaos_tests::person::Received| (received.holder(session) == Some(agent)).then_some(());
         visitor.wait("the visitor receives the assignment", is_assigned).await
     };
     held_by(agents[0].0).await?;
@@ -216,7 +216,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
 
     // Transfer to a team. The conversation waits for one of its agents.
     agents[1].1.client.transfer(session, TransferTo::Team(TeamId(1))).await?;
-    let is_queued = |received: &chaos_tests::person::Told| {
+    let is_queued = |received: &chaos_tests::person::Received| {
         received.events.last().filter(|event| matches!(event.kind, EventKind::Queued { .. })).map(drop)
     };
     visitor.wait("the visitor sees that the conversation is queued", is_queued).await?;
@@ -235,7 +235,8 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     set_seat(&cluster, agents[1].0, 1, &["--teams", "t1"]).await?;
     agents[1].1.client.seat(SeatState::Online).await?;
     drop(agents.remove(2));
-    let found = |received: &chaos_tests::person::Told| (received.holder(session) == Some(agents[1].0)).then_some(());
+    let found =
+        |received: &chaos_tests::person::Received| (received.holder(session) == Some(agents[1].0)).then_some(());
     visitor.wait_for("another agent is assigned", PRESENCE_GRACE + SOON, found).await?;
     agents[1].1.client.send(session, "bob again").await?;
     visitor.client.close(session).await?;
@@ -250,8 +251,9 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let newest =
-        |received: &chaos_tests::person::Told| received.holder(session).and_then(|_| Some(received.events.last()?.seq));
+    let newest = |received: &chaos_tests::person::Received| {
+        received.holder(session).and_then(|_| Some(received.events.last()?.seq))
+    };
     let seen = agents[0].1.wait("ann receives the assignment", newest).await?;
     // Ann is busy so that the desk does not assign the conversation to her again.
     agents[0].1.client.seat(SeatState::Busy).await?;
@@ -264,7 +266,7 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
         let response = socket.ask(&request, SOON, &mut Vec::new()).await?;
         ensure!(response["error"].is_null(), "{response}");
     }
-    let queued = |received: &chaos_tests::person::Told| {
+    let queued = |received: &chaos_tests::person::Received| {
         received.events.iter().filter(|event| matches!(event.kind, EventKind::Queued { .. })).count()
     };
     ensure!(

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use super::*;
-use chaos_tests::person::{SOON, Told};
+use chaos_tests::person::{Received, SOON};
 use everdesk_client::{Config, http};
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{About, Offered, Party, SeatState};
@@ -93,7 +93,7 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
     let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + SOON * 2).await?;
     ensure!(state_of(&cluster, ann).await? == "offline");
     ensure!(
-        one.told.lock().holder(first) == Some(ann) && two.told.lock().holder(second) == Some(ann),
+        one.received.lock().holder(first) == Some(ann) && two.received.lock().holder(second) == Some(ann),
         "ann must keep her conversations"
     );
     cluster.restart(&[3]).await?;
@@ -103,10 +103,10 @@ async fn an_agent_is_there_until_the_last_device_is_gone_and_then_another_is_ask
     set_seat(&cluster, cyd, 4, &["--teams", "t1"]).await?;
     wait::until("cyd is online", SOON, async || (state_of(&cluster, cyd).await.ok()? == "online").then_some(()))
         .await?;
-    ensure!(bob_device.told.lock().offer(third) == Some(offer), "bob's offer was withdrawn for no reason");
+    ensure!(bob_device.received.lock().offer(third) == Some(offer), "bob's offer was withdrawn for no reason");
     bob_device.client.seat(SeatState::Away).await?;
     let next = wait_for_offer(&cyd_device, third, SOON).await?;
-    let has_no_offer = |received: &Told| {
+    let has_no_offer = |received: &Received| {
         received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
     bob_device.wait("bob's offer is withdrawn", has_no_offer).await?;

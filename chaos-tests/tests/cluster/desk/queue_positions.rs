@@ -3,12 +3,12 @@
 //! Invariant: the last position that a visitor received is their current position.
 
 use super::*;
-use chaos_tests::person::Told;
+use chaos_tests::person::Received;
 use proto::client::Place;
 
 /// Waits until the last position that a visitor received is `position`, with or without an expected wait.
 async fn wait_for_position(visitor: &Person, position: u64, is_known: bool) -> anyhow::Result<Place> {
-    let newest = |received: &Told| {
+    let newest = |received: &Received| {
         received
             .places
             .last()
@@ -66,9 +66,9 @@ async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Resu
     wait_for_position(&visitors[4].1, 1, true).await?;
     ann.client.close(visitors[2].0).await?;
     visitors[4].1.wait("the last visitor is assigned", |received| received.holder(visitors[4].0)).await?;
-    let positions: Vec<u64> = visitors[4].1.told.lock().places.iter().map(|place| place.position).collect();
+    let positions: Vec<u64> = visitors[4].1.received.lock().places.iter().map(|place| place.position).collect();
     ensure!(positions.is_sorted_by(|one, next| one >= next) && positions.first() == Some(&4), "{positions:?}");
-    let served = visitors[0].1.told.lock().places.clone();
+    let served = visitors[0].1.received.lock().places.clone();
     ensure!(
         served.iter().all(|place| place.position == 0),
         "a visitor who was assigned at once got a queue position: {served:?}"

@@ -103,14 +103,14 @@ async fn run_visitor(
         if done.fetch_add(1, Ordering::Relaxed) >= max {
             break;
         }
-        let before = visitor.told.lock().events.len();
+        let before = visitor.received.lock().events.len();
         visitor.client.send(*session, format!("visit {conversation}")).await?;
         let served = async || {
             let holder =
                 visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.holder(*session)).await?;
             let agent = agents.iter().find(|(id, _)| *id == holder).context("an unknown agent")?;
             let is_assigned =
-                |received: &chaos_tests::person::Told| (received.holder(*session) == Some(holder)).then_some(());
+                |received: &chaos_tests::person::Received| (received.holder(*session) == Some(holder)).then_some(());
             agent.1.wait_for("the agent receives the assignment", WAIT_MAX, is_assigned).await?;
             // Wait long enough that seats are full and other visitors queue.
             wait::pause(HOLD_TIME).await;
@@ -125,7 +125,7 @@ async fn run_visitor(
             }
             _ => {
                 served().await?.1.client.transfer(*session, TransferTo::Queue).await?;
-                let is_queued = |received: &chaos_tests::person::Told| {
+                let is_queued = |received: &chaos_tests::person::Received| {
                     received.events[before..]
                         .iter()
                         .any(|event| matches!(event.kind, EventKind::Queued { .. }))
@@ -136,7 +136,7 @@ async fn run_visitor(
                 visitor.client.close(*session).await?;
             }
         }
-        let is_over = |received: &chaos_tests::person::Told| {
+        let is_over = |received: &chaos_tests::person::Received| {
             received.events[before..].iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
         };
         visitor.wait_for("the conversation is closed", WAIT_MAX, is_over).await?;
@@ -211,7 +211,7 @@ async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, P
             check_full_seats_cannot_take(agents).await?;
         }
         let ends = wait::until("a visitor is assigned", WAIT_MAX, async || {
-            visitors.iter().find(|(session, visitor)| visitor.told.lock().holder(*session).is_some())
+            visitors.iter().find(|(session, visitor)| visitor.received.lock().holder(*session).is_some())
         });
         let (session, visitor) = ends.await?;
         visitor.client.close(*session).await?;

@@ -2,7 +2,7 @@
 
 use super::*;
 use chaos_tests::http;
-use chaos_tests::person::Told;
+use chaos_tests::person::Received;
 use proto::client::{Act, EventKind, TransferTo};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -26,19 +26,20 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
     sue.client.watch(session, true).await.context("watching twice")?;
     sue.wait("sue receives the earlier events", |received| received.holder(session)).await?;
     ann.client.send(session, "how can I help?").await?;
-    let has_message = |received: &Told| received.events.iter().any(|event| event.seq == 3).then_some(());
+    let has_message = |received: &Received| received.events.iter().any(|event| event.seq == 3).then_some(());
     sue.wait("sue receives new events", has_message).await?;
 
     // Sue whispers with a note: Ann reads it, the visitor does not.
     sue.client.act(session, Act::Note { text: "offer a refund".into(), mentions: Vec::new() }).await?;
-    let whispered = |received: &Told| {
+    let whispered = |received: &Received| {
         let is_note = |kind: &EventKind<'_>| matches!(kind, EventKind::Act { act: Act::Note { .. }, .. });
         received.events.iter().any(|event| is_note(&event.kind)).then_some(())
     };
     ann.wait("ann receives the note", whispered).await?;
-    let hidden = |received: &Told| received.events.iter().any(|event| event.kind == EventKind::Hidden).then_some(());
+    let hidden =
+        |received: &Received| received.events.iter().any(|event| event.kind == EventKind::Hidden).then_some(());
     visitor.wait("the visitor receives a hidden event", hidden).await?;
-    ensure!(whispered(&visitor.told.lock()).is_none());
+    ensure!(whispered(&visitor.received.lock()).is_none());
     ensure!(refused(sue.client.send(session, "hello, I am Sue").await)? == ErrorCode::Forbidden, "sue is not assigned");
     ensure!(
         refused(agents[1].1.client.transfer(session, TransferTo::Agent(agents[1].0)).await)? == ErrorCode::Forbidden
@@ -46,33 +47,33 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
 
     // Sue takes over the conversation, and gives it back to Ann.
     sue.client.transfer(session, TransferTo::Agent(agents[2].0)).await?;
-    let holds = |agent| move |received: &Told| (received.holder(session) == Some(agent)).then_some(());
+    let holds = |agent| move |received: &Received| (received.holder(session) == Some(agent)).then_some(());
     visitor.wait("sue is assigned", holds(agents[2].0)).await?;
     wait::until("sue answers", wait_timeout(), async || sue.client.send(session, "Sue here").await.ok()).await?;
     ensure!(refused(ann.client.send(session, "no, me").await)? == ErrorCode::Forbidden);
     sue.client.transfer(session, TransferTo::Agent(agents[0].0)).await?;
     visitor.wait("ann is assigned", holds(agents[0].0)).await?;
     wait::until("ann answers", wait_timeout(), async || ann.client.send(session, "Ann again").await.ok()).await?;
-    let has_message = |received: &Told| {
+    let has_message = |received: &Received| {
         let last = received.events.last()?;
         matches!(&last.kind, EventKind::Message { text, .. } if text == "Ann again").then_some(())
     };
     sue.wait("sue is still watching", has_message).await?;
     sue.client.watch(session, false).await?;
-    let seen = sue.told.lock().events.len();
+    let seen = sue.received.lock().events.len();
     ann.client.send(session, "we are alone").await?;
     let until_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64 + 3_600_000;
     ann.client.act(session, Act::Snooze { conversation: 1, until_ms }).await?;
     wait_until_idle(&cluster).await?;
-    ensure!(sue.told.lock().events.len() == seen, "{:?}", sue.told.lock().events);
+    ensure!(sue.received.lock().events.len() == seen, "{:?}", sue.received.lock().events);
 
     // Sue can also take over a snoozed conversation. The first event that she receives is its assignment.
     sue.client.transfer(session, TransferTo::Agent(agents[2].0)).await?;
-    let first_new_event = |received: &Told| received.events.get(seen).map(|event| event.kind.clone());
+    let first_new_event = |received: &Received| received.events.get(seen).map(|event| event.kind.clone());
     let first = sue.wait("sue receives the assignment", first_new_event).await?;
     ensure!(first == EventKind::Assigned { agent: agents[2].0, name: None }, "{first:?}");
     visitor.client.send(session, "are you there?").await?;
-    let has_question = |received: &Told| {
+    let has_question = |received: &Received| {
         let last = received.events.last()?;
         matches!(&last.kind, EventKind::Message { text, .. } if text == "are you there?").then_some(())
     };
@@ -103,7 +104,7 @@ async fn closed_site_queues_visitors_and_shows_its_opening_time() -> anyhow::Res
     cluster.kill(victim);
     let (new, visitor) = Person::visitor(&cluster, (victim % 3) as usize).await?;
     visitor.client.send(new.session, "I leave you a message").await?;
-    let closed = |received: &Told| received.places.last().filter(|position| position.opens.is_some()).copied();
+    let closed = |received: &Received| received.places.last().filter(|position| position.opens.is_some()).copied();
     let position = visitor.wait("the visitor sees the opening time", closed).await?;
     ensure!(position.position == 1, "{position:?}");
     cluster.restart(&[victim]).await?;

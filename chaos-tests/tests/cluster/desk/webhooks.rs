@@ -34,7 +34,7 @@ fn accepted_seqs(receiver: &Receiver) -> anyhow::Result<BTreeMap<String, u64>> {
         let (session, seq) = session_and_seq(&delivery)?;
         let known = last.entry(session).or_insert(0);
         ensure!(seq <= *known + 1, "{} arrived before {}", delivery.id, *known + 1);
-        if delivery.taken {
+        if delivery.accepted {
             *known = seq.max(*known);
         }
     }
@@ -81,7 +81,7 @@ async fn flaky_receiver_gets_every_event_in_order_across_failovers() -> anyhow::
             3 => Answer::Status(429, "retry-after: 1\r\n".into()),
             4 => Answer::Reset,
             5 if at % 3 == 0 => Answer::Stall(Duration::from_secs(60)),
-            _ => Answer::Take,
+            _ => Answer::Accept,
         });
         for n in 0..10 {
             for (new, visitor) in &visitors {
@@ -100,7 +100,7 @@ async fn flaky_receiver_gets_every_event_in_order_across_failovers() -> anyhow::
         }
         cluster.restart(&[victim]).await?;
     }
-    receiver.answer(|_, _| Answer::Take);
+    receiver.answer(|_, _| Answer::Accept);
     for (new, visitor) in &visitors {
         visitor.client.close(new.session).await?;
     }
@@ -133,7 +133,7 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     let receiver = Receiver::start("127.0.0.1").await?;
     receiver.answer(|delivery, _| match delivery.body["event"]["text"] == "poison" {
         true => Answer::Status(422, String::new()),
-        false => Answer::Take,
+        false => Answer::Accept,
     });
     let first = set(&cluster, "crm", &receiver.url(), &["--kinds", "message", "--give-up-s", "2"]).await?;
     visitor.client.send(new.session, "one").await?;
@@ -146,7 +146,7 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     let letter = dead.await?[0].take();
     ensure!(letter["why"] == "status 422" && letter["session"] == new.session.to_string(), "{letter}");
     let texts = || {
-        let taken = receiver.deliveries().into_iter().filter(|delivery| delivery.taken);
+        let taken = receiver.deliveries().into_iter().filter(|delivery| delivery.accepted);
         taken.map(|delivery| delivery.body["event"]["text"].as_str().unwrap_or_default().to_owned()).collect::<Vec<_>>()
     };
     let passed = async || (texts() == ["one", "three"]).then_some(());
@@ -155,7 +155,7 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
         .with_context(|| format!("{:?}", texts()))?;
 
     let rotated = admin(&cluster, &["webhooks", "rotate", SITE, "crm"]).await?;
-    receiver.answer(|_, _| Answer::Take);
+    receiver.answer(|_, _| Answer::Accept);
     let letter = letter["letter"].as_str().context("no letter")?.to_owned();
     admin_command(&cluster, &["webhooks", "replay", SITE, "crm", "--letter", &letter]).await?;
     let replayed = async || (texts() == ["one", "three", "poison"]).then_some(());
@@ -262,7 +262,7 @@ async fn status_410_disables_a_webhook_until_it_is_turned_on() -> anyhow::Result
     // A failed event would be retried after a second.
     tokio::time::sleep(Duration::from_secs(3)).await;
     ensure!(receiver.deliveries().len() == calls, "the receiver was called after it returned 410");
-    receiver.answer(|_, _| Answer::Take);
+    receiver.answer(|_, _| Answer::Accept);
     set(&cluster, "crm", &receiver.url(), &[]).await?;
     let heads = heads(&[(new, visitor)]).await?;
     let all = wait::until("the retained events are delivered", wait_timeout(), async || {

@@ -128,9 +128,9 @@ async fn event_streams_flow_over_tls_and_end_with_their_client() -> anyhow::Resu
             ensure!(posted.status().is_success(), "{posted:?}");
             event_with(&mut stream, expected).await?;
         }
-        ensure!(cluster.figure(1, "chat_active_connections").await? == 1.0);
+        ensure!(cluster.metric(1, "chat_active_connections").await? == 1.0);
         drop(stream);
-        let is_gone = async || (cluster.figure(1, "chat_active_connections").await.ok()? == 0.0).then_some(());
+        let is_gone = async || (cluster.metric(1, "chat_active_connections").await.ok()? == 0.0).then_some(());
         wait::until("the stream's connection ends", Duration::from_secs(60), is_gone).await?;
         ensure!(!is_http2 || reader.get("/health/live").await?.status() == 200, "only the stream was reset");
     }

@@ -68,7 +68,7 @@ async fn a_login_flood_from_one_address_does_not_keep_agents_out() -> anyhow::Re
     for address in [ADDRESS, "203.0.113.8"] {
         ensure!(log_in(address, "ann".into()).await? == 200, "from {address}");
     }
-    let checked = cluster.figure(1, r#"chat_gateway_logins_total{outcome="unauthorized"}"#).await?;
+    let checked = cluster.metric(1, r#"chat_gateway_logins_total{outcome="unauthorized"}"#).await?;
     ensure!(checked < 190.0, "ann waited behind {checked} of the 200 admitted guesses");
     Ok(())
 }
@@ -76,7 +76,7 @@ async fn a_login_flood_from_one_address_does_not_keep_agents_out() -> anyhow::Re
 #[tokio::test]
 async fn polls_without_a_hello_are_evicted_and_time_out() -> anyhow::Result<()> {
     // With 512 files the node has 360 socket slots, and half of them are available to sockets without a hello.
-    let cluster = Cluster::start_one_behind(&["/usr/bin/prlimit", "--nofile=512"], &["--shards", "1"]).await?;
+    let cluster = Cluster::start_one_with_prefix(&["/usr/bin/prlimit", "--nofile=512"], &["--shards", "1"]).await?;
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
     let mut connection = Connection::open(addr).await?;
@@ -85,7 +85,7 @@ async fn polls_without_a_hello_are_evicted_and_time_out() -> anyhow::Result<()> 
     }
     let _socket = Socket::hello(addr, &visitor.token, None).await.context("a visitor during the flood")?;
     wait::until("only the visitor is left", Duration::from_secs(12), async || {
-        (cluster.figure(1, "chat_active_connections").await.ok()? < 1.5).then_some(())
+        (cluster.metric(1, "chat_active_connections").await.ok()? < 1.5).then_some(())
     })
     .await
 }

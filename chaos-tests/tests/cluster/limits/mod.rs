@@ -26,7 +26,7 @@ const VISITORS: &str = "/v1/sites/demo/visitors";
 /// Starts a node with the limits that a new cluster has.
 async fn start() -> anyhow::Result<Cluster> {
     let defaults = ["/usr/bin/env", "-u", "EVERDESK_RATE_LIMITS"];
-    Cluster::start_one_behind(&defaults, &["--shards", "1", "--trusted-proxy", "127.0.0.1"]).await
+    Cluster::start_one_with_prefix(&defaults, &["--shards", "1", "--trusted-proxy", "127.0.0.1"]).await
 }
 
 async fn set(cluster: &Cluster, name: &str, value: &str) -> anyhow::Result<()> {

@@ -60,7 +60,7 @@ async fn a_limited_send_arrives_once_and_in_order() -> anyhow::Result<()> {
     let texts: Vec<String> = (0..20).map(|number| format!("message {number}")).collect();
     let acks = try_join_all(texts.iter().map(|text| visitor.client.send(new.session, text.as_str()))).await?;
     ensure!(acks.is_sorted_by(|one, next| one.seq < next.seq) && acks.iter().all(|ack| !ack.dup), "{acks:?}");
-    let limited = cluster.figure(1, r#"chat_errors_sent_total{code="rate_limited"}"#).await?;
+    let limited = cluster.metric(1, r#"chat_errors_sent_total{code="rate_limited"}"#).await?;
     ensure!(limited > 0.0, "nothing was limited");
     visitor.check()
 }
@@ -125,7 +125,7 @@ async fn upgraded_cluster_only_observes_limits_until_enforced() -> anyhow::Resul
     let mut socket = Socket::hello(addr, &visitor.token, None).await?;
     let session = visitor.session.to_string();
     ensure!(flood(&mut socket, &session, 1, "hi").await? == (300, Value::Null));
-    ensure!(cluster.figure(1, r#"chat_rate_limited_total{limit="visitor_sends",mode="observe"}"#).await? > 0.0);
+    ensure!(cluster.metric(1, r#"chat_rate_limited_total{limit="visitor_sends",mode="observe"}"#).await? > 0.0);
     cluster.command(&["admin", "settings", "set", "rate_limits", "--value", "enforce"], "").await?;
     ensure!(flood(&mut socket, &session, 2, "hi").await?.1["code"] == "rate_limited");
     ensure!(!cluster.command(&["status"], "").await?.contains("rate_limits"));

@@ -2,7 +2,7 @@
 
 use super::*;
 use chaos_tests::oracle;
-use chaos_tests::socket::Came;
+use chaos_tests::socket::Incoming;
 use chaos_tests::workload::{Shape, Workload};
 
 const LEVEL: &str = "chat_load_shedding_level";
@@ -14,7 +14,7 @@ pub async fn pin(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
 }
 
 async fn wait_for_level(cluster: &Cluster, level: u8) -> anyhow::Result<()> {
-    let is_reached = async || (cluster.figure(1, LEVEL).await.ok()? == f64::from(level)).then_some(());
+    let is_reached = async || (cluster.metric(1, LEVEL).await.ok()? == f64::from(level)).then_some(());
     wait::until(&format!("level {level}"), 2 * SOON, is_reached).await
 }
 
@@ -38,7 +38,7 @@ async fn overloaded_node_keeps_every_message() -> anyhow::Result<()> {
     ensure!(refused.status == 503 && refused.head.contains("retry-after: 10"), "{}", refused.head);
     let status = admin_call(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
     ensure!(status.contains("sheds load at level 3"), "{status}");
-    load.talk(300, SOON).await?;
+    load.wait_for_acks(300, SOON).await?;
     load.stop().await?;
     oracle::check(&cluster, &load).await.map(drop)
 }
@@ -54,8 +54,8 @@ async fn slow_disk_without_load_sheds_nothing() -> anyhow::Result<()> {
         Ok(())
     };
     tokio::try_join!(slow_disk(&cluster, 600, 4_500), sending)?;
-    ensure!(cluster.figure(1, "chat_stage_commit_seconds_sum").await? > 2.0, "the commits were not slow");
-    ensure!(cluster.figure(1, LEVEL).await? == 0.0);
+    ensure!(cluster.metric(1, "chat_stage_commit_seconds_sum").await? > 2.0, "the commits were not slow");
+    ensure!(cluster.metric(1, LEVEL).await? == 0.0);
     Ok(())
 }
 
@@ -103,7 +103,7 @@ async fn typing_is_throttled_and_triggers_pause() -> anyhow::Result<()> {
     }
     let mut indicators = 0;
     loop {
-        let Came::Frame(frame) = watcher.next(SOON).await? else { anyhow::bail!("the end of typing was dropped") };
+        let Incoming::Frame(frame) = watcher.next(SOON).await? else { anyhow::bail!("the end of typing was dropped") };
         indicators += u32::from(frame["typing"]["on"] == true);
         if frame["typing"]["on"] == false {
             break;
@@ -148,19 +148,19 @@ async fn cpu_time_is_charged_to_the_site_and_the_agent() -> anyhow::Result<()> {
     for _ in 0..150 {
         request(&mut socket, "ping", json!({})).await?;
     }
-    ensure!(cluster.figure(1, r#"chat_site_cpu_seconds_total{site="site1"}"#).await? > 0.0);
-    ensure!(cluster.figure(1, "chat_agent_cpu_seconds_total").await? == 0.0);
+    ensure!(cluster.metric(1, r#"chat_site_cpu_seconds_total{site="site1"}"#).await? > 0.0);
+    ensure!(cluster.metric(1, "chat_agent_cpu_seconds_total").await? == 0.0);
     let (agent, token) = add_account(&cluster, SITE, "olga", "owner").await?;
     call(addr, &token, "GET", "/v1/storage", None).await?;
     ensure!(
-        cluster.figure(1, &format!(r#"chat_agent_cpu_seconds_total{{site="site1",agent="{agent}"}}"#)).await? > 0.0
+        cluster.metric(1, &format!(r#"chat_agent_cpu_seconds_total{{site="site1",agent="{agent}"}}"#)).await? > 0.0
     );
     let load = admin_call(&cluster, "GET", "/admin/v1/load", &json!({})).await?["nodes"][0].take();
     ensure!(
         load["cpu"][1]["agent"] == json!(agent) && load["allocator"]["allocated_bytes"].as_u64() > Some(1 << 20),
         "{load}"
     );
-    let fragmentation = cluster.figure(1, "chat_allocator_fragmentation_ratio").await?;
+    let fragmentation = cluster.metric(1, "chat_allocator_fragmentation_ratio").await?;
     ensure!(fragmentation > 0.0 && fragmentation < 1.0, "{fragmentation}");
     Ok(())
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
 use proto::client::http::VisitorCreated;
 use serde_json::{Value, json};
@@ -104,11 +104,11 @@ async fn send_valid_message(socket: &mut Socket, visitor: &VisitorCreated, id: u
 }
 
 /// Formats a frame from the node as `id code: message`, or describes what arrived instead.
-fn describe(incoming: &Came) -> String {
-    let Came::Frame(frame) = incoming else {
+fn describe(incoming: &Incoming) -> String {
+    let Incoming::Frame(frame) = incoming else {
         return match incoming {
-            Came::Closed(Some(code)) => format!("closed {code}"),
-            Came::Closed(None) => "closed without a code".to_owned(),
+            Incoming::Closed(Some(code)) => format!("closed {code}"),
+            Incoming::Closed(None) => "closed without a code".to_owned(),
             _ => "nothing".to_owned(),
         };
     };

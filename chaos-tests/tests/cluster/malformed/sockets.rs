@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use chaos_tests::cluster::Cluster;
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use proto::client::limits::{FAULTS_IN_A_ROW_MAX, FRAME_BYTES_MAX, HEADS_MAX, TEXT_BYTES_MAX};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
@@ -256,7 +256,7 @@ async fn until_closed(mut socket: Socket, input: Input) -> anyhow::Result<String
     loop {
         let incoming = socket.next(TIMEOUT).await?;
         lines.push(describe(&incoming));
-        if !matches!(incoming, Came::Frame(_)) {
+        if !matches!(incoming, Incoming::Frame(_)) {
             return Ok(lines.join("; "));
         }
     }

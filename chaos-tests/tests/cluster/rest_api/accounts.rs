@@ -3,7 +3,7 @@
 
 use super::desk::Desk;
 use super::*;
-use chaos_tests::person::Told;
+use chaos_tests::person::Received;
 use everdesk_client::{ClientError, Config};
 use proto::client::{EventKind, Party, TransferTo};
 use proto::log::command::Target;
@@ -37,7 +37,7 @@ async fn read_to_end(mut stream: TcpStream) -> anyhow::Result<()> {
 }
 
 async fn expect_disconnected(person: &Person) -> anyhow::Result<()> {
-    let error = wait::until("the socket is closed", REVOKE_TIMEOUT, async || person.told.lock().broken.clone());
+    let error = wait::until("the socket is closed", REVOKE_TIMEOUT, async || person.received.lock().broken.clone());
     let error = error.await?;
     ensure!(error == "unauthorized", "{error}");
     Ok(())
@@ -289,17 +289,17 @@ async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Res
     let session = new.session;
     visitor.client.send(session, "hello").await?;
     let ann = visitor.wait("an agent is assigned", |received| received.holder(session)).await?;
-    let seen = visitor.told.lock().events.last().context("no event")?.seq;
+    let seen = visitor.received.lock().events.last().context("no event")?.seq;
     let is_refused = |result: Result<(), ClientError>| matches!(result, Err(ClientError::Refused(_)));
     ensure!(is_refused(sid_console.client.close_seen(session, seen).await), "closed from another site");
     ensure!(is_refused(sid_console.client.transfer(session, TransferTo::Agent(*sid)).await), "taken to another site");
     let holder = if ann == *sue { sue_console } else { &desk.ann };
     ensure!(is_refused(holder.client.transfer(session, TransferTo::Agent(*sid)).await), "transferred to another site");
     visitor.client.send(session, "still there?").await?;
-    ensure!(visitor.told.lock().holder(session) == Some(ann), "the assignment changed");
+    ensure!(visitor.received.lock().holder(session) == Some(ann), "the assignment changed");
     // Supervisors of the same site may close it.
     sue_console.client.close_seen(session, seen).await?;
-    let is_closed = |received: &Told| {
+    let is_closed = |received: &Received| {
         received.events.iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
     };
     visitor.wait("the conversation is closed", is_closed).await

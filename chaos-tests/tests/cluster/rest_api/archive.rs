@@ -271,7 +271,7 @@ async fn a_lost_object_holds_up_neither_the_search_nor_the_readers_of_others() -
     wait_until_archived(&dir, &sessions).await?;
     // An object is written before the session refers to it.
     let referred = wait::until("all sessions refer to one object each", ARCHIVE_TIMEOUT, async || {
-        let moved = desk.cluster.figure(1, "chat_archive_moved_total").await.ok()?;
+        let moved = desk.cluster.metric(1, "chat_archive_moved_total").await.ok()?;
         (moved >= CLOSED_CHATS as f64 && sessions.iter().all(|session| objects_of(&dir, *session).len() == 1))
             .then_some(())
     });
@@ -296,7 +296,7 @@ async fn a_lost_object_holds_up_neither_the_search_nor_the_readers_of_others() -
     ensure!(hits.status == 200, "{}", hits.text());
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[2]);
     ensure!(call(addr, &desk.owner, "GET", &path, None).await?.status == 503, "a lost object must return 503");
-    ensure!(desk.cluster.figure(1, "chat_archive_lost_total").await? == 1.0, "the loss must be counted once");
+    ensure!(desk.cluster.metric(1, "chat_archive_lost_total").await? == 1.0, "the loss must be counted once");
     Ok(())
 }
 

@@ -87,7 +87,7 @@ impl Desk {
         let moved = wait::until("the files are moved", ARCHIVE_TIMEOUT, async || {
             let mut sum = 0.0;
             for node in self.cluster.members() {
-                sum += self.cluster.figure(node.number, "chat_archive_files_moved_total").await.ok()?;
+                sum += self.cluster.metric(node.number, "chat_archive_files_moved_total").await.ok()?;
             }
             (sum >= files).then_some(())
         });

@@ -207,14 +207,14 @@ async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()>
         expect_refusal(desk.run("rewrite").await, &["n3 has none"])?;
         desk.crash(&[number]).await?;
         desk.wait_for_state("partial").await?;
-        load.talk(20, SOON).await?;
+        load.wait_for_acks(20, SOON).await?;
     }
     let before = format!("{:?}", desk.readable_files()?);
     ensure!(["/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
     desk.run("rewrite").await?;
     desk.wait_for_state("encrypted").await?;
     assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);
-    load.talk(20, SOON).await?;
+    load.wait_for_acks(20, SOON).await?;
     load.stop().await?;
     desk.crash(&[1, 2, 3]).await?;
     oracle::check(&desk.cluster, &load).await?;
@@ -247,7 +247,7 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
         desk.wait_for_state("encrypted").await?;
         desk.wait_for_stall_warning(false).await?;
         write_keys(&desk.path("key"), &[&new])?;
-        load.talk(20, SOON).await?;
+        load.wait_for_acks(20, SOON).await?;
     }
     let after = desk.run("status").await?.to_string();
     let old_data_keys = before["keys"].as_array().context("keys")?.iter().map(|key| key["key"].to_string());

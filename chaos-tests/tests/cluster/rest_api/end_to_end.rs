@@ -162,7 +162,7 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
         wait::until("the label is on disk", SOON, async || contains_text(&node.data_dir, LABEL).then_some(())).await?;
         ensure!(!contains_text(&node.data_dir, SECRET) && !contains_text(&node.log, SECRET), "node {}", node.number);
     }
-    ensure!(ann.person.told.lock().drafts.is_empty());
+    ensure!(ann.person.received.lock().drafts.is_empty());
     Ok(())
 }
 

@@ -74,7 +74,7 @@ impl Desk {
     /// Waits until the newest push for a conversation is the same as its line in the list.
     async fn expect_pushed(&self, line: &InboxLine) -> anyhow::Result<()> {
         let has_line =
-            |received: &chaos_tests::person::Told| (received.lines.get(&line.session) == Some(line)).then_some(());
+            |received: &chaos_tests::person::Received| (received.lines.get(&line.session) == Some(line)).then_some(());
         self.sue.wait(&format!("{line:?}"), has_line).await
     }
 }

@@ -14,7 +14,7 @@ mod reply_limits;
 
 use super::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::smtp::{Came, SmtpServer, Verdict};
+use chaos_tests::smtp::{Incoming, SmtpServer, Verdict};
 use everdesk_client::Config;
 use mail_parser::MessageParser;
 use proto::client::{About, Party};
@@ -48,7 +48,7 @@ struct Email {
     text: String,
 }
 
-fn parse_email(delivery: &Came) -> anyhow::Result<Email> {
+fn parse_email(delivery: &Incoming) -> anyhow::Result<Email> {
     let parsed = MessageParser::default().parse(&delivery.text).context("not a valid email")?;
     let id = parsed.message_id().context("no Message-ID")?.to_owned();
     let text = parsed.body_text(0).context("no text")?.into_owned();
@@ -135,7 +135,7 @@ impl MailSite {
     /// text.
     fn accepted_for(&self, to: &str) -> anyhow::Result<Vec<Email>> {
         let mut found: BTreeMap<String, Email> = BTreeMap::new();
-        for delivery in self.server.taken() {
+        for delivery in self.server.accepted() {
             let parsed_email = parse_email(&delivery)?;
             ensure!(delivery.from == "chat@everdesk.example", "{delivery:?}");
             if parsed_email.to == [to] {
@@ -153,7 +153,7 @@ impl MailSite {
         let arrived = wait::until("the emails arrive", MAIL_WITHIN, async || {
             self.accepted_for(to).ok().filter(|taken| taken.len() >= count)
         });
-        arrived.await.with_context(|| format!("{to}: {:?}", self.server.came().len()))
+        arrived.await.with_context(|| format!("{to}: {:?}", self.server.received().len()))
     }
 
     async fn leader(&self, session: SessionId) -> anyhow::Result<u64> {
@@ -177,13 +177,13 @@ async fn every_missed_message_is_told_in_one_e_mail_while_leaders_die_and_the_se
         let attempt = *attempts.lock().entry(id).and_modify(|count| *count += 1).or_insert(1);
         match at % 6 {
             // The backoff doubles, so an email that fails more often would arrive after `MAIL_WITHIN`.
-            _ if attempt > 2 => Verdict::Take,
-            0 => Verdict::Say("451 later"),
-            1 => Verdict::TakeAndReset,
+            _ if attempt > 2 => Verdict::Accept,
+            0 => Verdict::Reply("451 later"),
+            1 => Verdict::AcceptAndReset,
             2 => Verdict::Reset,
             // This is longer than the node's timeout.
             5 if at < 6 => Verdict::Stall(Duration::from_secs(60)),
-            _ => Verdict::Take,
+            _ => Verdict::Accept,
         }
     });
     let mut sessions = Vec::new();
@@ -226,15 +226,15 @@ async fn every_missed_message_is_told_in_one_e_mail_while_leaders_die_and_the_se
         ensure!(taken.iter().all(|parsed_email| parsed_email.subject == "New messages from The shop"), "{taken:?}");
     }
     // Emails that the server accepted without a reply are sent again, after a backoff that has grown meanwhile.
-    mail.server.decide(|_, _| Verdict::Take);
+    mail.server.decide(|_, _| Verdict::Accept);
     let empty = wait::until("the queue is empty", MAIL_WITHIN * 3, async || {
         let queue = mail.call_ok("GET", "/v1/mail/queue", None).await.ok()?;
         (queue["total"] == 0 && queue["partial"] == false).then_some(())
     });
     empty.await?;
     let ids: BTreeSet<String> =
-        mail.server.came().iter().filter_map(|delivery| Some(parse_email(delivery).ok()?.id)).collect();
-    ensure!(ids.len() < mail.server.came().len(), "no email was retried: the test proved nothing");
+        mail.server.received().iter().filter_map(|delivery| Some(parse_email(delivery).ok()?.id)).collect();
+    ensure!(ids.len() < mail.server.received().len(), "no email was retried: the test proved nothing");
     mail.ann.check()
 }
 
@@ -251,7 +251,7 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     // A visitor who replies has read the message, whatever cursor their page reports before it closes.
     replied_page.client.send(replied_session, "yes, thank you").await?;
     drop(replied_page);
-    let seen = |received: &chaos_tests::person::Told| received.events.last().map(|event| event.seq);
+    let seen = |received: &chaos_tests::person::Received| received.events.last().map(|event| event.seq);
     let head = read_page.wait("the message arrives", |received| seen(received).filter(|seq| *seq >= 4)).await?;
     read_page.client.cursor(read_session, Some(head), Some(head)).await?;
     drop((read_page, left_page));
@@ -308,7 +308,7 @@ async fn offline_message_is_emailed_once_with_fixed_headers() -> anyhow::Result<
             taken.iter().filter(|parsed_email| parsed_email.id.contains(&new.session.to_string())).collect();
         ensure!(mine.len() == 1, "{taken:#?}");
         ensure!(mine[0].text.contains(&format!("{at}: are you there?")) && mine[0].text.contains("QUIT"), "{mine:?}");
-        let delivery = mail.server.taken().pop().context("no email")?;
+        let delivery = mail.server.accepted().pop().context("no email")?;
         ensure!(delivery.to == ["desk@shop.example"], "{:?}", delivery.to);
         let parsed = MessageParser::default().parse(&delivery.text).context("not a valid email")?;
         ensure!(parsed.reply_to().and_then(|to| to.first()?.address()) == Some("bea@example.com"));
@@ -337,7 +337,7 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
         ensure!(refused.status == 401, "{} {}", refused.status, refused.text());
     }
     // The server refuses permanently.
-    mail.server.decide(|_, _| Verdict::Say("550 no such mailbox"));
+    mail.server.decide(|_, _| Verdict::Reply("550 no such mailbox"));
     let ordered = mail.call(&token, "POST", "/v1/visitors/transcript/mail", Some(json!({}))).await?;
     ensure!(ordered.status == 202, "{} {}", ordered.status, ordered.text());
     let dead = wait::until("the email has failed permanently", MAIL_WITHIN, async || {
@@ -349,7 +349,7 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
         dead["why"].as_str().is_some_and(|reason| reason.contains("550")) && dead["kind"] == "transcript",
         "{dead}"
     );
-    mail.server.decide(|_, _| Verdict::Take);
+    mail.server.decide(|_, _| Verdict::Accept);
     mail.call_ok("POST", &format!("/v1/mail/queue/{session}/{}/retry", dead["number"]), None).await?;
     let taken = mail.wait_for_emails("zoe@example.org", 1).await?;
     ensure!(taken[0].text.contains("<b>good day</b>") && !taken[0].text.contains("between us"), "{taken:?}");
@@ -392,7 +392,7 @@ async fn a_refused_account_loses_no_e_mail_and_is_the_first_thing_that_operators
     });
     println!("{}", warning.await?);
     let leader = mail.leader(session).await?;
-    ensure!(mail.cluster.figure(leader, "chat_email_account_refused").await? > 0.0, "no alert fires");
+    ensure!(mail.cluster.metric(leader, "chat_email_account_refused").await? > 0.0, "no alert fires");
     let queue = mail.call_ok("GET", "/v1/mail/queue", None).await?;
     ensure!(queue["total"] == 1 && queue["emails"][0]["state"] == "waits", "{queue}");
     mail.server.refuse(None);
@@ -411,12 +411,12 @@ async fn a_slow_answer_holds_up_no_other_e_mail_and_doubles_none() -> anyhow::Re
     let mail = MailSite::start().await?;
     let (session, _, _visitor) = mail.visitor("slow@example.com").await?;
     mail.server.decide(|delivery, _| match delivery.to == ["slow@example.com"] {
-        true => Verdict::TakeLate(LATE),
-        false => Verdict::Say("554 5.7.1 this looks like spam"),
+        true => Verdict::AcceptLate(LATE),
+        false => Verdict::Reply("554 5.7.1 this looks like spam"),
     });
     let path = format!("/v1/conversations/{session}/transcript/mail");
     mail.call_ok("POST", &path, Some(json!({}))).await?;
-    wait::until("the server has the body", SOON, async || (mail.server.came().len() == 1).then_some(())).await?;
+    wait::until("the server has the body", SOON, async || (mail.server.received().len() == 1).then_some(())).await?;
     // Send another email from the same shard. Its refusal must not be mistaken for the reply to the first one.
     mail.call_ok("POST", &path, Some(json!({ "to": "other@example.com" }))).await?;
     let refused = wait::until("the other email has failed permanently", SOON, async || {
@@ -429,7 +429,7 @@ async fn a_slow_answer_holds_up_no_other_e_mail_and_doubles_none() -> anyhow::Re
         (queue["total"] == 1).then_some(())
     });
     sent.await?;
-    let count = mail.server.came().iter().filter(|delivery| delivery.to == ["slow@example.com"]).count();
+    let count = mail.server.received().iter().filter(|delivery| delivery.to == ["slow@example.com"]).count();
     ensure!(count == 1, "the email was sent {count} times");
     Ok(())
 }

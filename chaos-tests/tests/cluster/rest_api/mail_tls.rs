@@ -59,7 +59,7 @@ async fn send_test_email(scheme: &str, server: &SmtpServer, authority: &Authorit
     let url = format!("{scheme}://everdesk@{}", server.address);
     let password_file = password_file.display().to_string();
     let args = ["--smtp-url", &url, "--smtp-password-file", &password_file, "--mail-from", "chat@everdesk.example"];
-    let cluster = Cluster::start_one_where(&format!("SSL_CERT_FILE={}", roots.display()), &args).await?;
+    let cluster = Cluster::start_one_with_env(&format!("SSL_CERT_FILE={}", roots.display()), &args).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     call_ok(&cluster, &owner, "POST", "/v1/mail/test", Some(json!({ "to": "olga@shop.example" }))).await
 }
@@ -68,13 +68,13 @@ async fn send_test_email(scheme: &str, server: &SmtpServer, authority: &Authorit
 async fn email_is_sent_encrypted_with_starttls_and_with_tls() -> anyhow::Result<()> {
     let authority = Authority::new("the one that is trusted")?;
     let config = || authority.server(HOST, VALID_YEARS);
-    for (scheme, tls) in [("smtp", Tls::StartTls(config()?)), ("smtps", Tls::FromTheFirstByte(config()?))] {
+    for (scheme, tls) in [("smtp", Tls::StartTls(config()?)), ("smtps", Tls::Implicit(config()?))] {
         let server = SmtpServer::start_with(tls).await?;
         let result = send_test_email(scheme, &server, &authority).await?;
         ensure!(result["sent"] == true, "{scheme}: {result}");
-        let deliveries = server.taken();
+        let deliveries = server.accepted();
         ensure!(
-            deliveries.len() == 1 && deliveries[0].is_secret && deliveries[0].to == ["olga@shop.example"],
+            deliveries.len() == 1 && deliveries[0].is_tls && deliveries[0].to == ["olga@shop.example"],
             "{scheme}: {deliveries:?}"
         );
         check_no_plaintext(scheme, &server)?;
@@ -93,14 +93,14 @@ async fn nothing_is_sent_to_a_server_without_valid_tls() -> anyhow::Result<()> {
         [("an untrusted issuer", untrusted), ("a wrong name", wrong_name), ("an expired certificate", expired)]
     {
         all.push((case, "smtp", Tls::StartTls(config.clone())));
-        all.push((case, "smtps", Tls::FromTheFirstByte(config)));
+        all.push((case, "smtps", Tls::Implicit(config)));
     }
     for (case, scheme, tls) in all {
         let server = SmtpServer::start_with(tls).await?;
         let result = send_test_email(scheme, &server, &authority).await?;
         ensure!(result["sent"] == false, "{case} by {scheme}: {result}");
         ensure!(result["why"].as_str().is_some_and(|reason| !reason.contains(SECRET)), "{result}");
-        ensure!(server.came().is_empty(), "{case} by {scheme}: {:?}", server.came());
+        ensure!(server.received().is_empty(), "{case} by {scheme}: {:?}", server.received());
         check_no_plaintext(case, &server)?;
         println!("{case} by {scheme}: {}", result["why"]);
     }
@@ -109,7 +109,7 @@ async fn nothing_is_sent_to_a_server_without_valid_tls() -> anyhow::Result<()> {
 
 /// Checks that only the commands that start TLS were sent in plain text: no sender, no recipient, no password.
 fn check_no_plaintext(case: &str, server: &SmtpServer) -> anyhow::Result<()> {
-    let plaintext = server.said_openly();
+    let plaintext = server.plaintext_commands();
     let is_needed =
         |line: &String| line.starts_with("EHLO ") || line == "STARTTLS" || line == "QUIT" || line.is_empty();
     // A server without TLS may receive TLS bytes, which are not commands.

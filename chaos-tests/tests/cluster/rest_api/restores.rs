@@ -36,7 +36,7 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
         cluster.offline(&[&["backup", "restore", &location, "--data-dir", &target], flags].concat(), "").await?;
     let number = cluster.add_node(Some(dir))?;
     cluster.run(number).await?;
-    chaos_tests::restored::wait_whole(&cluster, SOON).await?;
+    chaos_tests::restored::wait_for_voters(&cluster, SOON).await?;
     Ok((cluster, printed))
 }
 

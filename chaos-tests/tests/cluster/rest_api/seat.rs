@@ -72,7 +72,7 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
     visitor.wait("ann is assigned", |received| received.holder(session)).await?;
 
     // The visitor sees how far ann has read, and that she is typing. A cursor never moves backward.
-    let head = visitor.told.lock().events.iter().map(|event| event.seq).max().context("no events were received")?;
+    let head = visitor.received.lock().events.iter().map(|event| event.seq).max().context("no events were received")?;
     let read = desk.as_ann("PUT", &format!("{path}/cursor"), Some(json!({ "received": head, "read": head }))).await?;
     ensure!(read == json!({ "received": head, "read": head }), "{read}");
     let back = desk.as_ann("PUT", &format!("{path}/cursor"), Some(json!({ "read": 1 }))).await?;
@@ -141,7 +141,7 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
     }
     let is_note =
         |event: &&proto::client::Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Note { .. }, .. });
-    let notes = desk.ann.told.lock().events.iter().filter(is_note).count();
+    let notes = desk.ann.received.lock().events.iter().filter(is_note).count();
     ensure!(notes == 1, "her console must receive the note once");
     Ok(())
 }

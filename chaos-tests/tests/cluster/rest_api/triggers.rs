@@ -3,7 +3,7 @@
 
 use super::desk::{Desk, code};
 use super::*;
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::ClientError;
 use proto::client::{ErrorCode, Event, EventKind, HistoryFrom, PageSeen, Visit};
 use proto::ids::SessionId;
@@ -25,7 +25,7 @@ fn prompts(events: &[Event<'_>]) -> Vec<(u64, String)> {
 
 /// Waits until the last list of triggers that the visitor's page received has these names.
 async fn expect_triggers(visitor: &Person, names: &[&str]) -> anyhow::Result<()> {
-    let is_match = |received: &chaos_tests::person::Told| {
+    let is_match = |received: &chaos_tests::person::Received| {
         let newest = received.triggers.last()?;
         newest.triggers.iter().map(|one| one.trigger.as_str()).eq(names.iter().copied()).then_some(())
     };
@@ -90,8 +90,8 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
     let history = desk.ann.client.history(session, HistoryFrom::After(0), None).await?;
     let kinds: Vec<&str> = history.events.iter().map(|event| event.kind.name()).collect();
     ensure!(kinds == ["prompt", "message", "assigned"], "{kinds:?}");
-    ensure!(prompts(&visitor.told.lock().events).len() == 1);
-    ensure!(prompts(&desk.ann.told.lock().events).len() == 1, "ann must receive the prompt that was answered");
+    ensure!(prompts(&visitor.received.lock().events).len() == 1);
+    ensure!(prompts(&desk.ann.received.lock().events).len() == 1, "ann must receive the prompt that was answered");
     ensure!(
         code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed,
         "no trigger may fire during a conversation"
@@ -158,7 +158,7 @@ async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::
         ensure!((holder == bob) == has_bob_won);
         let talking = invite(up[1], loser_token, session, "k-3").await?;
         ensure!(talking.status == 409 && talking.text().contains("already in a conversation"), "{}", talking.text());
-        ensure!(visitor.told.lock().events.iter().filter(|event| invited(event)).count() == 1);
+        ensure!(visitor.received.lock().events.iter().filter(|event| invited(event)).count() == 1);
         visitor.check()?;
         desk.cluster.restart(&[leader]).await?;
     }
@@ -224,7 +224,7 @@ async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyho
         let page = json!({ "url": "https://shop.example/", "at": 1_000 });
         let mut pushes = Vec::new();
         wait::until("the welcome arrives", SOON, async || match socket.next(SOON).await.ok()? {
-            Came::Frame(frame) => (!frame["welcome"].is_null()).then_some(()),
+            Incoming::Frame(frame) => (!frame["welcome"].is_null()).then_some(()),
             _ => None,
         })
         .await?;
@@ -237,7 +237,7 @@ async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyho
         let online = online.await?;
         ensure!(online["country"] == country && online["city"] == city, "{from:?}: {online}");
         if triggers > 0 {
-            let Came::Frame(frame) = socket.next(SOON).await? else { anyhow::bail!("no list of triggers") };
+            let Incoming::Frame(frame) = socket.next(SOON).await? else { anyhow::bail!("no list of triggers") };
             ensure!(frame["triggers"]["triggers"] == json!([{ "trigger": "kia-ora" }]), "{frame}");
         }
         let wanted = json!({ "id": 3, "trigger": { "session": session, "trigger": "kia-ora" } });

@@ -281,11 +281,11 @@ async fn check_logout_and_key_removal(
     let out = first["token"].as_str().context("no token")?;
     desk.call_ok(out, "POST", "/v1/visitors/logout", None).await?;
     // This also disconnects its open page.
-    let error = wait::until("the device is disconnected", SOON, async || phone.told.lock().broken.clone()).await?;
+    let error = wait::until("the device is disconnected", SOON, async || phone.received.lock().broken.clone()).await?;
     ensure!(error == "unauthorized", "{error}");
     drop(phone);
     let back = device(desk, first)?;
-    let error = wait::until("the device is disconnected", SOON, async || back.told.lock().broken.clone()).await?;
+    let error = wait::until("the device is disconnected", SOON, async || back.received.lock().broken.clone()).await?;
     ensure!(error == "unauthorized", "{error}");
     laptop.client.send(session, "still here").await?;
     // A removed key no longer verifies anyone, and visitors who were verified with it lose their access.
@@ -293,7 +293,7 @@ async fn check_logout_and_key_removal(
     let tablet = device(desk, &by_key)?;
     tablet.client.send(session, "from the tablet").await?;
     desk.call_ok(&desk.owner, "DELETE", "/v1/identity-keys/one", None).await?;
-    let error = wait::until("the tablet is disconnected", SOON, async || tablet.told.lock().broken.clone()).await?;
+    let error = wait::until("the tablet is disconnected", SOON, async || tablet.received.lock().broken.clone()).await?;
     ensure!(error == "unauthorized", "{error}");
     let transcript = desk.call(text(&by_key["token"])?, "GET", "/v1/visitors/transcript", None).await?;
     ensure!(transcript.status == 401, "{}", transcript.text());

@@ -224,7 +224,7 @@ impl Site {
         only_reads.await?;
         ensure!(self.call(0, &adam_token, "GET", "/v1/desk", None, None).await?.status == 200);
         let (_, no_seat) = Person::agent(&self.cluster, "adam", PASSWORD, 0).await?;
-        let refused = wait::until("a viewer has no seat", SOON, async || no_seat.told.lock().broken.clone());
+        let refused = wait::until("a viewer has no seat", SOON, async || no_seat.received.lock().broken.clone());
         ensure!(refused.await?.contains("unauthorized"));
         Ok(())
     }

@@ -3,12 +3,12 @@
 
 use super::keys::Key;
 use super::{ConfigFile, node_flags};
-use crate::email::Mailer;
 use crate::startup::config::Config;
-use crate::util::egress::Egress;
 use anyhow::{Context, anyhow};
 use clap::ArgMatches;
 use clap::parser::ValueSource;
+use node_base::util::egress::Egress;
+use node_services::email::Mailer;
 
 const HIDDEN: &str = "***";
 
@@ -21,9 +21,9 @@ pub fn check(config: &Config, matches: &ArgMatches, file: Option<&ConfigFile>) -
         println!("{line}");
     }
     config.validate()?;
-    crate::telemetry::parse(&config.log.filter).map_err(|error| anyhow!("--log {}: {error}", config.log.filter))?;
+    node_base::telemetry::parse(&config.log.filter).map_err(|error| anyhow!("--log {}: {error}", config.log.filter))?;
     crate::startup::open_geo(config.geo_file.as_deref())?;
-    crate::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
+    node_backup::encryption::check(&config.encryption, &config.data_dir, config.token.as_ref())?;
     config.https.check_files().map_err(anyhow::Error::msg)?;
     if let Some(proxy) = &config.channel_proxy {
         Egress::through_proxy(proxy.expose()).map_err(|error| anyhow!("--channel-proxy {error}"))?;

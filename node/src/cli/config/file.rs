@@ -2,8 +2,8 @@
 //! Invariant: an error never quotes a line of the file, because the line may contain a secret.
 
 use super::keys::{self, Key};
-use crate::telemetry::excerpt;
-use crate::util::saved_text::{self, NotUnicode};
+use node_base::telemetry::excerpt;
+use node_base::util::saved_text::{self, NotUnicode};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use toml::Spanned;

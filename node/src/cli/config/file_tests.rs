@@ -44,7 +44,7 @@ fn config_file_sets_flags_of_every_type() {
     assert_eq!((config.shards, config.heartbeat_ms, config.smtp.mails_per_hour), (16, 50, 2_000));
     assert_eq!((config.trusted_proxy.len(), config.metrics_allow.len()), (2, 2));
     assert_eq!((config.allow_drills, config.zone.as_str()), (true, "--北"));
-    assert_eq!(config.log.format, crate::telemetry::LogFormat::Json);
+    assert_eq!(config.log.format, node_base::telemetry::LogFormat::Json);
     assert!(!start(b"allow-drills = false", &[]).unwrap().allow_drills);
     assert_eq!(start(b"", &[]).unwrap().shards, 6);
 }

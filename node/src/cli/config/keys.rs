@@ -1,10 +1,10 @@
 //! Derives the keys of the configuration file from the flags of `everdesk start`, and converts their values to flags.
 
 use super::FILE_ARG;
-use crate::settings::known;
 use crate::startup::config::Config;
-use crate::util::secrets::Secret;
 use clap::{Arg, ArgAction, Args, Command};
+use node_base::settings::known;
+use node_base::util::secrets::Secret;
 use std::any::TypeId;
 use std::error::Error;
 use std::path::PathBuf;

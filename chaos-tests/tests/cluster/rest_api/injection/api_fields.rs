@@ -51,7 +51,7 @@ impl Site {
         let (ann, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
         let (bob, _) = add_account(&cluster, SITE, "bob", "agent").await?;
         let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
-        let names: Vec<&str> = node::api::SCOPES.iter().map(|(_, name)| *name).collect();
+        let names: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
         let key = create_key(&addr, &owner, "all", &names).await?;
         let mut client = CheckedClient::new(&addr);
         for (path, body) in [

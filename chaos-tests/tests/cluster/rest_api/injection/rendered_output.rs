@@ -189,14 +189,19 @@ impl Shop {
     /// Waits until this many emails have arrived for the recipients that `is_to` accepts.
     async fn wait_for_emails(&mut self, count: usize, is_to: impl Fn(&str) -> bool) -> anyhow::Result<()> {
         let arrived = wait::until("the emails arrive", SENT_WITHIN, async || {
-            let ids = self.server.taken().into_iter().filter(|delivery| is_to(&delivery.to[0]));
+            let ids = self.server.accepted().into_iter().filter(|delivery| is_to(&delivery.to[0]));
             let ids: BTreeSet<String> = ids.filter_map(|delivery| id_of(&delivery.text)).collect();
             (ids.len() >= count).then_some(())
         });
         if let Err(error) = arrived.await {
             let queue = self.call_ok("GET", "/v1/mail/queue", None).await?;
-            let tried: BTreeSet<String> =
-                self.server.came().into_iter().map(|delivery| delivery.to[0].clone()).filter(|to| is_to(to)).collect();
+            let tried: BTreeSet<String> = self
+                .server
+                .received()
+                .into_iter()
+                .map(|delivery| delivery.to[0].clone())
+                .filter(|to| is_to(to))
+                .collect();
             anyhow::bail!("{error:#}: {} of {count} recipients were tried, {tried:?}; queue: {queue}", tried.len());
         }
         Ok(())
@@ -246,7 +251,7 @@ async fn hostile_texts_do_not_change_the_structure_of_any_output() -> anyhow::Re
         shop.leave_message(1_000 + at, text).await.with_context(|| format!("{text:.60?}"))?;
     }
     shop.wait_for_emails(sent.len(), |to| to == DESK).await.context("messages that were left")?;
-    for delivery in shop.server.taken() {
+    for delivery in shop.server.accepted() {
         ensure!(delivery.from == "chat@everdesk.example" && delivery.to.len() == 1, "{delivery:?}");
         let what =
             match delivery.to[0].split('@').next().unwrap_or_default().trim_end_matches(|c: char| c.is_ascii_digit()) {

@@ -4,7 +4,7 @@ use super::client::{CheckedClient, Request};
 use super::fields::{contains_text, with_text};
 use super::frames::{Field, ReadBack, bodies, is_sent_by_agent, read_back, text_fields};
 use super::*;
-use chaos_tests::socket::{Came, Socket};
+use chaos_tests::socket::{Incoming, Socket};
 use futures_util::StreamExt;
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl Site {
         let addr = cluster.node(1).client.clone();
         let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
         let (ann, ann_token) = add_account(&cluster, SITE, "ann", "supervisor").await?;
-        let names: Vec<&str> = node::api::SCOPES.iter().map(|(_, name)| *name).collect();
+        let names: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
         let key = create_key(&addr, &owner, "all", &names).await?;
         let seat = json!({ "capacity": 10_000 });
         call_ok(&cluster, &owner, "PUT", &format!("/v1/seats/{ann}"), Some(seat)).await?;
@@ -101,7 +101,7 @@ impl Site {
         let body = with_text(&body[0], &field.at, text).context("no sample body has the field")?;
         let mut socket = Socket::open(self.addr()).await?;
         socket.send(&json!({ "id": 1, "hello": body })).await?;
-        let Came::Frame(response) = socket.next(SOON).await? else { anyhow::bail!("no response") };
+        let Incoming::Frame(response) = socket.next(SOON).await? else { anyhow::bail!("no response") };
         let accepted = is_accepted(&response)?;
         ensure!(!accepted || read_back(field) == Some(Some(ReadBack::Nowhere)), "unexpectedly accepted: {response}");
         Ok(accepted)
@@ -180,7 +180,7 @@ impl Chat {
     /// Waits until ann receives the draft. It may be lost, in which case it is typed again.
     async fn wait_for_draft(&mut self, text: &str) -> anyhow::Result<()> {
         for _ in 0..20 {
-            while let Came::Frame(push) = self.ann.next(PUSHED_WITHIN).await? {
+            while let Incoming::Frame(push) = self.ann.next(PUSHED_WITHIN).await? {
                 if contains_text(&push["typing"], text) {
                     return Ok(());
                 }

@@ -35,8 +35,8 @@ async fn test_connection(cluster: &Cluster, owner: &str) -> anyhow::Result<Value
     call_ok(cluster, owner, "POST", &format!("{ACCOUNT}/test"), Some(body)).await
 }
 
-async fn first_email(server: &SmtpServer) -> anyhow::Result<Came> {
-    wait::until("the reply is sent", MAIL_WITHIN, async || server.taken().into_iter().next()).await
+async fn first_email(server: &SmtpServer) -> anyhow::Result<Incoming> {
+    wait::until("the reply is sent", MAIL_WITHIN, async || server.accepted().into_iter().next()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -127,7 +127,7 @@ async fn reply_is_sent_through_the_smtp_server_of_the_account() -> anyhow::Resul
     mail.ann.client.send(session, "Hello Ada").await?;
     let delivery = first_email(&own).await?;
     ensure!(
-        delivery.from == MAILBOX && delivery.to == ["ada@example.org"] && mail.server.came().is_empty(),
+        delivery.from == MAILBOX && delivery.to == ["ada@example.org"] && mail.server.received().is_empty(),
         "{delivery:?}"
     );
     Ok(())
@@ -141,7 +141,7 @@ async fn private_mail_server_is_contacted_only_if_allowed() -> anyhow::Result<()
         let fields = json!({ "address": MAILBOX, "imap_server": imap, "smtp_server": smtp, "password": "open sesame" });
         mail.call_ok("PUT", ACCOUNT, Some(json!({ "platform": "email", "fields": fields }))).await?;
         let result = test_connection(&mail.cluster, &mail.owner).await?.to_string();
-        ensure!(result.contains("--webhook-allow") && own.said_openly().is_empty(), "{result}");
+        ensure!(result.contains("--webhook-allow") && own.plaintext_commands().is_empty(), "{result}");
     }
     Ok(())
 }
@@ -159,7 +159,7 @@ fn put(maildir: &Path, id: u32, text: &str, age: Duration) -> anyhow::Result<()>
 async fn dovecot_s_new_emails_are_stored_once_across_a_restart_and_a_renumbering() -> anyhow::Result<()> {
     let dir = std::env::var("EVERDESK_TEST_DOVECOT")?;
     let maildir = Path::new(&dir).join("mail");
-    let mut cluster = Cluster::start_one_where(&format!("SSL_CERT_FILE={dir}/ca.pem"), &LOOPBACK).await?;
+    let mut cluster = Cluster::start_one_with_env(&format!("SSL_CERT_FILE={dir}/ca.pem"), &LOOPBACK).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     put(&maildir, 1, "an old email", Duration::from_secs(3_600))?;
     let smtp = SmtpServer::start().await?;

@@ -60,7 +60,7 @@ async fn an_invited_agent_sets_and_resets_a_password_by_email() -> anyhow::Resul
     }
     let link = mail.link_in("fern@shop.example", "Reset your password").await?;
     ensure!([use_link(&mail.cluster, &link).await?, use_link(&mail.cluster, &link).await?] == [200, 422]);
-    ensure!(mail.server.taken().len() == 3, "somebody else got an email");
+    ensure!(mail.server.accepted().len() == 3, "somebody else got an email");
     for count in 4..=11 {
         ensure!(mail.request_reset("nobody").await?.status == if count > 10 { 429 } else { 202 }, "{count}");
     }

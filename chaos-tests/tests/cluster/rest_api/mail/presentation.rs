@@ -34,8 +34,13 @@ async fn transcripts_use_display_names_pictures_and_the_language() -> anyhow::Re
     call_ok(&mail.cluster, &token, "POST", "/v1/visitors/transcript/mail", Some(json!({}))).await?;
     let email = &mail.wait_for_emails("zoe@example.org", 1).await?[0];
     ensure!(email.subject == "Chatverlauf: The shop" && email.text.contains("Fern, "), "{email:?}");
-    let raw =
-        mail.server.taken().into_iter().find(|delivery| delivery.to == ["zoe@example.org"]).context("no email")?.text;
+    let raw = mail
+        .server
+        .accepted()
+        .into_iter()
+        .find(|delivery| delivery.to == ["zoe@example.org"])
+        .context("no email")?
+        .text;
     let html = MessageParser::default().parse(&raw).and_then(|email| Some(email.body_html(0)?.into_owned()));
     let html = html.context("no HTML")?;
     let preview = html.split("<img src=\"https://chat.shop.example").nth(1).and_then(|rest| rest.split('"').next());

@@ -58,7 +58,7 @@ async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     mail.ann.client.send(session, "your order has left").await?;
     mail.wait_for_emails("ada@example.com", 1).await?;
     let delivery =
-        mail.server.taken().into_iter().find(|delivery| delivery.to == ["ada@example.com"]).context("no email")?;
+        mail.server.accepted().into_iter().find(|delivery| delivery.to == ["ada@example.com"]).context("no email")?;
     let parsed = MessageParser::default().parse(&delivery.text).context("not a valid email")?;
     let to = parsed.reply_to().and_then(|to| to.first()?.address()).context("no Reply-To address")?;
 

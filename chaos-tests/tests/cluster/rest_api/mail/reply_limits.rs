@@ -48,7 +48,7 @@ impl Mailbox {
 }
 
 fn last_reply_to(mail: &MailSite) -> Option<String> {
-    let delivery = mail.server.taken().pop()?;
+    let delivery = mail.server.accepted().pop()?;
     Some(MessageParser::default().parse(&delivery.text)?.reply_to()?.first()?.address()?.to_owned())
 }
 
@@ -140,7 +140,7 @@ async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::R
         ("noa@work.example", "Subject: Re", 403, "refused"),
     ] {
         let response = mailbox.reply(from, &mailbox.reply_to, &format!("{header}\r\n\r\nI am on holiday")).await?;
-        let count = cluster.figure(1, &format!(r#"chat_email_received_total{{result="{result}"}}"#)).await?;
+        let count = cluster.metric(1, &format!(r#"chat_email_received_total{{result="{result}"}}"#)).await?;
         ensure!(response.status == status && count > 0.0, "{result}: {count}, {}", response.text());
     }
     let events = mailbox.events(mailbox.session).await?;

@@ -1,0 +1,83 @@
+//! Checks an agent's logins at the leader of the agent's shard: whose token it is, and whether it has expired.
+//! Invariant: an answer takes into account everything acknowledged before, also at a leader that is cut off from the others.
+
+use chat::AgentView;
+use cluster::meta::LoginRules;
+use cluster::node::ClusterNode;
+use cluster::router::ReplyTo;
+use cluster::shard::{Shard, now_ms};
+use node_base::util::secrets::same_hash;
+use node_services::auth::sign_in_store::is_linked;
+use proto::ids::AgentId;
+use proto::log::command::{Command, TokenHash};
+use proto::model::agent::{AgentChange, Login};
+use proto::peer::{Refused, ShardReply};
+use std::sync::Arc;
+
+const DAY_MS: u64 = 86_400_000;
+/// How long a login lasts if its account is linked to single sign-on, because providers do not report that a person has left.
+const LINKED_LOGIN_MS: u64 = DAY_MS / 2;
+/// The time of a login's last use is stored at most once in this time, in milliseconds.
+const SEEN_EVERY_MS: u64 = chat::limits::LOGIN_SEEN_EVERY_MS;
+
+/// Whether the token belongs to the agent and has not expired by the site's rules for the age and the idle time of logins.
+pub fn is_valid(node: &ClusterNode, agent: AgentId, view: &AgentView, token: &TokenHash) -> bool {
+    if !view.tokens.iter().any(|known| same_hash(known, token)) {
+        return false;
+    }
+    // A login made under version 1 has no times until it is used under version 2.
+    let Some(login) = view.logins.iter().find(|login| login.token == *token) else { return true };
+    let found = node.with_meta(|state| (state.login_rules(view.site), is_linked(state, view.site, agent)));
+    let (rules, is_linked) = found.unwrap_or_default();
+    is_within(login, rules, is_linked, now_ms())
+}
+
+fn is_within(login: &Login, rules: LoginRules, is_linked: bool, now_ms: u64) -> bool {
+    if is_linked && now_ms >= login.made_ms + LINKED_LOGIN_MS {
+        return false;
+    }
+    let is_before = |since_ms: u64, days: u32| days == 0 || now_ms < since_ms + u64::from(days) * DAY_MS;
+    is_before(login.made_ms, rules.age_days) && is_before(login.seen_ms, rules.idle_days)
+}
+
+/// Stores that a login was used, at most once per `SEEN_EVERY_MS`.
+pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: TokenHash) {
+    let known = view.logins.iter().find(|login| login.token == token);
+    let is_due = known.is_none_or(|login| login.seen_ms + SEEN_EVERY_MS <= now_ms());
+    if is_due && shard.version() >= 2 {
+        let change = Box::new(AgentChange::Seen { token });
+        shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
+    }
+}
+
+/// Answers whether the token is a valid login of the agent.
+pub async fn has_token(shard: &Arc<Shard>, node: &ClusterNode, agent: AgentId, token: TokenHash) -> ShardReply {
+    let reply = |view| match view {
+        Some(view) if is_valid(node, agent, &view, &token) => {
+            record_use(shard, agent, &view, token);
+            ShardReply::Done
+        }
+        _ => ShardReply::Refused(Refused::BadToken),
+    };
+    shard.read_or_halt(|state, rows| state.agent(rows, agent), reply).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_login_ends_by_age_and_by_idleness() {
+        let login = Login { token: [1; 32], made_ms: DAY_MS, seen_ms: 10 * DAY_MS, device: String::new() };
+        let is_valid = |age_days, idle_days, day: u64| {
+            let rules = LoginRules { idle_days, age_days };
+            (is_within(&login, rules, false, day * DAY_MS - 1), is_within(&login, rules, false, day * DAY_MS))
+        };
+        assert_eq!(is_valid(20, 0, 21), (true, false), "20 days after it was made");
+        assert_eq!(is_valid(0, 5, 15), (true, false), "5 days after it was last used");
+        assert_eq!(is_valid(20, 5, 15), (true, false), "whichever comes first");
+        assert_eq!(is_valid(0, 0, 100_000), (true, true), "0 is for ever");
+        let is_valid_linked = |age_ms| is_within(&login, LoginRules::default(), true, DAY_MS + age_ms);
+        assert!(is_valid_linked(12 * 3_600_000 - 1) && !is_valid_linked(12 * 3_600_000));
+    }
+}

@@ -1,0 +1,265 @@
+//! The actor of one session at the shard's leader: it handles the session's calls in order and answers its reads.
+//! Invariant: commands are proposed in the order in which they arrived here.
+
+use super::encryption::EncryptionGate;
+use cluster::config::OVERLOADED_RETRY_MS;
+use cluster::node::ClusterNode;
+use cluster::router::{Guarded, ReplyTo};
+use cluster::shard::Shard;
+use futures_util::FutureExt;
+use node_services::bots::{Bots, Opening};
+use node_services::plugins::{Filters, Plugin};
+use node_sockets::push::Subscribers;
+use node_sockets::site::label_names::with_conversation_spelling;
+use proto::ids::{NodeId, SessionId};
+use proto::log::command::{Command, Party, TokenHash};
+use proto::peer::{Page, Pushes, Refused, SessionState, ShardCall, ShardReply};
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, Weak};
+use std::time::Instant;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio_util::task::TaskTracker;
+
+/// Events in the answer to an attach. Clients read the others in pages of history.
+const ATTACH_EVENTS_MAX: usize = 200;
+/// Bytes of those events.
+const ATTACH_BYTES_MAX: usize = 256 << 10;
+
+/// A message to a session's actor.
+pub enum SessionMessage {
+    Call {
+        caller: NodeId,
+        call: Arc<ShardCall>,
+        reply: Guarded,
+        place: OwnedSemaphorePermit,
+        arrived: Instant,
+    },
+    /// Ends the actor after the calls that wait. This is a message, because ractor drops an actor that is drained before it has started,
+    /// together with its mailbox.
+    Leave,
+}
+
+/// The actor; its state is [`SessionActorState`].
+pub struct Session;
+
+pub struct SessionArguments {
+    pub session: SessionId,
+    pub shard: Arc<Shard>,
+    pub subscribers: Arc<Subscribers>,
+    pub bots: Arc<Bots>,
+    pub node: Weak<ClusterNode>,
+}
+
+pub struct SessionActorState {
+    here: Arc<SessionArguments>,
+    reads: TaskTracker,
+    opening: Opening,
+    filters: Filters,
+    encryption: EncryptionGate,
+}
+
+impl Actor for Session {
+    type Msg = SessionMessage;
+    type State = SessionActorState;
+    type Arguments = SessionArguments;
+
+    async fn pre_start(
+        &self,
+        _: ActorRef<SessionMessage>,
+        here: SessionArguments,
+    ) -> Result<SessionActorState, ActorProcessingErr> {
+        Ok(SessionActorState {
+            here: Arc::new(here),
+            reads: TaskTracker::new(),
+            opening: Opening::default(),
+            filters: Filters::default(),
+            encryption: EncryptionGate::default(),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<SessionMessage>,
+        message: SessionMessage,
+        state: &mut SessionActorState,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            SessionMessage::Call { caller, call, reply, place, arrived } => {
+                let call = match state.encryption.check(&state.here, &call) {
+                    Ok(changed) => changed.map_or(call, Arc::new),
+                    Err(refusal) => {
+                        reply.send(ShardReply::Refused(refusal));
+                        return Ok(());
+                    }
+                };
+                if let ShardCall::Propose(command) = call.as_ref()
+                    && Filters::apply_to(command)
+                    && let Some(filters) = state.site_filters()
+                {
+                    // The mailbox waits, which keeps the order. Boxed, so that other actors keep no room for it.
+                    Box::pin(state.propose_filtered(&filters, command, reply, arrived)).await;
+                } else {
+                    state.handle_call(caller, call, reply, place);
+                }
+            }
+            // Unlike `stop`, this lets the calls finish that arrived in the meantime.
+            SessionMessage::Leave => myself.drain()?,
+        }
+        Ok(())
+    }
+}
+
+impl SessionActorState {
+    /// `None` if the site has no message filter.
+    fn site_filters(&mut self) -> Option<Vec<Arc<Plugin>>> {
+        let SessionArguments { session, shard, bots, node, .. } = &*self.here;
+        Some(self.filters.find(&bots.plugins, &*node.upgrade()?, shard, *session)).filter(|all| !all.is_empty())
+    }
+
+    async fn propose_filtered(&mut self, filters: &[Arc<Plugin>], command: &Command, reply: Guarded, arrived: Instant) {
+        let Some(verdict) = self.filters.run(filters, self.here.session, command, arrived).await else {
+            return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
+        };
+        let (here, reply, (sender, result)) = (self.here.clone(), reply.into_inner(), tokio::sync::oneshot::channel());
+        self.propose(&verdict.command, ReplyTo::Once(sender));
+        self.reads.spawn(async move {
+            let result = result.await.unwrap_or(ShardReply::Unknown);
+            reply.send(verdict.reply(&here.shard, here.session, result));
+        });
+    }
+
+    fn propose(&mut self, command: &Command, reply: ReplyTo) {
+        let here = &self.here;
+        let opening = self.opening.with_bots(&here.bots, &here.shard, command);
+        here.shard.propose(&with_conversation_spelling(&here.shard, opening.as_ref().unwrap_or(command)), reply);
+    }
+
+    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
+        let here = &self.here;
+        #[cfg(test)]
+        super::tests::panic_if_asked(&call, super::tests::Where::Actor);
+        match call.as_ref() {
+            ShardCall::Propose(command) => self.propose(command, reply.into_inner()),
+            ShardCall::Detach { session } => {
+                here.subscribers.remove_session(*session, caller);
+                reply.send(ShardReply::Done);
+            }
+            ShardCall::Typing { session, party, on, draft } => {
+                if !may_type(here, *party) {
+                    return reply.send(ShardReply::Refused(Refused::NotYours));
+                }
+                // A filter cannot recognize half of a card number, so its site gets no previews.
+                let draft = if self.site_filters().is_some() { Default::default() } else { draft.clone() };
+                let here = &self.here;
+                let rounds = here.subscribers.typing(*session, *party, *on, draft);
+                if let (Some(node), Some(epoch)) = (here.node.upgrade(), here.shard.serving()) {
+                    for (to, items) in rounds {
+                        // Typing notices may be lost.
+                        let _ = node.push(to, Pushes { shard: here.shard.id, epoch: epoch.0, items });
+                    }
+                }
+                reply.send(ShardReply::Done);
+            }
+            ShardCall::Attach { token, after, .. } => {
+                let (here, token, after) = (here.clone(), *token, *after);
+                self.read(reply, place, async move { attach(&here, caller, token, after).await });
+            }
+            ShardCall::History { page, limit, site, .. } => {
+                let (here, page, limit, site) = (here.clone(), *page, *limit as usize, *site);
+                self.read(reply, place, async move {
+                    #[cfg(test)]
+                    super::tests::panic_if_asked(&call, super::tests::Where::Read);
+                    history(&here, page, limit, site).await
+                });
+            }
+            // Other calls are not for a session.
+            _ => reply.send(ShardReply::Unknown),
+        }
+    }
+
+    /// Runs a read as a task of its own, so that the mailbox does not wait while the read asks a quorum.
+    fn read(
+        &self,
+        reply: Guarded,
+        place: OwnedSemaphorePermit,
+        work: impl Future<Output = ShardReply> + Send + 'static,
+    ) {
+        let session = self.here.session;
+        self.reads.spawn(async move {
+            match AssertUnwindSafe(work).catch_unwind().await {
+                Ok(answer) => reply.send(answer),
+                Err(_) => {
+                    metrics::counter!("chat_session_panics_total").increment(1);
+                    tracing::error!(%session, "a session read panicked; the caller is asked to retry");
+                }
+            }
+            drop(place);
+        });
+    }
+}
+
+/// Whether the party may send typing notices: an agent only in their own conversation, a visitor unless they are blocked.
+/// The visitor's node has checked that the session is theirs.
+fn may_type(here: &SessionArguments, party: Party) -> bool {
+    let view = here.shard.peek(|state, rows| state.session(rows, here.session));
+    let Ok(Some(view)) = view else { return false };
+    match party {
+        Party::Agent(agent) => view.open.is_some_and(|open| open.agent == Some(agent)),
+        _ => view.blocked_ms.is_none_or(|until_ms| cluster::shard::now_ms() >= until_ms),
+    }
+}
+
+async fn history(here: &SessionArguments, page: Page, limit: usize, site: Option<proto::ids::SiteId>) -> ShardReply {
+    if let Some(site) = site {
+        let view = here.shard.peek(|state, rows| state.session(rows, here.session));
+        match view {
+            Ok(Some(view)) if view.site != site => return ShardReply::Refused(Refused::NotYours),
+            Ok(_) => {}
+            Err(error) => return here.shard.halt(&error.to_string()),
+        }
+    }
+    here.shard.history(here.session, page, limit).await
+}
+
+async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash>, after: Option<u64>) -> ShardReply {
+    let session = here.session;
+    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
+        let Some(view) = state.session(rows, session)? else {
+            return Ok(ShardReply::Refused(Refused::UnknownSession));
+        };
+        if token
+            .is_some_and(|token| !view.tokens.iter().any(|known| node_base::util::secrets::same_hash(known, &token)))
+        {
+            return Ok(ShardReply::Refused(Refused::BadToken));
+        }
+        // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node may follow the session.
+        // The state is locked here. Later events are pushed, earlier ones are in the answer, and the cursor drops what comes twice.
+        if !here.subscribers.add_session(here.shard.id, session, caller) {
+            return Ok(ShardReply::Overloaded { retry_after_ms: 1_000 });
+        }
+        let open_from = view.open.map_or(view.head + 1, |open| open.first_seq);
+        let after = after.unwrap_or(open_from - 1).min(view.head);
+        let range = chat::HistoryRange::After(after);
+        // Live messages never wait for the archive: a client that lacks archived events asks for them.
+        let page = match state.history(rows, session, range, ATTACH_EVENTS_MAX, ATTACH_BYTES_MAX) {
+            Err(chat::ApplyError::Archived(_)) => None,
+            page => page?,
+        };
+        Ok(ShardReply::Attached(SessionState {
+            site: view.site,
+            visitor: view.visitor,
+            head: view.head,
+            open_from,
+            agent: view.open.and_then(|open| open.agent),
+            conversation: view.conversations,
+            part: view.open.map_or(0, |open| open.part),
+            visitor_cursor: (view.visitor_cursor.received, view.visitor_cursor.read),
+            agent_cursor: (view.agent_cursor.received, view.agent_cursor.read),
+            is_identified: view.is_identified,
+            tokens: view.tokens,
+            events: page.map(|page| page.events).unwrap_or_default().iter().map(|event| (**event).clone()).collect(),
+        }))
+    };
+    here.shard.read_or_halt(read, |reply| reply).await
+}

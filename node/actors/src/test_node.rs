@@ -1,0 +1,28 @@
+//! Starts a cluster of one node with actors, for unit tests.
+
+use crate::hooks::{NodeHooks, Parts};
+use cluster::node::ClusterNode;
+use node_backup::archive::Archive;
+use node_base::bare_node;
+use node_search::Indexes;
+use node_services::bots::Bots;
+use node_sockets::push::Hub;
+use std::sync::Arc;
+use tokio::runtime::Handle;
+
+/// Starts the node with one shard. Keep the directory for as long as the node runs.
+pub(crate) async fn alone() -> (Arc<ClusterNode>, tempfile::TempDir) {
+    let (data, hub) = (tempfile::tempdir().unwrap(), Hub::new(Handle::current()));
+    let parts = Parts {
+        hub: hub.clone(),
+        activity: Arc::default(),
+        archive: Archive::open(None).unwrap(),
+        indexes: Indexes::new(None),
+        bots: Bots::new(None, Arc::default()),
+    };
+    hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub.handle)));
+    let no_answer = |_, _| Box::pin(async { Vec::new() }) as _;
+    let cluster = bare_node::start(data.path(), |node| NodeHooks::new(node, parts, no_answer)).await;
+    hub.attach(&cluster);
+    (cluster, data)
+}

@@ -1,0 +1,112 @@
+//! Sends alerts about load shedding, dead nodes and open circuit breakers to the operators' targets.
+//! Invariant: only the meta leader sends them. An alert describes the current state, so nothing is queued.
+
+mod delivery;
+mod schedule;
+mod targets;
+
+pub(crate) use targets::{missing_url_warning, routes};
+
+use actix_web::web::Data;
+use futures_util::future::join_all;
+use node_base::peer_request::PeerRequest;
+use node_base::shedding;
+use node_base::util::circuit_breaker;
+use node_services::app::App;
+use node_sockets::calls::ask::ask_responsive;
+use proto::ids::{META_SHARD, NodeId};
+use schedule::Schedule;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use targets::Target;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Topic {
+    LoadShedding,
+    DeadNodes,
+    CircuitBreakers,
+    Test,
+}
+
+struct Alert {
+    topic: Topic,
+    /// One for each affected node. Empty when the problem is resolved.
+    problems: Vec<String>,
+}
+
+/// What a node reports to the meta leader.
+#[derive(Serialize, Deserialize)]
+pub struct Report {
+    level: u8,
+    open_breakers: Vec<String>,
+}
+
+pub fn local_report() -> Report {
+    Report { level: shedding::level(), open_breakers: circuit_breaker::failing() }
+}
+
+/// Runs until the process ends.
+pub async fn watch(app: Data<App>) {
+    let (mut reports, mut schedules) = (BTreeMap::new(), BTreeMap::<Target, Schedule>::new());
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let targets = app.cluster.with_meta(targets::usable).unwrap_or_default();
+        schedules.retain(|known, _| targets.contains(known));
+        let Some(leader) = app.cluster.leader_of(META_SHARD).filter(|_| !targets.is_empty()) else { continue };
+        if leader != app.cluster.me {
+            reports.clear();
+            schedules.values_mut().for_each(Schedule::forget_deliveries);
+            continue;
+        }
+        for target in targets {
+            schedules.entry(target).or_default();
+        }
+        let alerts = collect(&app, &mut reports).await;
+        join_all(schedules.iter_mut().map(|(target, schedule)| send_due(&app, target, schedule, &alerts))).await;
+    }
+}
+
+/// A node that does not respond keeps its last report until it is dead, because silence is no recovery.
+async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 3] {
+    reports.extend(ask_responsive(app, &AlertReportRequest, RESPONSE_TIMEOUT).await);
+    let is_dead: BTreeMap<NodeId, bool> = app
+        .cluster
+        .with_meta(|state| state.members().map(|(node, row)| (node, row.dead)).collect())
+        .unwrap_or_default();
+    reports.retain(|node, _| is_dead.get(node) == Some(&false));
+    let (mut levels, mut breakers) = (Vec::new(), Vec::new());
+    for (node, Report { level, open_breakers }) in reports.iter() {
+        levels.extend((*level > 0).then(|| format!("{node} sheds load at level {level}")));
+        if !open_breakers.is_empty() {
+            breakers.push(format!("{node} has open circuit breakers for {}", open_breakers.join(", ")));
+        }
+    }
+    let dead = is_dead.iter().filter(|(_, is_dead)| **is_dead).map(|(node, _)| format!("{node} is dead")).collect();
+    [(Topic::LoadShedding, levels), (Topic::DeadNodes, dead), (Topic::CircuitBreakers, breakers)]
+        .map(|(topic, problems)| Alert { topic, problems })
+}
+
+async fn send_due(app: &App, target: &Target, schedule: &mut Schedule, alerts: &[Alert]) {
+    for alert in alerts {
+        if schedule.begin(alert, Instant::now()) {
+            match delivery::send(app, target, alert).await {
+                Ok(()) => schedule.delivered(alert),
+                Err(error) => tracing::warn!(name = target.name, error, "failed to send an alert"),
+            }
+        }
+    }
+}
+
+/// Requests a node's problems that cause alerts.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct AlertReportRequest;
+
+impl PeerRequest for AlertReportRequest {
+    const NAME: &str = "alert_report";
+    type Response = Report;
+}

@@ -1,0 +1,176 @@
+//! The routes for sites and agents' accounts. Invariant: a list is given page by page, in the order of ids.
+
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query, ReqData};
+use node_api::members::agents::{Agents, MadeAgent, RoleBody, agents_of, make_agent};
+use node_api::names::known_agent;
+use node_api::tenant::Tenant;
+use node_api::{MadeLink, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
+use node_base::http::paging::{cut, id_of, limit};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::credentials::Permit;
+use node_services::auth::login_limit::Queue;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
+use proto::ids::SiteId;
+use proto::log::command::{AccountChange, ChangedBy, MetaCommand, SiteChange};
+use proto::peer::MetaReply;
+use serde::{Deserialize, Serialize};
+use std::ops::Bound;
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct SitesQuery {
+    /// Return the sites after this one. Use `next` from the previous page.
+    #[param(pattern = "^site(0|[1-9][0-9]{0,9})$", nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SiteView {
+    #[schema(value_type = String, example = "site1")]
+    pub site: SiteId,
+    pub name: String,
+    pub closed: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Sites {
+    pub sites: Vec<SiteView>,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<SiteId>,
+}
+
+pub async fn sites(app: Data<App>, query: Query<SitesQuery>) -> Answer<Sites> {
+    let limit = limit(query.limit)?;
+    let after = id_of::<SiteId>("after", query.after.as_deref())?;
+    let mut sites: Vec<SiteView> = read_meta(&app, |state| {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let page = state.sites.range((from, Bound::Unbounded)).take(limit + 1);
+        page.map(|(site, row)| SiteView { site: *site, name: row.name.clone(), closed: state.is_closed(*site) })
+            .collect()
+    })?;
+    let next = cut(&mut sites, limit).then(|| sites.last().map(|site| site.site)).flatten();
+    Ok(Json(Sites { sites, next }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewSite {
+    /// 1 to 64 characters: letters, digits or -_.@
+    #[schema(min_length = 1, max_length = 64, example = "shop")]
+    pub name: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeSite {
+    #[schema(value_type = String, example = "site2")]
+    pub site: SiteId,
+}
+
+pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<MadeSite> {
+    let name = body.into_inner().name;
+    catch_up(&app).await;
+    match read_meta(&app, |state| state.site_by_name(&name).map(|(site, row)| (site, row.name.clone())))? {
+        Some((site, known)) if known == name => return Ok(Json(MadeSite { site })),
+        Some((_, known)) => {
+            return Err(Problem::conflict(format!(
+                "the site {known} already exists, and site names are case-insensitive: choose another name"
+            )));
+        }
+        None => {}
+    }
+    match propose(&app, MetaCommand::AddSite { name }).await? {
+        MetaReply::Site { site } => Ok(Json(MadeSite { site })),
+        _ => Err(unexpected()),
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CloseBody {
+    /// True closes the site: requests from visitors, agents and API keys are rejected, and conversations are kept. False reopens it.
+    pub closed: bool,
+}
+
+pub async fn close_site(app: Data<App>, Tenant(site): Tenant, body: Json<CloseBody>) -> Answer<CloseBody> {
+    let change = SiteChange::Closed { closed: body.closed };
+    propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
+    Ok(body)
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct AgentsQuery {
+    /// Return only the agents of the site with this name.
+    #[param(min_length = 1, max_length = 64, pattern = "^[A-Za-z0-9_.@-]+$", nullable = false)]
+    site: Option<String>,
+    /// Return the agents after this one. Use `next` from the previous page.
+    #[param(pattern = "^a(0|[1-9][0-9]{0,18})$", nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+}
+
+pub async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
+    let site = match &query.site {
+        None => None,
+        Some(name) => Some(node_api::routing::desk::site_of(&app, name)?),
+    };
+    agents_of(&app, site, query.after.as_deref(), query.limit)
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewAgent {
+    /// Name of the site.
+    #[schema(min_length = 1, max_length = 64, example = "demo")]
+    pub site: String,
+    /// 1 to 64 characters: letters, digits or -_.@
+    #[schema(min_length = 1, max_length = 64, example = "ann")]
+    pub name: String,
+    /// The password. It must have at least 8 characters and must not be a common password. If the agent exists, it replaces the current one.
+    #[schema(max_length = 1024, format = "password", write_only)]
+    pub password: String,
+}
+
+pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<MadeAgent> {
+    let NewAgent { site, name, password } = body.into_inner();
+    make_agent(&app, Queue::Operators, site, name, password).await
+}
+
+pub async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {
+    let agent = known_agent(&app, &agent)?;
+    change_account(&app, agent, ChangedBy::Operator, AccountChange::Suspended(body.suspended)).await?;
+    Ok(body)
+}
+
+pub async fn remove(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
+    let agent = known_agent(&app, &agent)?;
+    remove_agent(&app, agent, ChangedBy::Operator).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn end_logins(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
+    let agent = known_agent(&app, &agent)?;
+    change_account(&app, agent, ChangedBy::Operator, AccountChange::EndLogins).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn make_link(app: Data<App>, permit: ReqData<Permit>, agent: Path<String>) -> Answer<MadeLink> {
+    let agent = known_agent(&app, &agent)?;
+    Ok(Json(new_link(&app, agent, permit.credential()).await?))
+}
+
+pub async fn set_role(app: Data<App>, agent: Path<String>, body: Json<RoleBody>) -> Answer<RoleBody> {
+    let agent = known_agent(&app, &agent)?;
+    let role = body.role;
+    revoke_link_before(&app, agent, &AccountChange::Role(role.into())).await?;
+    propose(&app, MetaCommand::SetAgentRole { agent, role: role.into() }).await?;
+    Ok(Json(RoleBody { role }))
+}

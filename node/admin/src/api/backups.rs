@@ -1,0 +1,127 @@
+//! The routes for backups: start one, and see how far it is. Invariant: a node makes one backup at a time.
+
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json};
+use cluster::shard::now_ms;
+use node_backup::backup::{self, BackupError, BackupOptions, JobState, Place};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use serde::{Deserialize, Serialize};
+use std::sync::atomic::{AtomicU64, Ordering};
+use utoipa::ToSchema;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewBackup {
+    /// Backup location: a directory on this node, or `s3://BUCKET/PREFIX`.
+    to: String,
+    #[serde(default)]
+    full: bool,
+    /// Maximum read rate, in MiB per second.
+    #[serde(default)]
+    #[schema(minimum = 1)]
+    rate_mib_s: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Begun {
+    pub id: String,
+}
+
+/// Starts a backup and answers at once.
+pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, Problem> {
+    let NewBackup { to, full, rate_mib_s } = body.into_inner();
+    if rate_mib_s == Some(0) {
+        return Err(Problem::refused("rate_mib_s must be at least 1"));
+    }
+    let opened = Place::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
+    let (place, id) = opened.map_err(|error| Problem::refused(error_chain(&error)))?;
+    let Some(job) = app.backups.begin(id, to) else {
+        return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
+    };
+    let order = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
+    let (node, maker, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
+    app.cluster.spawn(async move {
+        let made = backup::create(node, place, order, running.clone()).await;
+        *running.state.lock() = match made {
+            Ok(manifest) => {
+                tracing::info!(id = running.id, bytes = manifest.bytes(), "backup created");
+                backup::remember(&maker, &running.to);
+                JobState::Done(Box::new(manifest))
+            }
+            Err(error) => {
+                let error = error_chain(&error);
+                tracing::error!(id = running.id, error, "backup failed");
+                JobState::Failed(error)
+            }
+        };
+    });
+    Ok(HttpResponse::Accepted().json(Begun { id: job.id.clone() }))
+}
+
+/// The text of an error, with its causes: those tell the operator what to fix.
+fn error_chain(error: &BackupError) -> String {
+    error.to_string()
+}
+
+#[derive(Debug, Clone, Copy, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum BackupState {
+    Running,
+    Done,
+    Failed,
+}
+
+/// A backup and its progress.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BackupView {
+    pub id: String,
+    pub to: String,
+    pub state: BackupState,
+    pub rows: u64,
+    pub bytes: u64,
+    pub chunks: u64,
+    pub chunks_new: u64,
+    pub bytes_stored: u64,
+    /// Why the backup failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// Duration of the backup in milliseconds, once it has finished.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub took_ms: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LastBackup {
+    pub backup: Option<BackupView>,
+}
+
+/// This node's most recent backup, running or finished. Null if there has been none since the node started.
+pub async fn last(app: Data<App>) -> Answer<LastBackup> {
+    Ok(Json(LastBackup { backup: app.backups.last().map(|job| job_view(&job)) }))
+}
+
+fn job_view(job: &backup::Job) -> BackupView {
+    let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+    let progress = &job.progress;
+    let (state, error, took_ms) = match &*job.state.lock() {
+        JobState::Running => (BackupState::Running, None, None),
+        JobState::Failed(error) => (BackupState::Failed, Some(error.clone()), None),
+        JobState::Done(manifest) => {
+            (BackupState::Done, None, Some(manifest.finished_ms.saturating_sub(manifest.started_ms)))
+        }
+    };
+    BackupView {
+        id: job.id.clone(),
+        to: job.to.clone(),
+        state,
+        rows: count(&progress.rows),
+        bytes: count(&progress.bytes),
+        chunks: count(&progress.chunks),
+        chunks_new: count(&progress.chunks_new),
+        bytes_stored: count(&progress.bytes_stored),
+        error,
+        took_ms,
+    }
+}

@@ -1,0 +1,116 @@
+//! The route that erases a site: closes it, then erases what it holds. Its name stays taken, so that no link or snippet of the old site ever leads to
+//! another one.
+//! Invariant: every step is idempotent, so an interrupted erasure can be resumed.
+
+use actix_web::web::{Data, Json, Query};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use node_api::routing::desk::{desk_of, set};
+use node_api::tenant::Tenant;
+use node_api::{change_account, forget_visitor, remove_profile};
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::resources::remove_all as remove_resources;
+use node_sockets::calls::meta::{propose, read_meta};
+use node_sockets::calls::session_list::{SessionsRequest, find_in_shard};
+use node_sockets::calls::sessions::of;
+use proto::ids::{AgentId, SessionId, SiteId};
+use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
+use proto::model::desk::SiteRules;
+use proto::model::email::EmailRules;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// Sessions that one request erases.
+const SESSIONS_PER_REQUEST: usize = 500;
+/// Sessions that are erased at the same time.
+const ERASE_CONCURRENCY: usize = 16;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct EraseQuery {
+    /// Resume after this session. Use `next` from the previous response.
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    after: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SiteErased {
+    /// Number of sessions that this request erased.
+    pub erased: usize,
+    /// Repeat the request with this as `after` to continue erasing. Null when everything is erased.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<SessionId>,
+}
+
+pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
+    let after = id_of::<SessionId>("after", query.after.as_deref())?;
+    propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
+    let asked = SessionsRequest {
+        site: Some(site),
+        state: None,
+        agent: None,
+        visitor: None,
+        after,
+        limit: SESSIONS_PER_REQUEST,
+    };
+    let found = find_in_shard(&app, asked).await;
+    if let Some(shard) = found.missing.first() {
+        return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
+    }
+    let (app, erased) = (&*app, found.sessions.len());
+    let forget = |session: SessionId| async move { forget_visitor(app, &of(app, session).await?).await };
+    let sessions = stream::iter(found.sessions).map(|line| forget(line.session));
+    sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
+    if found.next.is_none() {
+        remove_accounts(app, site).await?;
+        clear_desk(app, site).await?;
+    }
+    Ok(Json(SiteErased { erased, next: found.next }))
+}
+
+/// Removes the people and systems of a site, and their secrets.
+async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
+    let (agents, commands) = read_meta(app, |state| {
+        let agents: Vec<(AgentId, bool)> =
+            state.agents_of(site).map(|agent| (agent, state.is_removed(agent))).collect();
+        let webhooks = state.webhooks.iter().filter(|(_, row)| row.site == site);
+        let api_keys = state.api_keys.values().filter(|row| row.site == site);
+        let identity_keys = state.identity_keys.get(&site).into_iter().flat_map(|row| &row.keys);
+        let change = |change: SiteChange| MetaCommand::ConfigureSite { site, change };
+        let commands: Vec<MetaCommand> = webhooks
+            .map(|(webhook, _)| MetaCommand::RemoveWebhook { webhook: *webhook })
+            .chain(
+                state
+                    .connectors
+                    .keys()
+                    .filter(|key| key.site == site)
+                    .map(|key| MetaCommand::RemoveConnector { key: key.clone() }),
+            )
+            .chain(api_keys.map(|row| MetaCommand::RevokeApiKey { site, name: row.name.clone() }))
+            .chain(identity_keys.map(|(name, _)| change(SiteChange::IdentityKey { name: name.clone(), secret: None })))
+            .chain([change(SiteChange::Email { rules: EmailRules::default() })])
+            .collect();
+        (agents, commands)
+    })?;
+    for (agent, is_removed) in agents {
+        if !is_removed {
+            change_account(app, agent, ChangedBy::Operator, AccountChange::Removed).await?;
+        }
+        remove_profile(app, site, agent).await?;
+    }
+    for command in commands {
+        propose(app, command).await?;
+    }
+    node_api::sign_in::remove_settings(app, site).await
+}
+
+/// Removes the teams and rules of a site, and the texts and settings that it stores.
+async fn clear_desk(app: &App, site: SiteId) -> Result<(), Problem> {
+    remove_resources(app, site).await?;
+    for team in desk_of(app, site).await?.teams {
+        set(app, site, Command::PutTeam { site, team: team.team, rules: None }, None).await?;
+    }
+    set(app, site, Command::PutSite { site, rules: SiteRules::default() }, None).await
+}

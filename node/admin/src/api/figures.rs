@@ -1,0 +1,34 @@
+//! Returns a node's metrics for the last ten minutes.
+
+use super::nodes::known;
+use actix_web::web::{Data, Json, Path};
+use node_base::peer_request::PeerRequest;
+use node_services::activity::recent_figures::NodeFigure;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask;
+use proto::ids::NodeId;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeFigures {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// One sample for every 5 seconds of the last ten minutes, oldest first. A restart clears the samples.
+    pub figures: Vec<NodeFigure>,
+}
+
+pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeFigures> {
+    let node = known(&app, &node)?;
+    Ok(Json(NodeFigures { node, figures: ask(&app, node, &FiguresRequest).await? }))
+}
+
+/// Requests a node's metrics of the last ten minutes.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FiguresRequest;
+
+impl PeerRequest for FiguresRequest {
+    const NAME: &str = "figures";
+    type Response = Vec<NodeFigure>;
+}

@@ -1,0 +1,86 @@
+//! Lets the fuzz targets reach the parsers of the admin API. Invariant: the bytes are read as the types that the routes use.
+
+use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery};
+use super::backups::NewBackup;
+use super::drills::{DrillBody, Fault};
+use super::log::LogBody;
+use super::move_session::MoveSession;
+use super::nodes::{MoveBody, NodeStateBody};
+use super::profile::{CpuQuery, HeapQuery};
+use super::replicas::Held;
+use super::sessions::SessionsQuery;
+use super::settings::SettingBody;
+use super::shards::LeaderBody;
+use super::sockets::{Sockets, SocketsQuery};
+use super::tokens::NewToken;
+use actix_web::web::Query;
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_base::settings::check;
+use node_sockets::calls::agents::Seat;
+use node_sockets::calls::session_list::{SessionsRequest, SessionsResponse};
+use node_sockets::calls::sessions::{SessionView, known};
+use node_sockets::reads::inbox::InboxRequest;
+use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};
+use serde::de::DeserializeOwned;
+
+/// Reads a text as a query string, as parts of a path and as a password in a header, in the same way as the routes.
+pub fn text(text: &str) {
+    let _ = Query::<SessionsQuery>::from_query(text);
+    let _ = Query::<SitesQuery>::from_query(text);
+    let _ = Query::<AgentsQuery>::from_query(text);
+    let _ = Query::<SocketsQuery>::from_query(text);
+    let _ = Query::<CpuQuery>::from_query(text);
+    let _ = Query::<HeapQuery>::from_query(text);
+    let _ = known(text);
+    ids(text);
+    let _ = super::guard::password_of(text);
+    if let Some((name, value)) = text.split_once('=') {
+        let _ = check(name, value);
+    }
+}
+
+/// An id that can be read is written as the same text, so each id has one spelling.
+fn ids(text: &str) {
+    fn one<T: std::str::FromStr + std::fmt::Display>(text: &str) {
+        if let Ok(Some(id)) = id_of::<T>("after", Some(text)) {
+            assert_eq!(id.to_string(), text);
+        }
+    }
+    one::<AgentId>(text);
+    one::<NodeId>(text);
+    one::<ReplicaId>(text);
+    one::<SessionId>(text);
+    one::<ShardId>(text);
+    one::<SiteId>(text);
+    one::<VisitorId>(text);
+}
+
+/// Reads bytes as the body of every route, and as questions and answers between nodes.
+pub fn json(bytes: &[u8]) {
+    fn read<T: DeserializeOwned>(bytes: &[u8]) {
+        let _ = serde_json::from_slice::<T>(bytes);
+    }
+    read::<NewSite>(bytes);
+    read::<NewAgent>(bytes);
+    read::<NewBackup>(bytes);
+    read::<DrillBody>(bytes);
+    read::<LogBody>(bytes);
+    read::<MoveSession>(bytes);
+    read::<NodeStateBody>(bytes);
+    read::<MoveBody>(bytes);
+    read::<SettingBody>(bytes);
+    read::<LeaderBody>(bytes);
+    read::<NewToken>(bytes);
+    read::<Result<serde_json::Value, Problem>>(bytes);
+    read::<SessionsResponse>(bytes);
+    read::<SessionView>(bytes);
+    read::<Vec<Held>>(bytes);
+    read::<Seat>(bytes);
+    read::<Sockets>(bytes);
+    if let Some((_, fields)) = node_base::peer_request::split(bytes) {
+        read::<SessionsRequest>(fields.as_bytes());
+        read::<InboxRequest>(fields.as_bytes());
+        read::<Fault>(fields.as_bytes());
+    }
+}

@@ -1,0 +1,148 @@
+//! Checks the credential and role of every request to the admin API before its route runs.
+//! Invariant: without a valid token nobody learns which paths exist.
+
+use actix_web::body::BoxBody;
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::StatusCode;
+use actix_web::middleware::Next;
+use actix_web::web::Data;
+use actix_web::{HttpMessage, HttpRequest, ResponseError};
+use base64ct::{Base64, Encoding};
+use node_api::sign_in::operator;
+use node_base::http::problem::Problem;
+use node_base::util::secrets;
+use node_services::app::App;
+use node_services::audit::{self, Actor};
+use node_services::auth::credentials::{Credential, Permit};
+use node_services::auth::login_limit::Account;
+use node_services::http::body_budget::{self, Sender};
+use node_services::http::registry::Guard;
+use node_services::http::route::{Route, role_name};
+use proto::log::command::{Role, TokenHash};
+use proto::model::audit::OPERATORS;
+use std::time::Instant;
+
+/// The caller, as found by the token or password.
+#[derive(Debug, Clone)]
+pub struct Bearer {
+    /// The name that is recorded in the audit log.
+    pub who: String,
+    pub role: Role,
+    /// Differs for each token.
+    pub hash: TokenHash,
+    pub credential: Credential,
+}
+
+/// Guards the routes of the admin API.
+pub struct OperatorGuard;
+
+impl Guard for OperatorGuard {
+    type Access = Role;
+
+    async fn guard(
+        app: Data<App>,
+        route: Option<&'static Route>,
+        request: ServiceRequest,
+        next: Next<BoxBody>,
+    ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+        let bearer = match caller(&app, request.request()).await {
+            Ok(bearer) => bearer,
+            Err(denied) => {
+                if let Some(route) = route {
+                    audit::refused(&app, route, &Actor::unknown(), &request, denied.status);
+                }
+                return Ok(request.into_response(denied.error_response()));
+            }
+        };
+        let Some(route) = route else { return next.call(request).await };
+        let actor = Actor { chain: OPERATORS, who: bearer.who, role: role_name(bearer.role) };
+        if bearer.role < route.access {
+            audit::refused(&app, route, &actor, &request, 403);
+            let detail = format!(
+                "this request requires the role {}, but the token has the role {}",
+                role_name(route.access),
+                role_name(bearer.role)
+            );
+            let denied = Problem::new(StatusCode::FORBIDDEN, detail);
+            return Ok(request.into_response(denied.error_response()));
+        }
+        body_budget::set_sender(request.request(), Sender::Member);
+        request.extensions_mut().insert(Permit::of_operators(bearer.credential, route.access));
+        request.extensions_mut().insert(bearer.role);
+        Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
+    }
+}
+
+async fn caller(app: &Data<App>, request: &HttpRequest) -> Result<Bearer, Problem> {
+    if let Some(bearer) = bearer(app, request).or_else(|| with_session(app, request)) {
+        return Ok(bearer);
+    }
+    let denied = || Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required");
+    let bearer = with_password(app, request).await.ok_or_else(denied)?;
+    operator::check_code(app, request).await?;
+    Ok(bearer)
+}
+
+/// Checks a token that stands for the admin password and a code.
+fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
+    let token = secrets::credential(request.headers(), "Bearer").filter(|token| operator::is_session(app, token))?;
+    let stored =
+        app.cluster.with_meta(|state| Some(secrets::hash_token(&state.cluster.as_ref()?.admin_password)))??;
+    let (hash, credential) = (secrets::hash_token(token), Credential::Password(stored));
+    Some(Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential })
+}
+
+/// Whose token it is: this node's own, the founder's, or one that an admin created.
+fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
+    let hash = secrets::hash_token(secrets::credential(request.headers(), "Bearer")?);
+    let found = app.cluster.with_meta(|state| {
+        let founder = state.cluster.as_ref().map(|row| row.admin_token);
+        let made = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));
+        (founder, made, state.is_revoked_founder_token(&hash))
+    });
+    let (founder, made, is_revoked_founder_token) = found.unwrap_or_default();
+    if is_revoked_founder_token {
+        return None;
+    }
+    let is_founders = founder.is_some_and(|known| secrets::same_hash(&hash, &known));
+    if secrets::same_hash(&hash, &app.local_token.lock()) | is_founders {
+        let who = if is_founders { "founder".to_owned() } else { format!("node:{}", app.cluster.me) };
+        return Some(Bearer { who, role: Role::Admin, hash, credential: Credential::Operator(hash) });
+    }
+    let (name, role, expires_ms) = made?;
+    let is_good = expires_ms.is_none_or(|expires_ms| cluster::shard::now_ms() < expires_ms);
+    is_good.then(|| Bearer { who: format!("token:{name}"), role, hash, credential: Credential::Operator(hash) })
+}
+
+/// Checks `Authorization: Basic` with the user `admin` and the admin password, for browsers and curl.
+async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer> {
+    let encoded = secrets::credential(request.headers(), "Basic")?;
+    let stored =
+        app.cluster.with_meta(|state| state.cluster.as_ref().map(|row| row.admin_password.clone())).flatten()?;
+    let kept = secrets::hash_token(&stored);
+    // The stored hash is part of it, so a new password makes the remembered one useless.
+    let hash = secrets::hash_token(&format!("{}{encoded}", hex::encode(kept)));
+    let bearer =
+        Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential: Credential::Password(kept) };
+    if app.password_seen.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {
+        return Some(bearer);
+    }
+    let password = password_of(encoded)?;
+    let address = request.peer_addr().map(|address| address.ip());
+    let attempt = app.logins.admit(Account::Operator, address, Instant::now()).ok()?;
+    let turn = app.logins.turn(attempt.queue()).await?;
+    let verified = turn.run(move || secrets::verify_password(&password, Some(&stored))).await;
+    if !matches!(verified, Some(Ok(true))) {
+        tracing::warn!(address = %node_services::audit::address_text(address), "received a wrong admin password");
+        return None;
+    }
+    app.logins.passed(&attempt, Instant::now());
+    *app.password_seen.lock() = Some(hash);
+    Some(bearer)
+}
+
+/// The password that was sent for the user `admin`.
+pub(crate) fn password_of(encoded: &str) -> Option<String> {
+    let text = Base64::decode_vec(encoded).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).ok()?;
+    text.strip_prefix("admin:").map(str::to_owned)
+}

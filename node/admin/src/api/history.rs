@@ -1,0 +1,163 @@
+//! Builds the leader history of each shard from the observations of all nodes.
+//! Invariant: a leader's own record takes precedence over what other nodes observed.
+
+use actix_web::web::{Data, Json};
+use node_base::peer_request::PeerRequest;
+use node_services::activity::leader_history::{NodeLeaderHistory, SEEN_MAX, SeenLeader};
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask_responsive;
+use node_sockets::calls::meta::read_meta;
+use proto::ids::{NodeId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// Longest wait for what another node remembers.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A period in which one node led a shard.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+pub struct LeaderChange {
+    /// `g0` is the meta group.
+    #[schema(value_type = String, example = "g1")]
+    pub shard: ShardId,
+    /// The node that led the shard.
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// The Raft term of the leader.
+    pub epoch: u64,
+    /// When the node became leader, in milliseconds since 1970.
+    pub from_ms: u64,
+    /// When its leadership ended, in milliseconds since 1970. Null for the current leader.
+    pub until_ms: Option<u64>,
+    /// How long the shard had no leader before this one, in milliseconds. Null if the previous leader is unknown.
+    pub gap_ms: Option<u64>,
+}
+
+/// How far back a node's history goes.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeMemory {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// When the node's process started, in milliseconds since 1970. It has no earlier history. Null if the node does not respond.
+    pub since_ms: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LeaderChanges {
+    /// The last 1,000 changes, oldest first.
+    pub changes: Vec<LeaderChange>,
+    /// The nodes that reported the changes. A change that only one node observed is missing if that node has restarted or does not respond.
+    pub nodes: Vec<NodeMemory>,
+}
+
+pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
+    let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
+    let told = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
+    let memory = |node| NodeMemory { node, since_ms: started(&told, node) };
+    Ok(Json(LeaderChanges { changes: merged(&told), nodes: nodes.into_iter().map(memory).collect() }))
+}
+
+fn started(told: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
+    told.iter().find(|(by, _)| *by == node).map(|(_, remembered)| remembered.since_ms)
+}
+
+/// Puts together what the nodes remember.
+fn merged(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
+    let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, SeenLeader)>> = BTreeMap::new();
+    for (by, remembered) in told {
+        for seen in &remembered.seen {
+            all.entry((seen.shard, seen.epoch)).or_default().push((*by, *seen));
+        }
+    }
+    let mut changes: Vec<LeaderChange> = Vec::new();
+    for ((shard, epoch), said) in all {
+        let Some(&(_, first)) = said.iter().min_by_key(|(_, seen)| seen.from_ms) else { continue };
+        let own = said.iter().find(|(by, seen)| *by == seen.node).map(|(_, seen)| *seen);
+        let from_ms = own.unwrap_or(first).from_ms;
+        let until_ms = match own {
+            Some(own) => own.until_ms,
+            None => said.iter().filter_map(|(_, seen)| estimate_end(seen, started(told, first.node))).min(),
+        };
+        let before = changes.last_mut().filter(|before| before.shard == shard);
+        let gap_ms = before.map(|before| {
+            // The clocks of nodes differ a little, and a leader that was cut off learns late that another one leads.
+            let ended_ms = before.until_ms.map_or(from_ms, |until_ms| until_ms.min(from_ms));
+            before.until_ms = Some(ended_ms);
+            from_ms - ended_ms
+        });
+        changes.push(LeaderChange { shard, node: first.node, epoch, from_ms, until_ms, gap_ms });
+    }
+    changes.sort_by_key(|change| (change.from_ms, change.shard));
+    changes.drain(..changes.len().saturating_sub(SEEN_MAX));
+    changes
+}
+
+/// When a leader stopped that does not remember it itself, because its process ended. `started_ms`: when its process of today started.
+fn estimate_end(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
+    // A link may break and come back while the leader goes on. It ended with the link if the link stayed away, or if the process is a new one.
+    let was_restarted = started_ms.is_some_and(|at_ms| seen.until_ms.is_none_or(|until_ms| at_ms < until_ms));
+    seen.lost_ms.filter(|_| !seen.is_back || was_restarted).or(seen.until_ms)
+}
+
+/// Requests the past leaders of each shard, as one node saw them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LeaderHistoryRequest;
+
+impl PeerRequest for LeaderHistoryRequest {
+    const NAME: &str = "leaders";
+    type Response = NodeLeaderHistory;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SHARD: ShardId = ShardId(1);
+
+    fn seen(node: u32, epoch: u64, from_ms: u64, until_ms: Option<u64>) -> SeenLeader {
+        SeenLeader { shard: SHARD, node: NodeId(node), epoch, from_ms, until_ms, lost_ms: None, is_back: false }
+    }
+
+    fn told(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, NodeLeaderHistory) {
+        (NodeId(node), NodeLeaderHistory { since_ms, seen: seen.to_vec() })
+    }
+
+    /// Node, from, until and gap of each change.
+    fn lines(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<(u32, u64, Option<u64>, Option<u64>)> {
+        let line = |change: LeaderChange| (change.node.0, change.from_ms, change.until_ms, change.gap_ms);
+        merged(told).into_iter().map(line).collect()
+    }
+
+    #[test]
+    fn a_killed_leader_ended_when_its_links_broke() {
+        let lost = SeenLeader { lost_ms: Some(500), ..seen(1, 4, 103, Some(570)) };
+        let others = [told(2, 10, &[lost, seen(2, 5, 569, None)]), told(3, 10, &[lost, seen(2, 5, 572, None)])];
+        let wanted = vec![(1, 103, Some(500), None), (2, 569, None, Some(69))];
+        assert_eq!(lines(&others), wanted, "while it is down");
+        let mut back = others.to_vec();
+        back.push(told(1, 2_000, &[seen(2, 5, 2_100, None)]));
+        assert_eq!(lines(&back), wanted, "after it was started again");
+    }
+
+    #[test]
+    fn a_leader_that_hands_over_leaves_no_gap_though_a_link_broke_before() {
+        let flapped = SeenLeader { lost_ms: Some(200), is_back: true, ..seen(1, 4, 100, Some(900)) };
+        let other = told(2, 10, &[flapped, seen(2, 5, 900, None)]);
+        let wanted = vec![(1, 100, Some(900), None), (2, 900, None, Some(0))];
+        assert_eq!(lines(std::slice::from_ref(&other)), wanted, "it is down now");
+        assert_eq!(lines(&[other.clone(), told(1, 5_000, &[])]), wanted, "it was started again later");
+        let own = told(1, 10, &[seen(1, 4, 90, Some(890))]);
+        assert_eq!(lines(&[other, own]), [(1, 90, Some(890), None), (2, 900, None, Some(10))]);
+    }
+
+    #[test]
+    fn a_leader_that_comes_back_alone_leaves_the_time_of_its_restart() {
+        let restarted = SeenLeader { lost_ms: Some(1_000), is_back: true, ..seen(1, 4, 100, Some(6_000)) };
+        let follower = told(2, 10, &[restarted, seen(1, 5, 6_000, None)]);
+        let leader = told(1, 5_000, &[seen(1, 5, 5_990, None)]);
+        assert_eq!(lines(&[leader, follower]), [(1, 100, Some(1_000), None), (1, 5_990, None, Some(4_990))]);
+    }
+}

@@ -1,0 +1,47 @@
+//! Gives a conversation to another agent. Invariant: only an agent who is online gets it.
+
+use actix_web::web::{Data, Json, Path};
+use node_api::names::agent_of;
+use node_api::{Holder, wait_for_assignment};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::sessions::{SessionState, SessionView, closed, known, of};
+use node_sockets::calls::shards::done;
+use proto::peer::ShardReply;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MoveSession {
+    /// The agent to assign the conversation to. They must belong to the session's site and be online.
+    #[schema(min_length = 1, max_length = 64, example = "a17")]
+    pub agent: String,
+}
+
+/// Succeeds also when the agent already has the conversation.
+pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
+    let session = known(&session)?;
+    let view = of(&app, session).await?;
+    let agent = agent_of(&app, Some(view.site), &body.agent)?;
+    let site = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.site))?;
+    let site = site.ok_or_else(|| Problem::not_found("no such agent"))?;
+    if view.site != site {
+        return Err(Problem::refused(format!("{agent} belongs to {site}, but the session belongs to {}", view.site)));
+    }
+    if view.state == SessionState::Closed {
+        return Err(closed());
+    }
+    let (node, hub) = (app.cluster.clone(), app.hub.clone());
+    let (actor, to) = (Actor { site, agent: None, may_all: true, may_overfill: true }, Recipient::Agent(agent));
+    let moved =
+        app.on_raft(async move { conversation_actions::transfer((&node, &hub), actor, session, to, view.head).await });
+    if let Err(reply) = moved.await.unwrap_or(Err(ShardReply::Unknown)) {
+        done(reply)?;
+        return Err(node_sockets::calls::meta::unexpected());
+    }
+    Ok(Json(wait_for_assignment(&app, session, Holder::Is(agent)).await?))
+}

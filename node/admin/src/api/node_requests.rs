@@ -1,0 +1,53 @@
+//! The requests with which the cluster status is collected from each node.
+
+use node_base::peer_request::PeerRequest;
+use node_base::telemetry::warnings::Warning;
+use node_listeners::https::HttpsStatus;
+use node_services::bots::encoder::EncoderStatus;
+use proto::ids::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// Requests a node's warnings as sentences. Older nodes support only this form.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WarningTextsRequest;
+
+impl PeerRequest for WarningTextsRequest {
+    const NAME: &str = "warnings";
+    type Response = Vec<String>;
+}
+
+/// Requests a node's warnings with their causes.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WarningsRequest;
+
+impl PeerRequest for WarningsRequest {
+    const NAME: &str = "warning_causes";
+    type Response = Vec<Warning>;
+}
+
+/// Requests the encoder that a node has loaded.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct EncoderRequest;
+
+impl PeerRequest for EncoderRequest {
+    const NAME: &str = "encoder";
+    type Response = EncoderStatus;
+}
+
+/// Requests the HTTPS certificate that a node serves.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct HttpsRequest;
+
+impl PeerRequest for HttpsRequest {
+    const NAME: &str = "https";
+    type Response = Option<HttpsStatus>;
+}
+
+/// Requests the peers that a node cannot reach.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UnreachablePeersRequest;
+
+impl PeerRequest for UnreachablePeersRequest {
+    const NAME: &str = "unheard";
+    type Response = Vec<NodeId>;
+}

@@ -1,0 +1,327 @@
+//! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
+
+use super::redundancy::serving_nodes;
+use super::replicas::gather;
+use super::shards::ShardView;
+use super::verdict::{Verdict, WarningView, assess};
+use crate::api::node_requests::{
+    EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
+};
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use cluster::node::{ClusterNode, NodeStatus};
+use node_base::http::problem::Problem;
+use node_base::telemetry::warnings::Warning;
+use node_listeners::https::HttpsStatus;
+use node_services::app::App;
+use node_services::bots::encoder::EncoderStatus;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::{ask_reachable, ask_responsive};
+use node_sockets::calls::meta::{propose, unexpected};
+use node_sockets::calls::quorum::one_of;
+use proto::ids::{NodeId, ReplicaId};
+use proto::log::command::{MetaCommand, NodeState};
+use proto::peer::MetaReply;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// Longest wait for the warnings of another node.
+const WARNINGS_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The desired state of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    Active,
+    /// Serves no clients and leads no shards, but keeps its replicas.
+    Draining,
+    /// Its clients and replicas move to other nodes; then it is removed.
+    Leaving,
+    Removed,
+}
+
+impl From<NodeState> for State {
+    fn from(state: NodeState) -> State {
+        match state {
+            NodeState::Active => State::Active,
+            NodeState::Draining => State::Draining,
+            NodeState::Leaving => State::Leaving,
+            NodeState::Removed => State::Removed,
+        }
+    }
+}
+
+/// One node.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeView {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// Address for the other nodes, `host:port`.
+    pub peer: String,
+    /// Address for clients, `host:port`.
+    pub client: String,
+    /// Address of this API, `host:port`.
+    pub admin: String,
+    /// True if this is the responding node, or if the responding node can reach it.
+    pub up: bool,
+    pub state: State,
+    /// True if the meta group's leader has been unable to reach the node for longer than `dead_after_s`.
+    pub dead: bool,
+    pub zone: String,
+    /// Whether the node has reported that it is catching up after its start.
+    #[serde(skip)]
+    pub is_starting: bool,
+}
+
+impl NodeView {
+    /// Whether the node accepts clients.
+    pub fn is_serving(&self) -> bool {
+        self.up && self.state == State::Active && !self.is_starting
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Nodes {
+    pub nodes: Vec<NodeView>,
+}
+
+/// The cluster as one node sees it.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ClusterView {
+    /// The responding node.
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// The cluster's ID, as 32 hexadecimal digits.
+    pub cluster: String,
+    /// The cluster's original ID, as 32 hexadecimal digits. Unlike `cluster`, it does not change after a recovery or restore.
+    pub name: Option<String>,
+    /// True when every shard has a leader that the node can reach.
+    pub ready: bool,
+    /// Whether the cluster is healthy, and what to do if not.
+    pub health: Verdict,
+    pub nodes: Vec<NodeView>,
+    pub shards: Vec<ShardView>,
+    /// The encoder of each node that responded.
+    pub encoders: Vec<NodeEncoder>,
+    /// The certificate of each node that responded and has HTTPS turned on.
+    pub https: Vec<NodeHttps>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeHttps {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    #[serde(flatten)]
+    pub status: HttpsStatus,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeEncoder {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    #[serde(flatten)]
+    pub status: EncoderStatus,
+}
+
+impl From<NodeStatus> for NodeView {
+    fn from(NodeStatus { node, address, up, state, dead, zone }: NodeStatus) -> NodeView {
+        let (peer, client, admin) = (address.peer, address.client, address.admin);
+        NodeView { node, peer, client, admin, up, state: state.into(), dead, zone, is_starting: false }
+    }
+}
+
+async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
+    let node = app.cluster.clone();
+    let status = app.on_raft(async move { node.status() }).await;
+    let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
+    Ok(status.nodes.into_iter().map(NodeView::from).collect())
+}
+
+/// The nodes, the shards, and the warnings about broken links. Call it on the cluster's runtime.
+pub async fn survey(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Vec<WarningView>) {
+    let unreachable_nodes = ask_reachable(cluster, &UnreachablePeersRequest, WARNINGS_TIMEOUT);
+    let ((nodes, shards), unreachable_nodes) = tokio::join!(gather(cluster), unreachable_nodes);
+    let links = broken_links(&unreachable_nodes)
+        .into_iter()
+        .map(|(node, to)| WarningView::new(Some(node), Warning::CutLink { to }));
+    (nodes, shards, links.collect())
+}
+
+pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
+    let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
+    let of_earlier = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
+    let node = app.cluster.clone();
+    let surveyed = app.on_raft(Box::pin(async move { survey(&node).await }));
+    let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
+    let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
+    let (surveyed, told, of_earlier, encoders, https) = tokio::join!(surveyed, warnings, of_earlier, encoders, https);
+    let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
+    let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
+    let (nodes, shards, of_links) =
+        surveyed.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
+    let of_earlier = of_earlier.into_iter().filter(|(node, _)| told.iter().all(|(known, _)| known != node));
+    let mut texts: Vec<String> =
+        of_earlier.flat_map(|(node, told)| told.into_iter().map(move |text| format!("{node}: {text}"))).collect();
+    let of_nodes = told.into_iter().flat_map(|(node, told)| told.into_iter().map(move |what| (Some(node), what)));
+    let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
+    let of_cluster = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
+    let causes = of_nodes.chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).chain(of_links).collect();
+    texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
+    let mut health = assess(&nodes, &shards, causes, texts);
+    if let Some(advice) = node_sockets::rate_limits::advice(&app.cluster) {
+        health.summary = format!("{} {advice}", health.summary);
+        health.advice.push(advice);
+    }
+    let (node, cluster) = (app.cluster.me, app.cluster.cluster.to_string());
+    let name = app.cluster.with_meta(|state| state.name()).flatten().map(|name| name.to_string());
+    Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards, encoders, https }))
+}
+
+/// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.
+fn broken_links(unreachable_nodes: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
+    let is_heard = |to: &NodeId| unreachable_nodes.iter().any(|(node, silent)| node != to && !silent.contains(to));
+    let pairs = unreachable_nodes.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
+    // Both ends of a cut link say so. One warning is enough.
+    let is_told = |node: &NodeId, to: &NodeId| {
+        node > to && unreachable_nodes.iter().any(|(one, silent)| one == to && silent.contains(node))
+    };
+    pairs.filter(|(node, to)| is_heard(to) && !is_told(node, to)).collect()
+}
+
+pub async fn list(app: Data<App>) -> Answer<Nodes> {
+    Ok(Json(Nodes { nodes: all(&app).await? }))
+}
+
+pub async fn one(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
+    let id = known(&app, &node)?;
+    let found = all(&app).await?.into_iter().find(|view| view.node == id);
+    found.map(Json).ok_or_else(|| Problem::not_found("this node was removed"))
+}
+
+/// Reads the name of a node that is in the cluster, or was.
+/// # Errors
+/// 404: there is no such node.
+pub fn known(app: &App, node: &str) -> Result<NodeId, Problem> {
+    let known = node.parse::<NodeId>().ok().filter(|node| app.cluster.desired_state_of(*node).is_some());
+    known.ok_or_else(|| Problem::not_found("no such node: run `everdesk status` to list the nodes"))
+}
+
+/// The state to set. A node that is leaving is removed automatically once its replicas have moved.
+#[derive(Debug, Clone, Copy, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Wanted {
+    Active,
+    Draining,
+    Leaving,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NodeStateBody {
+    pub state: Wanted,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeStateView {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    pub state: State,
+    /// The recommended next step, if any.
+    pub next: Option<String>,
+}
+
+/// What an operator must do when this node leaves. Its files leave with the machine, and the founder's token among them is valid at every node.
+fn next_step(app: &App, node: NodeId, state: NodeState) -> Option<String> {
+    let has_token = app.cluster.with_meta(|state| state.founder_token_at()).flatten() == Some(node);
+    (has_token && state == NodeState::Leaving).then(|| {
+        format!("{node} has the founder token, which is valid on every node: rotate it with `everdesk admin credentials renew founder-token`")
+    })
+}
+
+/// The same for a node that was already removed, until somebody has replaced the token.
+fn founder_token_warning(app: &App) -> Option<Warning> {
+    let at = app.cluster.with_meta(|state| state.founder_token_at()).flatten()?;
+    (app.cluster.desired_state_of(at) == Some(NodeState::Removed)).then_some(Warning::FounderToken { at })
+}
+
+/// Refuses to take the last serving node out of service. The meta group checks this too, but it counts nodes that are down or catching up.
+async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
+    let cluster = app.cluster.clone();
+    let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await.unwrap_or_default();
+    let is_awaited = |other: &&NodeView| other.state == State::Active && !other.is_serving();
+    let awaited: Vec<NodeId> = nodes.iter().filter(is_awaited).map(|other| other.node).collect();
+    if serving_nodes(&nodes) != [node] || awaited.is_empty() {
+        return Ok(());
+    }
+    Err(Problem::refused(format!(
+        "no other node is available to serve clients: wait until {} is ready",
+        one_of(&awaited)
+    )))
+}
+
+pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
+    let node = known(&app, &node)?;
+    let state = match body.state {
+        Wanted::Active => NodeState::Active,
+        Wanted::Draining => NodeState::Draining,
+        Wanted::Leaving => NodeState::Leaving,
+    };
+    if state != NodeState::Active {
+        check_others_serve(&app, node).await?;
+    }
+    propose(&app, MetaCommand::SetNodeState { node, state }).await?;
+    Ok(Json(NodeStateView { node, state: state.into(), next: next_step(&app, node, state) }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MoveBody {
+    /// The destination node.
+    #[schema(value_type = String, pattern = "^n[1-9][0-9]{0,8}$", example = "n4")]
+    pub to: NodeId,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Moved {
+    /// The new replica. The old one is removed once the new one becomes a voter.
+    #[schema(value_type = String, example = "r12")]
+    pub replica: ReplicaId,
+    #[schema(value_type = String, example = "n4")]
+    pub node: NodeId,
+}
+
+pub async fn move_replica(
+    app: Data<App>,
+    replica: Path<String>,
+    body: Json<MoveBody>,
+) -> Result<HttpResponse, Problem> {
+    let replica = replica.parse::<ReplicaId>().map_err(|_| Problem::not_found("no such replica"))?;
+    let node = body.to;
+    if app.cluster.desired_state_of(node).is_none_or(|state| state == NodeState::Removed) {
+        return Err(Problem::refused(format!("there is no node {node}: run `everdesk status` to list the nodes")));
+    }
+    match propose(&app, MetaCommand::MoveReplica { replica, to: node }).await? {
+        MetaReply::Replica { replica } => Ok(HttpResponse::Accepted().json(Moved { replica, node })),
+        _ => Err(unexpected()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cut_link_is_told_once_and_a_node_that_is_down_is_none() {
+        let found = |unreachable_nodes: &[(u32, &[u32])]| {
+            let nodes = |ids: &[u32]| ids.iter().copied().map(NodeId).collect();
+            let unreachable_nodes: Vec<_> =
+                unreachable_nodes.iter().map(|(node, silent)| (NodeId(*node), nodes(silent))).collect();
+            broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (node.0, to.0)).collect::<Vec<_>>()
+        };
+        assert_eq!(found(&[(1, &[]), (2, &[3]), (3, &[2])]), [(2, 3)], "both ends say so");
+        assert_eq!(found(&[(1, &[3]), (2, &[])]), [(1, 3)], "the other end cannot be asked");
+        assert_eq!(found(&[(1, &[3]), (2, &[3])]), [], "it is down");
+        assert_eq!(found(&[(1, &[2, 3])]), [], "who hears nobody knows nothing of the others");
+    }
+}

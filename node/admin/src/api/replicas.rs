@@ -1,0 +1,238 @@
+//! Collects the state of every replica from the nodes that hold it and from the leaders.
+//! Invariant: a replica counts as caught up only if both its leader and its own node have just said so.
+
+use super::nodes::NodeView;
+use super::shards::{ReplicaView, ShardView};
+use cluster::node::{ClusterNode, NodeStatus, ReplicaStatus, ShardStatus};
+use cluster::raft::CopyProgress;
+use node_base::peer_request::PeerRequest;
+use node_base::telemetry::copy_progress::CopyView;
+use node_sockets::calls::ask::ask_reachable;
+use proto::ids::{NodeId, ReplicaId, ShardId};
+use proto::testing::mutants::Mutant;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Longest wait for the figures of another node. A node that hangs must not hold up those of the others.
+const REPLICA_STATUS_TIMEOUT: Duration = Duration::from_millis(600);
+/// Leaders of older builds report lag only in entries. With more than this, a replica is behind.
+const LAG_ENTRIES_MAX: u64 = 500;
+
+/// What one node says about its replica.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Held {
+    shard: ShardId,
+    leader: Option<NodeId>,
+    epoch: u64,
+    applied: Option<u64>,
+    state_hash: Option<u64>,
+    serving: bool,
+    /// Nodes of older builds do not send this.
+    #[serde(default = "yes")]
+    is_led: bool,
+    bytes: (u64, u64),
+    lags: Vec<(ReplicaId, Option<u64>, Option<bool>)>,
+    /// Nodes of older builds do not send this.
+    #[serde(default)]
+    progress: Option<Progress>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Progress {
+    is_current: bool,
+    /// Whether the node serves no clients yet, because not all of its replicas have caught up since its start.
+    is_starting: bool,
+    voter_sets: Vec<BTreeSet<u64>>,
+    /// In the order of `Held::lags`.
+    members: Vec<Member>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Member {
+    node: NodeId,
+    is_in_sync: bool,
+    copy: Option<CopyView>,
+}
+
+fn yes() -> bool {
+    true
+}
+
+impl Held {
+    /// The state of each replica on this node.
+    pub fn all(node: &ClusterNode) -> Vec<Held> {
+        let is_starting = !node.has_caught_up();
+        node.own_shards().into_iter().map(|shard| Held::of(shard, is_starting)).collect()
+    }
+
+    fn of((status, bytes): (ShardStatus, (u64, u64)), is_starting: bool) -> Held {
+        let ShardStatus {
+            shard,
+            leader,
+            epoch,
+            applied,
+            state_hash,
+            serving,
+            is_led,
+            is_current,
+            voter_sets,
+            replicas,
+        } = status;
+        let lags = replicas.iter().map(|replica| (replica.replica, replica.lag, replica.voter)).collect();
+        let member =
+            |of: ReplicaStatus| Member { node: of.node, is_in_sync: of.is_in_sync, copy: of.copy.map(copy_view) };
+        let progress =
+            Some(Progress { is_current, is_starting, voter_sets, members: replicas.into_iter().map(member).collect() });
+        Held { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
+    }
+}
+
+fn copy_view(CopyProgress { sent_bytes, total_bytes, remaining, blocked }: CopyProgress) -> CopyView {
+    CopyView { sent_bytes, total_bytes, remaining_s: remaining.map(|time| time.as_secs() + 1), blocked }
+}
+
+fn hash_text(hash: u64) -> String {
+    format!("{hash:016x}")
+}
+
+impl ReplicaView {
+    /// A replica whose progress is not known.
+    pub(super) fn new(replica: ReplicaId, node: NodeId, voter: Option<bool>) -> ReplicaView {
+        let (lag, applied, state_hash, state_bytes, log_bytes) = Default::default();
+        ReplicaView {
+            replica,
+            node,
+            voter,
+            lag,
+            applied,
+            state_hash,
+            state_bytes,
+            log_bytes,
+            caught_up: false,
+            copy: None,
+        }
+    }
+}
+
+/// A shard as seen by this node alone.
+fn view_of(status: ShardStatus) -> ShardView {
+    let ShardStatus { shard, leader, epoch, applied, state_hash, serving, is_led, voter_sets, replicas, .. } = status;
+    let (leader, serving) = (leader.filter(|_| is_led), serving && is_led);
+    let replicas = replicas.into_iter().map(|of| ReplicaView::new(of.replica, of.node, of.voter)).collect();
+    ShardView { shard, leader, epoch, applied, state_hash: state_hash.map(hash_text), serving, replicas, voter_sets }
+}
+
+/// Takes the members and their progress from the shard's leader. This node's own list is out of date while its replica is behind.
+fn apply_leader(shard: &mut ShardView, leader: &Held) {
+    // This node may have been cut off. Then it learns here that another node leads the shard now.
+    shard.serving &= leader.epoch == shard.epoch;
+    (shard.leader, shard.epoch) = (leader.leader, leader.epoch);
+    if let Some(progress) = &leader.progress {
+        let view = |(&(replica, lag, voter), member): (_, &Member)| ReplicaView {
+            lag,
+            caught_up: member.is_in_sync,
+            copy: member.copy.clone(),
+            ..ReplicaView::new(replica, member.node, voter)
+        };
+        shard.replicas = leader.lags.iter().zip(&progress.members).map(view).collect();
+        shard.voter_sets.clone_from(&progress.voter_sets);
+        return;
+    }
+    for &(replica, lag, voter) in &leader.lags {
+        if let Some(known) = shard.replicas.iter_mut().find(|known| known.replica == replica) {
+            (known.lag, known.voter, known.caught_up) = (lag, voter, lag.is_some_and(|lag| lag <= LAG_ENTRIES_MAX));
+        }
+    }
+    let voters = leader.lags.iter().filter(|(_, _, voter)| *voter == Some(true));
+    shard.voter_sets = vec![voters.map(|(replica, ..)| u64::from(replica.0)).collect()];
+}
+
+/// Completes this node's view of a shard with the answers of the nodes that hold it.
+fn merge(shard: &mut ShardView, answers: &[(NodeId, &Held)]) {
+    let leaders = answers.iter().map(|(_, held)| *held).filter(|held| held.serving && held.is_led);
+    if let Some(leader) = leaders.max_by_key(|held| held.epoch).filter(|held| held.epoch >= shard.epoch) {
+        apply_leader(shard, leader);
+    }
+    for replica in &mut shard.replicas {
+        let own = answers.iter().find(|(node, _)| *node == replica.node).map(|(_, held)| *held);
+        replica.caught_up &= own.is_some_and(|own| own.progress.as_ref().is_none_or(|progress| progress.is_current));
+        if Mutant::HealthIgnoresLag.is_on() {
+            (replica.caught_up, replica.copy) = (true, None);
+        }
+        let Some(own) = own else { continue };
+        (replica.applied, replica.state_hash) = (own.applied, own.state_hash.map(hash_text));
+        (replica.state_bytes, replica.log_bytes) = (Some(own.bytes.0), Some(own.bytes.1));
+    }
+}
+
+/// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
+fn is_starting(replicas: &[Held]) -> bool {
+    replicas.is_empty() || replicas.iter().any(|held| held.progress.as_ref().is_some_and(|own| own.is_starting))
+}
+
+/// Reads every node and shard, with what each node says about its own replicas. Call it on the cluster's runtime.
+pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
+    let mut status = cluster.status();
+    let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
+    let answers = ask_reachable(cluster, &ReplicasRequest, REPLICA_STATUS_TIMEOUT).await;
+    // A node that hangs has held up the answers, and by now it is known to be silent.
+    status.nodes.iter_mut().for_each(|one| one.up = cluster.is_reachable(one.node));
+    let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
+    for shard in &mut shards {
+        let of_shard =
+            answers.iter().filter_map(|(node, held)| Some((*node, held.iter().find(|one| one.shard == shard.shard)?)));
+        let of_shard: Vec<(NodeId, &Held)> = of_shard.collect();
+        merge(shard, &of_shard);
+        // A leader still remembers the progress of nodes that have gone down since.
+        for replica in shard.replicas.iter_mut().filter(|replica| is_down(replica.node)) {
+            (replica.lag, replica.caught_up, replica.copy) = (None, false, None);
+        }
+    }
+    let view = |node: NodeStatus| NodeView {
+        is_starting: answers.iter().any(|(id, replicas)| *id == node.node && is_starting(replicas)),
+        ..NodeView::from(node)
+    };
+    (status.nodes.into_iter().map(view).collect(), shards)
+}
+
+/// Requests the state of a node's own replicas.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReplicasRequest;
+
+impl PeerRequest for ReplicasRequest {
+    const NAME: &str = "held";
+    type Response = Vec<Held>;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn the_lag_that_an_older_leader_reports_decides_who_has_caught_up() {
+        let held = |serving: bool| -> Held {
+            let lags = json!([["r1", 0, true], ["r2", 3, true], ["r3", 4_511, true]]);
+            let held =
+                json!({ "shard": "g1", "leader": "n1", "epoch": 2, "serving": serving, "bytes": [0, 0], "lags": lags });
+            serde_json::from_value(held).unwrap()
+        };
+        let replicas = (1..=3).map(|id| ReplicaView::new(ReplicaId(id), NodeId(id), None)).collect();
+        let (leader, applied, state_hash, voter_sets) = Default::default();
+        let mut shard = ShardView {
+            shard: ShardId(1),
+            leader,
+            epoch: 0,
+            applied,
+            state_hash,
+            serving: false,
+            replicas,
+            voter_sets,
+        };
+        let (leader, follower) = (held(true), held(false));
+        merge(&mut shard, &[(NodeId(1), &leader), (NodeId(2), &follower), (NodeId(3), &follower)]);
+        assert_eq!(shard.replicas.iter().map(|replica| replica.caught_up).collect::<Vec<_>>(), [true, true, false]);
+        assert_eq!(shard.voter_sets, [BTreeSet::from([1, 2, 3])]);
+    }
+}

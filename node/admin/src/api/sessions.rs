@@ -1,0 +1,79 @@
+//! The routes to find, read and close sessions.
+//! Invariant: one call for a list reads a limited number of sessions. A single session is read with everything that was acknowledged before.
+
+use actix_web::web::{Data, Json, Path, Query};
+use node_api::names::agent_filter;
+use node_base::http::paging::{id_of, limit};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_in_shard};
+use node_sockets::calls::sessions::{SessionState, SessionView, known, of};
+use node_sockets::calls::shards::{call_shard, done};
+use proto::ids::SessionId;
+use proto::log::command::{Command, Party, Target};
+use proto::peer::ShardCall;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct SessionsQuery {
+    /// Return only the sessions of the site with this name.
+    #[param(min_length = 1, max_length = 64, pattern = "^[A-Za-z0-9_.@-]+$", nullable = false)]
+    site: Option<String>,
+    #[param(inline, nullable = false)]
+    state: Option<SessionState>,
+    /// Return only sessions whose current or most recent conversation is assigned to this agent.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    visitor: Option<String>,
+    /// Return the sessions after this one. Use `next` from the previous page.
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+}
+
+pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
+    let limit = limit(query.limit)?;
+    let site = match &query.site {
+        None => None,
+        Some(name) => {
+            let found = read_meta(&app, |state| state.site_by_name(name).map(|(site, _)| site))?;
+            Some(found.ok_or_else(|| Problem::not_found("no such site"))?)
+        }
+    };
+    let asked = SessionsRequest {
+        site,
+        state: query.state,
+        agent: agent_filter(&app, site, query.agent.as_deref())?,
+        visitor: id_of("visitor", query.visitor.as_deref())?,
+        after: id_of("after", query.after.as_deref())?,
+        limit,
+    };
+    Ok(Json(find_in_shard(&app, asked).await))
+}
+
+pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
+    Ok(Json(of(&app, known(&session)?).await?))
+}
+
+/// Closes the open conversation in the name of the system. Succeeds also when none is open.
+pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
+    let session = known(&session)?;
+    let view = of(&app, session).await?;
+    change(&app, session, Command::CloseSeen { session, by: Party::System, seen: view.head, reason: String::new() })
+        .await
+}
+
+/// Carries out a command of a session, and returns the session afterwards.
+/// # Errors
+/// The rules forbid it, or the shard has no leader.
+pub async fn change(app: &App, session: SessionId, command: Command) -> Answer<SessionView> {
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
+    Ok(Json(of(app, session).await?))
+}

@@ -1,0 +1,34 @@
+//! Creates a new link for the first owner, when the link of the first start has expired.
+
+use actix_web::web::{Data, Json};
+use node_base::http::problem::Problem;
+use node_base::setup_link::{SetupLink, has_owner};
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeSetupLink {
+    /// Open this link in a browser to create your site and account. It can be used once, on any node.
+    #[schema(example = "http://127.0.0.1:8080/admin/#start=setup....")]
+    pub link: String,
+    /// When the link expires, in milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+pub async fn create(app: Data<App>) -> Answer<MadeSetupLink> {
+    catch_up(&app).await;
+    if read_meta(&app, has_owner)? {
+        return Err(Problem::refused(
+            "this cluster already has an owner: ask an owner to add teammates in /admin, or add an agent to any site with `everdesk agent add`",
+        ));
+    }
+    let me = app.cluster.me;
+    let client = read_meta(&app, |state| state.nodes.get(&me).map(|row| row.address.client.clone()))?;
+    let client = client.ok_or_else(|| Problem::unavailable("this node was removed: use another node"))?;
+    let link = SetupLink::new().map_err(|_| Problem::fault("cannot generate random numbers"))?;
+    propose(&app, link.command()).await?;
+    Ok(Json(MadeSetupLink { link: link.address(&client), until_ms: link.until_ms }))
+}

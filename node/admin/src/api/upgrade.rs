@@ -1,0 +1,121 @@
+//! The routes for upgrades and certificates. Invariant: a version is activated only when every node supports it.
+
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::META_WITHIN;
+use proto::ids::{NodeId, ShardId};
+use proto::peer::MetaReply;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// The format versions that a node supports. Null if the node has not reported them yet.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeVersions {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    pub min: Option<u16>,
+    pub max: Option<u16>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ShardVersion {
+    #[schema(value_type = String, example = "g1")]
+    pub shard: ShardId,
+    pub version: Option<u16>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct UpgradeView {
+    /// The active format version.
+    pub version: Option<u16>,
+    /// The version that can be activated now, if any.
+    pub next: Option<u16>,
+    pub nodes: Vec<NodeVersions>,
+    pub shards: Vec<ShardVersion>,
+}
+
+/// Returns the active version, the versions that each node supports, and the version that can be activated.
+pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
+    let node = app.cluster.clone();
+    let status = app.on_raft(async move { node.upgrade_status() }).await;
+    let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
+    let nodes = status.nodes.into_iter().map(|(node, versions)| NodeVersions {
+        node,
+        min: versions.map(|one| one.min),
+        max: versions.map(|one| one.max),
+    });
+    let nodes = nodes.collect();
+    let shards = status.shards.into_iter().map(|(shard, version)| ShardVersion { shard, version: version.into() });
+    Ok(Json(UpgradeView { version: status.version.into(), next: status.next, nodes, shards: shards.collect() }))
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Finalized {
+    /// The version that is now active.
+    pub version: Option<u16>,
+}
+
+/// Activates the next version.
+pub async fn finalize(app: Data<App>) -> Answer<Finalized> {
+    let node = app.cluster.clone();
+    check_reply(app.on_raft(async move { node.finalize(META_WITHIN).await }).await)?;
+    Ok(Json(Finalized { version: app.cluster.version().into() }))
+}
+
+/// A certificate authority of the cluster.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AuthorityView {
+    pub authority: u32,
+    /// Hash of its key, as in join tokens.
+    pub pin: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Authorities {
+    pub authorities: Vec<AuthorityView>,
+}
+
+/// Creates a new authority. Every node then gets a new certificate by itself.
+pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
+    let node = app.cluster.clone();
+    check_reply(app.on_raft(async move { node.renew_certificates(META_WITHIN).await }).await)?;
+    Ok(HttpResponse::Accepted().json(Authorities { authorities: authorities(&app) }))
+}
+
+/// Which authority signed a node's certificate.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Certified {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    /// The authority's number. Null if it is not known yet.
+    pub authority: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Certificates {
+    pub authorities: Vec<AuthorityView>,
+    pub nodes: Vec<Certified>,
+}
+
+/// Lists the authorities, and the one that signed each node's certificate.
+pub async fn certificates(app: Data<App>) -> Answer<Certificates> {
+    let nodes = app.cluster.certificates().into_iter();
+    let nodes = nodes.map(|(node, certified)| Certified { node, authority: certified }).collect();
+    Ok(Json(Certificates { authorities: authorities(&app), nodes }))
+}
+
+fn authorities(app: &App) -> Vec<AuthorityView> {
+    let known = app.cluster.authorities().into_iter();
+    known.map(|(authority, pin)| AuthorityView { authority, pin: pin.to_string() }).collect()
+}
+
+fn check_reply(reply: Option<MetaReply>) -> Result<(), Problem> {
+    match reply {
+        Some(MetaReply::Done) => Ok(()),
+        Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
+        _ => Err(Problem::unavailable("the meta group has no leader right now: try again in a moment")),
+    }
+}

@@ -1,0 +1,300 @@
+//! Sums up whether the cluster is healthy: which nodes are down, which shards have no leader, and what still works.
+//! Invariant: this follows from the nodes and shards in the same answer. With three or more nodes, healthy means that any one can be stopped.
+
+use super::nodes::NodeView;
+use super::redundancy::{crowded_zones, lagging, required_nodes, serving_nodes, zone_count};
+use super::shards::ShardView;
+use cluster::meta::REPLICATION;
+use node_base::telemetry::warnings::Warning;
+use node_sockets::calls::quorum::{is_or_are, listed, one_of};
+use proto::ids::{META_SHARD, NodeId, ShardId};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Health {
+    /// Every node is up and every replica has caught up. With three or more nodes, any one of them can be stopped.
+    Healthy,
+    /// Everything works, but something needs attention.
+    Degraded,
+    /// Some shards have no leader, so their conversations cannot continue.
+    Failing,
+}
+
+/// Whether the cluster is healthy, and what to do if not.
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Verdict {
+    pub state: Health,
+    /// A short description of what is down, what is affected and what to do.
+    pub summary: String,
+    #[schema(value_type = Vec<String>, example = json!(["n2"]))]
+    pub nodes_down: Vec<NodeId>,
+    /// Nodes that must not be stopped now, in a cluster of three or more. A failure can take up to five seconds to show here.
+    #[schema(value_type = Vec<String>, example = json!(["n1", "n3"]))]
+    pub nodes_required: Vec<NodeId>,
+    /// Shards that have lost quorum. They recover once a majority of their voters is up.
+    #[schema(value_type = Vec<String>, example = json!(["g3"]))]
+    pub shards_without_majority: Vec<ShardId>,
+    /// Shards that have a majority and are about to elect a leader.
+    #[schema(value_type = Vec<String>, example = json!([]))]
+    pub shards_electing: Vec<ShardId>,
+    /// Other problems that need attention. A warning about one node starts with that node's ID.
+    pub warnings: Vec<String>,
+    /// The warnings in structured form, for localization. Warnings from nodes that run an older version are omitted.
+    pub causes: Vec<WarningView>,
+    /// Recommended steps that do not affect the state.
+    pub advice: Vec<String>,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct WarningView {
+    /// The matching entry in `warnings`.
+    pub text: String,
+    /// The node that reported the warning. Null if the warning applies to the whole cluster.
+    #[schema(value_type = Option<String>, example = "n2")]
+    pub node: Option<NodeId>,
+    #[serde(flatten)]
+    pub what: Warning,
+}
+
+impl WarningView {
+    pub fn new(node: Option<NodeId>, what: Warning) -> Self {
+        let text = node.map_or_else(|| what.to_string(), |node| format!("{node}: {what}"));
+        WarningView { text, node, what }
+    }
+}
+
+/// The warnings about replicas and zones, and the advice about zones.
+fn check_redundancy(nodes: &[NodeView], shards: &[ShardView], required: &[NodeId]) -> (Vec<WarningView>, Vec<String>) {
+    let mut causes: Vec<WarningView> =
+        lagging(nodes, shards).into_iter().map(|(node, what)| WarningView::new(Some(node), what)).collect();
+    // If a node that is down is the only reason, the summary already says what to do.
+    if !required.is_empty() && (!causes.is_empty() || nodes.iter().all(|node| node.up)) {
+        causes.push(WarningView::new(None, Warning::NodesRequired { nodes: required.to_vec() }));
+    }
+    let crowded = crowded_zones(nodes, shards);
+    // With two zones, one always holds a majority. That must not keep the cluster degraded forever.
+    if zone_count(nodes) < REPLICATION {
+        let advice = "Two zones cannot survive the failure of either one: add a node in a third zone.";
+        return (causes, crowded.first().map(|_| advice.to_owned()).into_iter().collect());
+    }
+    causes.extend(crowded.into_iter().map(|what| WarningView::new(None, what)));
+    (causes, Vec::new())
+}
+
+/// Judges the cluster as seen by the node that was asked. `texts` are the warnings that have no structured form.
+pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningView>, texts: Vec<String>) -> Verdict {
+    let nodes_required = required_nodes(nodes, shards);
+    let (mut causes, advice) = check_redundancy(nodes, shards, &nodes_required);
+    causes.extend(reported);
+    let warnings: Vec<String> = causes.iter().map(|cause| cause.text.clone()).chain(texts).collect();
+    let nodes_down: Vec<NodeId> = nodes.iter().filter(|node| !node.up).map(|node| node.node).collect();
+    let has_majority = |shard: &&ShardView| {
+        let voters = shard.replicas.iter().filter(|replica| replica.voter != Some(false));
+        let up = voters.clone().filter(|replica| !nodes_down.contains(&replica.node)).count();
+        2 * up > voters.count()
+    };
+    // A shard with a leader that answers has a majority, whatever links this node has.
+    let (majority, lost): (Vec<_>, Vec<_>) =
+        shards.iter().filter(|shard| shard.leader.is_none()).partition(has_majority);
+    let ids = |shards: Vec<&ShardView>| shards.into_iter().map(|shard| shard.shard).collect::<Vec<_>>();
+    let (shards_electing, shards_without_majority) = (ids(majority), ids(lost));
+    let state = match () {
+        () if !shards_without_majority.is_empty() || !shards_electing.is_empty() => Health::Failing,
+        () if !nodes_down.is_empty() || !warnings.is_empty() => Health::Degraded,
+        () => Health::Healthy,
+    };
+    let mut summary = Vec::new();
+    if !nodes_down.is_empty() {
+        summary.push(format!("{} {} down.", listed(&nodes_down), is_or_are(nodes_down.len())));
+    }
+    if !shards_without_majority.is_empty() {
+        let (lost, have) = (listed(&shards_without_majority), has_or_have(shards_without_majority.len()));
+        summary.push(format!("{lost} {have} lost quorum{}.", describe_impact(&shards_without_majority)));
+        summary.push(format!("Restart {}.", one_of(&nodes_down)));
+    }
+    if !shards_electing.is_empty() {
+        let have = has_or_have(shards_electing.len());
+        summary.push(format!("{} {have} no leader right now.", listed(&shards_electing)));
+    }
+    let serving = shards.len() - shards_without_majority.len() - shards_electing.len();
+    summary.push(match (state, serving) {
+        (Health::Failing, 0) => "No shard is available. Acknowledged data is preserved.".to_owned(),
+        (Health::Failing, _) => format!("The other {serving} of {} shards are available.", shards.len()),
+        _ => describe_availability(nodes, shards, &nodes_down),
+    });
+    summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
+    summary.extend(advice.iter().cloned());
+    let summary = summary.join(" ");
+    Verdict {
+        state,
+        summary,
+        nodes_down,
+        nodes_required,
+        shards_without_majority,
+        shards_electing,
+        warnings,
+        causes,
+        advice,
+    }
+}
+
+/// What does not work while these shards have no majority.
+fn describe_impact(lost: &[ShardId]) -> &'static str {
+    match (lost.contains(&META_SHARD), lost.len()) {
+        (true, 1) => ": administration is unavailable",
+        (true, _) => ": administration and the affected conversations are unavailable",
+        (false, _) => ": the affected conversations are unavailable",
+    }
+}
+
+/// Every shard works: says whether another node may stop.
+fn describe_availability(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
+    let up = serving_nodes(nodes).len();
+    let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
+    match down.is_empty() {
+        true => all,
+        false => format!("{all} Restore the missing nodes before another one fails."),
+    }
+}
+
+fn has_or_have(count: usize) -> &'static str {
+    if count == 1 { "has" } else { "have" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::nodes::State;
+    use super::super::shards::ReplicaView;
+    use super::*;
+    use node_base::telemetry::copy_progress::CopyView;
+    use proto::ids::ReplicaId;
+
+    fn node(id: u32, up: bool) -> NodeView {
+        let text = String::new;
+        let (peer, client, admin, zone) = (text(), text(), text(), text());
+        NodeView {
+            node: NodeId(id),
+            peer,
+            client,
+            admin,
+            up,
+            state: State::Active,
+            dead: false,
+            zone,
+            is_starting: false,
+        }
+    }
+
+    fn shard(id: u32, leader: Option<u32>) -> ShardView {
+        let replica =
+            |node| ReplicaView { caught_up: true, ..ReplicaView::new(ReplicaId(node), NodeId(node), Some(true)) };
+        let replicas = (1..=3).map(replica).collect();
+        let (leader, voter_sets) = (leader.map(NodeId), vec![[1, 2, 3].into()]);
+        ShardView {
+            shard: ShardId(id),
+            leader,
+            epoch: 1,
+            applied: None,
+            state_hash: None,
+            serving: false,
+            replicas,
+            voter_sets,
+        }
+    }
+
+    #[test]
+    fn a_lost_majority_is_named_with_what_it_stops() {
+        let nodes = [node(1, false), node(2, false), node(3, true)];
+        let told = assess(&nodes, &[shard(0, None), shard(1, None)], Vec::new(), Vec::new());
+        assert_eq!(told.state, Health::Failing);
+        assert_eq!(told.shards_without_majority, [ShardId(0), ShardId(1)]);
+        for part in ["n1 and n2 are down", "g0 and g1 have lost quorum", "administration", "Restart n1 or n2"] {
+            assert!(told.summary.contains(part), "{}", told.summary);
+        }
+    }
+
+    #[test]
+    fn one_of_three_down_is_degraded_and_an_election_is_no_lost_majority() {
+        let nodes = [node(1, true), node(2, false), node(3, true)];
+        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, Some(3))], Vec::new(), Vec::new());
+        assert_eq!((told.state, told.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
+        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new(), Vec::new());
+        assert_eq!((told.shards_electing.as_slice(), told.shards_without_majority.len()), (&[ShardId(1)][..], 0));
+    }
+
+    fn assess_up(nodes: u32, shard: ShardView) -> Verdict {
+        assess(&(1..=nodes).map(|id| node(id, true)).collect::<Vec<_>>(), &[shard], Vec::new(), Vec::new())
+    }
+
+    #[test]
+    fn a_voter_that_is_being_copied_makes_the_other_two_required() {
+        let mut copying = shard(1, Some(1));
+        let copy = CopyView {
+            sent_bytes: 12_000_000_000,
+            total_bytes: 58_000_000_000,
+            remaining_s: Some(1_390),
+            blocked: None,
+        };
+        (copying.replicas[2].caught_up, copying.replicas[2].copy) = (false, Some(copy));
+        let verdict = assess_up(3, copying);
+        assert_eq!((verdict.state, verdict.nodes_required), (Health::Degraded, vec![NodeId(1), NodeId(2)]));
+        let end = "n3: copying g1: 12.0 of 58.0 GB, about 24 min left. Do not stop n1 or n2.";
+        assert!(verdict.summary.ends_with(end), "{}", verdict.summary);
+    }
+
+    #[test]
+    fn nodes_that_are_starting_do_not_count_as_serving() {
+        let starting = |id| NodeView { is_starting: true, ..node(id, true) };
+        let verdict = assess(&[node(1, true), starting(2), starting(3)], &[shard(1, Some(1))], Vec::new(), Vec::new());
+        assert_eq!((verdict.state, verdict.nodes_required), (Health::Degraded, vec![NodeId(1)]));
+        assert!(verdict.summary.starts_with("1 of 3 nodes are serving"), "{}", verdict.summary);
+    }
+
+    #[test]
+    fn a_lost_replica_and_its_replacement_are_reported_once() {
+        let mut replacing = shard(1, Some(1));
+        replacing.replicas[2].caught_up = false;
+        replacing.replicas.push(ReplicaView::new(ReplicaId(4), NodeId(3), Some(false)));
+        assert_eq!(assess_up(3, replacing).warnings[0], "n3: catching up on g1");
+    }
+
+    #[test]
+    fn a_learner_that_is_behind_degrades_the_cluster_but_requires_no_node() {
+        let mut joining = shard(1, Some(1));
+        joining.replicas.push(ReplicaView::new(ReplicaId(4), NodeId(4), Some(false)));
+        let verdict = assess_up(4, joining);
+        assert_eq!((verdict.state, verdict.nodes_required), (Health::Degraded, Vec::new()));
+        assert_eq!(verdict.warnings, ["n4: catching up on g1"]);
+    }
+
+    #[test]
+    fn three_nodes_are_healthy_only_once_the_change_to_three_voters_is_complete() {
+        let with = |voter_sets| assess_up(3, ShardView { voter_sets, ..shard(1, Some(1)) });
+        assert_eq!(with(vec![[1].into()]).warnings, ["Do not stop n1"]);
+        assert_eq!(with(vec![[1].into(), [1, 2, 3].into()]).state, Health::Degraded);
+        assert_eq!(with(vec![[1, 2, 3].into()]).state, Health::Healthy);
+    }
+
+    #[test]
+    fn a_majority_in_one_zone_is_a_warning_if_there_is_a_third_zone() {
+        let in_zones = |zones: &[&str]| {
+            let nodes: Vec<NodeView> =
+                (1..).zip(zones).map(|(id, zone)| NodeView { zone: (*zone).to_owned(), ..node(id, true) }).collect();
+            let verdict = assess(&nodes, &[shard(0, Some(1))], Vec::new(), Vec::new());
+            (verdict.state, verdict.advice.len())
+        };
+        assert_eq!(in_zones(&["a", "a", "b", "c"]), (Health::Degraded, 0));
+        assert_eq!(in_zones(&["a", "a", "b"]), (Health::Healthy, 1));
+        assert_eq!([in_zones(&["a", "b", "c"]), in_zones(&["a", "a", "a"])], [(Health::Healthy, 0); 2]);
+    }
+
+    #[test]
+    fn warnings_are_part_of_the_verdict() {
+        let nodes = [node(1, true)];
+        assert_eq!(assess(&nodes, &[shard(0, Some(1))], Vec::new(), Vec::new()).state, Health::Healthy);
+        let told = assess(&nodes, &[shard(0, Some(1))], Vec::new(), vec!["n1: the clock is wrong".into()]);
+        assert!(told.state == Health::Degraded && told.summary.ends_with("n1: the clock is wrong."), "{told:?}");
+    }
+}

@@ -1,0 +1,116 @@
+//! Serves the configuration service over gRPC, on a thread of its own. Invariant: without TLS, it listens only on a loopback address.
+
+mod config;
+mod guard;
+mod service;
+
+use actix_web::web::Data;
+use grpc::config_service_server::ConfigServiceServer;
+use guard::{Guard, Peer};
+use hyper::body::Incoming;
+use hyper::server::conn::http2::Builder;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use node_listeners::https::http2::ThisThread;
+use node_services::app::App;
+use node_services::http::listener::bind;
+use service::Service;
+use std::convert::Infallible;
+use std::io;
+use std::net::{SocketAddr, TcpListener};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+use tokio_util::either::Either;
+use tonic::Status;
+use tonic::codegen::Service as _;
+
+const CONNECTIONS_MAX: usize = 128;
+/// Most calls of one connection at a time.
+const STREAMS_MAX: u32 = 16;
+/// All settings together take less than a tenth of this.
+const MESSAGE_BYTES_MAX: usize = 64 << 10;
+const HEADER_BYTES_MAX: u32 = 16 << 10;
+/// A connection is closed unless it has made an authorized call within this time.
+const AUTHORIZED_WITHIN: Duration = Duration::from_secs(30);
+/// The time limit for reading a request and starting its response.
+const CALL_WITHIN: Duration = Duration::from_secs(30);
+const PING_EVERY: Duration = Duration::from_secs(20);
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// Opens the port and starts the server. `has_tls`: the node has an HTTPS certificate to use.
+/// # Errors
+/// The port cannot be opened.
+pub fn start(app: Data<App>, address: SocketAddr, has_tls: bool) -> anyhow::Result<()> {
+    let listener = bind(address)?;
+    listener.set_nonblocking(true)?;
+    println!("gRPC on {}", listener.local_addr()?);
+    std::thread::Builder::new().name("grpc".into()).spawn(move || {
+        let Err(error) = actix_web::rt::System::new().block_on(serve(app, listener, has_tls));
+        tracing::error!("the gRPC server has stopped: {error:#}");
+    })?;
+    Ok(())
+}
+
+async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::Result<Infallible> {
+    let listener = tokio::net::TcpListener::from_std(listener)?;
+    let services = (
+        ConfigServiceServer::new(Service::new(app.clone(), Guard::start(&app).await?))
+            .max_decoding_message_size(MESSAGE_BYTES_MAX),
+        grpc::reflection().build_v1()?.max_decoding_message_size(MESSAGE_BYTES_MAX),
+        grpc::reflection().build_v1alpha()?.max_decoding_message_size(MESSAGE_BYTES_MAX),
+    );
+    let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    loop {
+        let place = connections.clone().acquire_owned().await?;
+        let Ok((client, address)) = listener.accept().await else {
+            sleep(ACCEPT_RETRY).await;
+            continue;
+        };
+        let (services, peer) = (services.clone(), Peer { address, is_authorized: Arc::default() });
+        let is_authorized = peer.is_authorized.clone();
+        let route = hyper::service::service_fn(move |mut request: http::Request<Incoming>| {
+            request.extensions_mut().insert(peer.clone());
+            let (mut config, mut reflection, mut old_reflection) = services.clone();
+            let call = match request.uri().path() {
+                path if path.starts_with("/grpc.reflection.v1.") => reflection.call(request),
+                path if path.starts_with("/grpc.reflection.v1alpha.") => old_reflection.call(request),
+                _ => config.call(request),
+            };
+            async {
+                timeout(CALL_WITHIN, call)
+                    .await
+                    .unwrap_or_else(|_| Ok(Status::unavailable("the call timed out").into_http()))
+            }
+        });
+        let connection = async move {
+            let client = TokioIo::new(secure(client, has_tls).await?);
+            let mut server = Builder::new(ThisThread);
+            server.timer(TokioTimer::new()).keep_alive_interval(PING_EVERY);
+            server.max_concurrent_streams(STREAMS_MAX).max_header_list_size(HEADER_BYTES_MAX);
+            server.serve_connection(client, route).await.map_err(io::Error::other)
+        };
+        actix_web::rt::spawn(async move {
+            let (mut connection, _place) = (Box::pin(connection), place);
+            if timeout(AUTHORIZED_WITHIN, &mut connection).await.is_err() && is_authorized.load(Ordering::Relaxed) {
+                // An error means that the client has gone.
+                let _ = connection.await;
+            }
+        });
+    }
+}
+
+async fn secure(
+    client: TcpStream,
+    has_tls: bool,
+) -> io::Result<Either<TcpStream, tokio_rustls::server::TlsStream<TcpStream>>> {
+    node_listeners::clients::configure(&client);
+    if !has_tls {
+        return Ok(Either::Left(client));
+    }
+    let hello = tokio_rustls::LazyConfigAcceptor::new(Default::default(), client).await?;
+    let config = node_listeners::https::tls_config(&hello.client_hello()).ok_or(io::ErrorKind::NotFound)?;
+    hello.into_stream(config).await.map(Either::Right)
+}

@@ -1,0 +1,102 @@
+//! The routes for bots, the knowledge base, LLM connectors and agent assist. `crate::bots` does the work.
+
+pub mod assist;
+pub mod connectors;
+pub mod conversations;
+pub mod entries;
+pub mod import;
+pub mod reports;
+pub mod reviews;
+pub mod settings;
+
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Payload};
+use bots::KnowledgeBase;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::bots::{Bots, Site};
+use node_services::http::extractors::read_body;
+use node_services::http::json_errors;
+use node_sockets::calls::meta::{catch_up, propose};
+use proto::ids::SiteId;
+use proto::log::command::MetaCommand;
+use proto::model::bot::BOTS_SINCE;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use std::sync::Arc;
+
+/// The part of a path that names a bot, an entry or a connector.
+#[derive(Debug, Deserialize)]
+pub struct NamePath {
+    pub name: String,
+}
+
+/// Runs work of the bots on the cluster's runtime. `None` from it means that the site's desk did not answer.
+async fn run<T, F>(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    work: impl FnOnce(Arc<Bots>, Arc<Site>) -> F,
+) -> Result<T, Problem>
+where
+    T: Send + 'static,
+    F: Future<Output = Option<T>> + Send + 'static,
+{
+    let done = app.on_raft(work(bots.clone().into_inner(), bots.site(site))).await.flatten();
+    done.ok_or_else(|| Problem::unavailable("the site's shard has no leader right now: try again in a moment"))
+}
+
+/// The site's knowledge base, with every change that was acknowledged before.
+pub(crate) async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
+    run(app, bots, site, |bots, site| async move { bots.refresh(&site).await }).await
+}
+
+/// Changes a connector, and waits until this node has the change.
+pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Problem> {
+    if app.cluster.version() < BOTS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    propose(app, command).await?;
+    catch_up(app).await;
+    Ok(())
+}
+
+/// Applies the fields of a request to stored settings. The `read_only` fields are ignored, so that a response can be sent back.
+pub(super) fn merged<T: Serialize + DeserializeOwned>(
+    stored: &T,
+    mut fields: Map<String, Value>,
+    read_only: &[&str],
+) -> Result<T, Problem> {
+    fields.retain(|name, _| !read_only.contains(&name.as_str()));
+    let mut all = serde_json::to_value(stored).expect("settings are plain data");
+    for (name, value) in fields {
+        match (&mut all[name], value) {
+            (Value::Object(old), Value::Object(new)) => old.extend(new),
+            (old, new) => *old = new,
+        }
+    }
+    json_errors::from_value(&all)
+}
+
+pub(super) async fn read_file(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Vec<u8>, Problem> {
+    let too_large =
+        || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the file must be at most {} MiB", bytes_max >> 20));
+    read_body(request, body, bytes_max, |_| Ok(())).await?.ok_or_else(too_large)
+}
+
+/// Runs an import's or an evaluation's computation on a background thread. A node runs one at a time, which bounds their memory.
+pub(super) async fn batch_work<T: Send + 'static>(
+    bots: &Bots,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Problem> {
+    let turn = bots.batch_turn().await.ok_or_else(busy)?;
+    let done = node_base::util::background::run(move || (work(), turn).0).await;
+    done.ok_or_else(|| Problem::refused("the data could not be processed"))
+}
+
+fn busy() -> Problem {
+    Problem::unavailable("this node is busy with another import or evaluation: try again in a moment")
+}

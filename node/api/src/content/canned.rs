@@ -1,0 +1,279 @@
+//! The routes for canned replies: texts with a shortcut, for the whole site, a team or one agent.
+//! Invariant: nobody else can see or change an agent's own replies.
+
+use crate::names::{Named, team_filter};
+use crate::routing::desk::desk_of;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query, ReqData};
+use chat::text::is_same;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::sessions::{SessionView, own};
+use node_sockets::site::variables;
+use proto::ids::{AgentId, TeamId};
+use proto::log::command::AgentRole;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use unicode_segmentation::UnicodeSegmentation;
+use utoipa::{IntoParams, ToSchema};
+
+/// Longest text, in bytes.
+const TEXT_BYTES_MAX: usize = 8 << 10;
+
+/// Longest shortcut, in bytes.
+const SHORTCUT_BYTES_MAX: usize = 64;
+
+/// The stored form.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct StoredReply {
+    text: String,
+    team: Option<TeamId>,
+    agent: Option<AgentId>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CannedView {
+    /// The shortcut, which agents type after a slash.
+    pub shortcut: String,
+    pub text: String,
+    /// The team that can use the reply, or null if it is personal or shared with everyone.
+    #[schema(value_type = Option<String>)]
+    pub team: Option<TeamId>,
+    /// Whether this is a personal reply that only you can see and use.
+    pub mine: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CannedReplies {
+    /// The replies, sorted by shortcut. For the same shortcut, personal replies come first, then team replies, then
+    /// shared replies.
+    pub canned: Vec<CannedView>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CannedBody {
+    /// The text of the reply. It can contain the variables `{{visitor.NAME}}`, `{{agent.name}}` and `{{site}}`. Add a
+    /// fallback for unknown values after a vertical bar: `{{visitor.name|you}}`.
+    #[schema(min_length = 1, max_length = 8192)]
+    pub text: String,
+    /// Restricts the reply to this team.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, example = "t2")]
+    pub team: Option<TeamId>,
+    /// Set to true to create a personal reply.
+    #[serde(default)]
+    pub mine: bool,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct OwnerQuery {
+    /// Remove the reply of this team.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+    /// Set to true to remove your personal reply.
+    #[param(nullable = false)]
+    mine: Option<bool>,
+}
+
+/// The part of a path that names a shortcut.
+#[derive(Debug, Deserialize)]
+pub struct ShortcutPath {
+    shortcut: String,
+}
+
+fn agent_of(caller: &Caller) -> Option<AgentId> {
+    match caller.who {
+        Who::Agent { agent, .. } => Some(agent),
+        Who::Key { .. } => None,
+    }
+}
+
+/// The one rule for shortcuts. Letters can have combining marks, which Hindi, Thai and decomposed accents need.
+fn checked_shortcut(shortcut: &str) -> Result<&str, Problem> {
+    let is_allowed = |letter: &str| letter.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
+    // A few letters form one grapheme with whatever follows them, even a slash.
+    let is_separator = |c: char| c.is_whitespace() || c.is_ascii() && !is_allowed(c.encode_utf8(&mut [0; 4]));
+    let is_valid = shortcut.len() <= SHORTCUT_BYTES_MAX
+        && shortcut.graphemes(true).all(is_allowed)
+        && !shortcut.contains(is_separator)
+        && !shortcut.chars().all(|c| c == '.');
+    let detail = "the shortcut must be 1 to 64 bytes of letters, digits or -_. and cannot consist only of dots";
+    if is_valid { Ok(shortcut) } else { Err(Problem::refused(detail).of_kind("invalid-shortcut")) }
+}
+
+/// The name under which a reply is stored, if the caller may change it.
+fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -> Result<String, Problem> {
+    let shortcut = checked_shortcut(shortcut)?;
+    match (mine, team, agent_of(caller)) {
+        (true, Some(_), _) => Err(Problem::bad_request("specify either team or mine, not both")),
+        (true, None, None) => Err(Problem::refused("API keys cannot have personal canned replies")),
+        (true, None, Some(agent)) => Ok(format!("{agent}/{shortcut}")),
+        _ if caller.role() < AgentRole::Supervisor => {
+            let detail = "only supervisors can change shared canned replies: set mine to true for a personal one";
+            Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, detail))
+        }
+        (false, Some(team), _) => Ok(format!("{team}/{shortcut}")),
+        (false, None, _) => Ok(format!("/{shortcut}")),
+    }
+}
+
+/// The replies that the caller may see, with their shortcuts. Their own come first.
+async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, StoredReply)>, Problem> {
+    let all: Vec<(String, StoredReply)> = resources::all(app, caller.site, ItemKind::Canned).await?;
+    let me = agent_of(caller);
+    let may = |kept: &StoredReply| kept.agent.is_none() || kept.agent == me;
+    let mut visible_replies: Vec<(String, StoredReply)> =
+        all.into_iter().filter(|(_, kept)| may(kept)).map(|(name, kept)| (resources::own_name(&name), kept)).collect();
+    visible_replies.sort_by_key(|(shortcut, kept)| (shortcut.clone(), kept.agent.is_none(), kept.team.is_none()));
+    Ok(visible_replies)
+}
+
+pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedReplies> {
+    let view = |(shortcut, StoredReply { text, team, agent }): (String, StoredReply)| CannedView {
+        shortcut,
+        text,
+        team,
+        mine: agent.is_some(),
+    };
+    Ok(Json(CannedReplies { canned: visible_replies(&app, &caller).await?.into_iter().map(view).collect() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<ShortcutPath>,
+    Named(body): Named<CannedBody>,
+) -> Answer<CannedView> {
+    let CannedBody { text, team, mine } = body;
+    let name = name_for(&caller, &of.shortcut, team, mine)?;
+    if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
+        return Err(Problem::refused("text must be 1 to 8192 bytes"));
+    }
+    let agent = agent_of(&caller).filter(|_| mine);
+    let kept = StoredReply { text, team, agent };
+    let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&kept)).await?;
+    Ok(Json(CannedView { shortcut: resources::own_name(&stored), text: kept.text, team, mine }))
+}
+
+/// Succeeds also when there is no such reply.
+pub async fn remove(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<ShortcutPath>,
+    query: Query<OwnerQuery>,
+) -> Result<HttpResponse, Problem> {
+    let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
+    let name = name_for(&caller, &of.shortcut, team, query.mine.unwrap_or(false))?;
+    resources::put::<StoredReply>(&app, caller.site, ItemKind::Canned, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Filled {
+    /// The text with its variables filled in, ready to be sent.
+    pub text: String,
+}
+
+/// The part of a path that names a session and a shortcut.
+#[derive(Debug, Deserialize)]
+pub struct SessionCannedPath {
+    session: String,
+    shortcut: String,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct TeamQuery {
+    /// The team whose reply is preferred, if it has one. Default: your own teams.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+}
+
+/// The teams of the agent who asks.
+async fn teams_of(app: &App, caller: &Caller) -> Result<Vec<TeamId>, Problem> {
+    let Some(me) = agent_of(caller) else { return Ok(Vec::new()) };
+    let seats = desk_of(app, caller.site).await?.seats;
+    Ok(seats.into_iter().find(|seat| seat.agent == me).map(|seat| seat.rules.teams).unwrap_or_default())
+}
+
+/// The first reply that is for the caller, for one of these teams or for everybody.
+fn preferred(all: Vec<StoredReply>, teams: &[TeamId]) -> Option<StoredReply> {
+    all.into_iter().find(|kept| kept.team.is_none_or(|team| teams.contains(&team)))
+}
+
+/// Fills in the canned reply of a shortcut for a session. The caller's own reply is preferred, then that of the named team or of the caller's
+/// teams, then that for everybody.
+pub async fn filled(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionCannedPath>,
+    query: Query<TeamQuery>,
+) -> Answer<Filled> {
+    let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
+    let view = own(&app, caller.site, &path.session).await?;
+    let all =
+        visible_replies(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
+    let all: Vec<StoredReply> = all.map(|(_, kept)| kept).collect();
+    let teams = match team {
+        Some(team) => vec![team],
+        None if all.iter().any(|kept| kept.team.is_some()) => teams_of(&app, &caller).await?,
+        None => Vec::new(),
+    };
+    let kept = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
+    Ok(Json(Filled { text: fill(&app, &caller, &view, &kept.text)? }))
+}
+
+/// Replaces the variables of a text by what is known of the session and the caller.
+/// # Errors
+/// This node has no replica of the meta group yet.
+pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+    let (site, display_name, username) = read_meta(app, |state| {
+        let display_name = agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned);
+        let username = agent_of(caller).and_then(|agent| state.agents.get(&agent)).map(|row| row.name.clone());
+        (state.sites.get(&caller.site).map(|row| row.name.clone()), display_name, username)
+    })?;
+    let value = |name: &str| match name {
+        "site" => site.clone(),
+        "agent.name" => display_name.clone(),
+        _ => {
+            let fact = name.strip_prefix("visitor.")?;
+            let known = view.facts.iter().find(|known| known.name == fact).map(|known| known.value.clone());
+            view.attributes.visitor.get(fact).cloned().or(known)
+        }
+    };
+    Ok(variables::fill_or(text, value, |name| username.clone().filter(|_| name == "agent.name")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shortcuts_take_letters_of_any_script_with_their_marks() {
+        for valid in ["退货", "नमस्ते", "ไม่", "cafe\u{301}", "a.b-c_1"] {
+            assert_eq!(checked_shortcut(valid).ok(), Some(valid));
+        }
+        for invalid in ["", "..", "a b", "a/b", "\u{d4e}/", "🙂", &"退".repeat(22)] {
+            assert!(
+                checked_shortcut(invalid).is_err_and(|problem| problem.kind.ends_with("invalid-shortcut")),
+                "{invalid}"
+            );
+        }
+    }
+
+    #[test]
+    fn members_get_the_reply_of_their_team_before_that_for_everybody() {
+        let kept =
+            |text: &str, team: Option<u32>| StoredReply { text: text.to_owned(), team: team.map(TeamId), agent: None };
+        let all = || vec![kept("of sales", Some(1)), kept("of care", Some(2)), kept("for all", None)];
+        let text = |teams: &[TeamId]| preferred(all(), teams).unwrap().text;
+        assert_eq!((text(&[TeamId(2)]), text(&[])), ("of care".to_owned(), "for all".to_owned()));
+        assert!(preferred(vec![kept("of sales", Some(1))], &[TeamId(2)]).is_none());
+    }
+}

@@ -1,0 +1,258 @@
+//! The routes for macros, which do several things at once. Each action follows the same rules as when an agent does it.
+//! Invariant: a repetition under one `Idempotency-Key` does only what was not done yet.
+
+use super::canned;
+use crate::conversations::writes::{SessionWriter, WriteKind};
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
+use chat::text;
+use cluster::shard::now_ms;
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use proto::model::action::Act;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Most actions of a macro.
+const ACTIONS_MAX: usize = 16;
+/// Longest text of an action, in bytes.
+const TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// An action: exactly one of these.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Action {
+    /// Sends this text to the visitor. It can contain the variables of canned replies.
+    Say(String),
+    /// Adds this text as a private note. It can contain variables.
+    Note(String),
+    Label(String),
+    Unlabel(String),
+    /// Snoozes the conversation for this many seconds.
+    Snooze(u32),
+    Transfer(To),
+    /// Closes the conversation, with this reason.
+    Close(String),
+}
+
+/// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct To {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "a17")]
+    pub agent: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "t2")]
+    pub team: Option<String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MacroBody {
+    /// The actions, in the order they run. An action that snoozes, transfers or closes the conversation must be last.
+    #[schema(min_items = 1, max_items = 16)]
+    pub actions: Vec<Action>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MacroView {
+    pub name: String,
+    pub actions: Vec<Action>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Macros {
+    pub macros: Vec<MacroView>,
+}
+
+/// The part of a path that names a macro.
+#[derive(Debug, Deserialize)]
+pub struct MacroPath {
+    name: String,
+}
+
+/// The part of a path that names a session and a macro.
+#[derive(Debug, Deserialize)]
+pub struct SessionMacroPath {
+    session: String,
+    name: String,
+}
+
+impl Action {
+    fn validation_error(&self) -> Option<&'static str> {
+        let is_text = |text: &String, max: usize| !text.trim().is_empty() && text.len() <= max;
+        match self {
+            Action::Say(text) | Action::Note(text) if !is_text(text, TEXT_BYTES_MAX) => {
+                Some("text must be 1 to 4096 bytes")
+            }
+            Action::Label(label) | Action::Unlabel(label) if !is_text(label, chat::limits::LABEL_BYTES_MAX) => {
+                Some("the label is empty or too long")
+            }
+            Action::Snooze(0) => Some("snooze must be at least 1 second"),
+            Action::Transfer(To { agent: Some(_), team: Some(_) }) => {
+                Some("a transfer can specify an agent or a team, but not both")
+            }
+            Action::Transfer(To { agent: Some(agent), .. }) if agent.parse::<proto::ids::AgentId>().is_err() => {
+                Some("the agent of a transfer must be an ID, e.g. a17")
+            }
+            Action::Transfer(To { team: Some(team), .. }) if team.parse::<proto::ids::TeamId>().is_err() => {
+                Some("the team of a transfer must be an ID, e.g. t2")
+            }
+            Action::Close(reason) if reason.len() > chat::limits::REASON_BYTES_MAX => Some("the reason is too long"),
+            _ => None,
+        }
+    }
+
+    /// After this action, the conversation no longer belongs to the caller.
+    fn is_last(&self) -> bool {
+        matches!(self, Action::Snooze(_) | Action::Transfer(_) | Action::Close(_))
+    }
+
+    fn name(&self) -> &'static str {
+        match self {
+            Action::Say(_) => "say",
+            Action::Note(_) => "note",
+            Action::Label(_) => "label",
+            Action::Unlabel(_) => "unlabel",
+            Action::Snooze(_) => "snooze",
+            Action::Transfer(_) => "transfer",
+            Action::Close(_) => "close",
+        }
+    }
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Macros> {
+    let all: Vec<(String, MacroBody)> = resources::all(&app, site, ItemKind::Macro).await?;
+    let view = |(name, body): (String, MacroBody)| MacroView { name, actions: body.actions };
+    Ok(Json(Macros { macros: all.into_iter().map(view).collect() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<MacroPath>,
+    Named(body): Named<MacroBody>,
+) -> Answer<MacroView> {
+    let name = resources::checked_title(&of.name)?.to_owned();
+    if !(1..=ACTIONS_MAX).contains(&body.actions.len()) {
+        return Err(Problem::refused("a macro must have 1 to 16 actions"));
+    }
+    if let Some(validation_error) = body.actions.iter().find_map(Action::validation_error) {
+        return Err(Problem::refused(validation_error));
+    }
+    if body.actions.iter().rev().skip(1).any(Action::is_last) {
+        return Err(Problem::refused(
+            "snooze, transfer and close must come last, because they unassign you from the conversation",
+        ));
+    }
+    let name = resources::put(&app, site, ItemKind::Macro, name, Some(&body)).await?;
+    Ok(Json(MacroView { name, actions: body.actions }))
+}
+
+/// Succeeds also when there is no such macro.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<MacroPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&of.name)?.to_owned();
+    resources::put::<MacroBody>(&app, site, ItemKind::Macro, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MacroDone {
+    /// The number of actions that ran.
+    pub done: usize,
+}
+
+pub async fn run(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionMacroPath>,
+    request: HttpRequest,
+) -> Answer<MacroDone> {
+    let all: Vec<(String, MacroBody)> = resources::all(&app, caller.site, ItemKind::Macro).await?;
+    let known = text::find_name(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
+    let found = all.iter().find(|(name, _)| known == Some(name));
+    let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    for (at, action) in body.actions.iter().enumerate() {
+        let done = act(&app, &caller, &mut deeds, &format!("m{at}."), action).await;
+        done.map_err(|problem| Problem {
+            detail: format!("action {} ({}): {}", at + 1, action.name(), problem.detail),
+            ..problem
+        })?;
+    }
+    Ok(Json(MacroDone { done: body.actions.len() }))
+}
+
+/// Does one action. `part` distinguishes it from the other actions under the same key.
+async fn act(
+    app: &Data<App>,
+    caller: &Caller,
+    deeds: &mut SessionWriter<'_>,
+    part: &str,
+    action: &Action,
+) -> Result<(), Problem> {
+    let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
+    match action {
+        Action::Say(text) => {
+            let text = canned::fill(app, caller, &deeds.view, text)?;
+            deeds.write_event(part, WriteKind::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
+        }
+        Action::Note(text) => {
+            let text = canned::fill(app, caller, &deeds.view, text)?;
+            deeds.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
+        }
+        Action::Label(text) => deeds.write_event(part, label(text, true)).await.map(drop),
+        Action::Unlabel(text) => deeds.write_event(part, label(text, false)).await.map(drop),
+        Action::Snooze(seconds) => {
+            let Some(conversation) = deeds.view.conversation else {
+                return Err(node_sockets::calls::sessions::closed());
+            };
+            let until_ms = now_ms() + u64::from(*seconds) * 1_000;
+            deeds.write_event(part, WriteKind::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
+        }
+        Action::Transfer(to) => {
+            let agent = id_of("agent", to.agent.as_deref())?;
+            let team = id_of("team", to.team.as_deref())?;
+            deeds.transfer_to(agent, team, None).await
+        }
+        // Only as far as the macro's own messages: a later repetition must not close another conversation.
+        Action::Close(reason) => deeds.close(reason.clone(), deeds.seen()).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_action_is_one_word_and_what_it_needs_and_faults_are_named() {
+        let read = |text: &str| serde_json::from_str::<Action>(text);
+        let write_event = read(r#"{"say":"Hello {{visitor.name}}"}"#).unwrap();
+        assert_eq!((write_event.validation_error(), write_event.is_last(), write_event.name()), (None, false, "say"));
+        let to = read(r#"{"transfer":{"team":"t2"}}"#).unwrap();
+        assert!(to.validation_error().is_none() && to.is_last());
+        for wrong in [r#"{"shout":"x"}"#, r#"{"say":1}"#, r#"{"transfer":{"to":"t2"}}"#, r#""say""#] {
+            assert!(read(wrong).is_err(), "{wrong}");
+        }
+        for faulty in [
+            r#"{"say":" "}"#,
+            r#"{"snooze":0}"#,
+            r#"{"label":""}"#,
+            r#"{"transfer":{"team":"t2","agent":"a1"}}"#,
+            r#"{"transfer":{"team":"a1"}}"#,
+            r#"{"transfer":{"agent":"ann"}}"#,
+        ] {
+            assert!(read(faulty).unwrap().validation_error().is_some(), "{faulty}");
+        }
+        let long = Action::Close("x".repeat(chat::limits::REASON_BYTES_MAX + 1));
+        assert!(long.validation_error().is_some());
+    }
+}

@@ -1,0 +1,91 @@
+//! The routes for triggers, with counts of how often each has written and was answered. Nodes check the conditions, see `crate::triggers`.
+//! Invariant: a trigger that nodes could not read is not stored.
+
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use chat::limits::TRIGGERS_MAX;
+use chat::text::is_same;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use node_sockets::triggers::Rule;
+use proto::client::limits::TRIGGER_BYTES_MAX;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct TriggerView {
+    pub name: String,
+    #[serde(flatten)]
+    pub rule: Rule,
+}
+
+/// A trigger with its statistics.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CountedTrigger {
+    #[serde(flatten)]
+    pub trigger: TriggerView,
+    /// How many times the trigger has sent its message.
+    pub spoken: u64,
+    /// How many times the visitor replied within a day, before any other message was sent.
+    pub answered: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct TriggersView {
+    /// The triggers, sorted by name.
+    pub triggers: Vec<CountedTrigger>,
+}
+
+/// The part of a path that names a trigger.
+#[derive(Debug, Deserialize)]
+pub struct TriggerPath {
+    name: String,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> {
+    let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
+    let counts: Vec<(String, (u64, u64))> = resources::all(&app, site, ItemKind::TriggerCount).await?;
+    let counts: BTreeMap<String, (u64, u64)> = counts.into_iter().collect();
+    let view = |(name, rule): (String, Rule)| {
+        let (spoken, answered) = counts.get(&name).copied().unwrap_or_default();
+        CountedTrigger { trigger: TriggerView { name, rule }, spoken, answered }
+    };
+    Ok(Json(TriggersView { triggers: all.into_iter().map(view).collect() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<TriggerPath>,
+    Named(rule): Named<Rule>,
+) -> Answer<TriggerView> {
+    let name = resources::checked_title(&of.name)?.to_owned();
+    // Pages name the trigger that fires, and a longer name is refused there.
+    if name.len() > TRIGGER_BYTES_MAX {
+        return Err(Problem::refused("a trigger name must be at most 64 bytes"));
+    }
+    if let Some(fault) = rule.fault() {
+        return Err(Problem::refused(fault));
+    }
+    // Two people who add the last one at the same time may exceed the limit by one. That does no harm.
+    let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
+    if all.iter().filter(|(known, _)| !is_same(known, &name)).count() >= TRIGGERS_MAX {
+        return Err(Problem::refused("a site can have at most 100 triggers"));
+    }
+    let name = resources::put(&app, site, ItemKind::Trigger, name, Some(&rule)).await?;
+    Ok(Json(TriggerView { name, rule }))
+}
+
+/// Succeeds also when there is no such trigger. Its counts are removed, too.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&of.name)?.to_owned();
+    let name = resources::put::<Rule>(&app, site, ItemKind::Trigger, name, None).await?;
+    resources::put::<(u64, u64)>(&app, site, ItemKind::TriggerCount, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}

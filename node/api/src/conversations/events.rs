@@ -1,0 +1,311 @@
+//! Lets other systems read the events of a site: page by page, with a wait for new ones, or as server-sent events.
+//! Invariant: a reader that continues from a cursor gets every later event once, and those of a session in order, even when leaders change.
+
+use crate::tenant::Tenant;
+use actix_web::http::StatusCode;
+use actix_web::web::{Bytes, Data, Json, Query};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::auth::credentials::Permit;
+use node_services::http::extractors::Answer;
+use node_services::http::stream_limits::StreamPermit;
+use node_sockets::calls::shards::call_shard;
+use node_sockets::connection::client_event;
+use proto::client;
+use proto::ids::{SiteId, VisitorId};
+use proto::peer::feed::{FeedItem, FeedPage, event_id};
+use proto::peer::{ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+use utoipa::{IntoParams, ToSchema};
+
+/// Events of one answer, unless the caller asks for another number.
+const LIMIT_DEFAULT: u32 = 100;
+/// Most events of one answer.
+const LIMIT_MAX: u32 = 1_000;
+/// Longest wait for an event, in seconds.
+const WAIT_S_MAX: u64 = 60;
+/// Pause between two reads while there are no new events.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a stream for a site's own people or keys lasts. Readers then open a new one, which checks their credential again.
+const SITE_STREAM: Duration = Duration::from_secs(60);
+/// How often a stream without events sends a sign of life.
+const KEEP_ALIVE_COMMENT: Duration = Duration::from_secs(15);
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct EventsQuery {
+    /// Where to start: the `next` value of an earlier response, or `now` for new events only. Default: the oldest
+    /// retained event.
+    #[param(max_length = 2048, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+    /// How many seconds to wait for an event if there is none.
+    #[param(maximum = 60, nullable = false)]
+    wait_s: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Events {
+    /// The events. Events of the same session are in order.
+    pub events: Vec<EventView>,
+    /// Pass this as `after` to get later events. It is unchanged if there were no new events.
+    pub next: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct EventView {
+    /// The ID of the event. It never changes, so you can use it to detect duplicates.
+    #[schema(example = "4f1c2b7a90de4c31a5b6c7d8e9f00112-15")]
+    pub id: String,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    /// The event, in the format that agents receive. See `event` in docs/PROTOCOL.md.
+    #[schema(value_type = Object)]
+    pub event: client::Event<'static>,
+}
+
+/// How far a reader is in each shard. `None`: it has read nothing there, and starts with the oldest event that is kept.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Cursor {
+    after: Vec<Option<u64>>,
+}
+
+impl Cursor {
+    fn text(&self) -> String {
+        let part = |after: &Option<u64>| after.map_or_else(|| "-".to_owned(), |number| number.to_string());
+        self.after.iter().fold("e1".to_owned(), |text, after| format!("{text}.{}", part(after)))
+    }
+
+    fn read(text: &str, shards: usize) -> Option<Cursor> {
+        let part = |text: &str| if text == "-" { Some(None) } else { text.parse().ok().map(Some) };
+        let after: Option<Vec<Option<u64>>> = text.strip_prefix("e1.")?.split('.').map(part).collect();
+        Some(Cursor { after: after.filter(|after| after.len() == shards)? })
+    }
+}
+
+fn gone(why: &str) -> Problem {
+    Problem::gone(format!("{why}: start again without `after`"))
+}
+
+/// What was read after a cursor.
+#[derive(Default)]
+struct EventBatch {
+    /// Each event, with the cursor after it.
+    events: Vec<(EventView, String)>,
+    /// A shard has more events, so the next read needs no pause.
+    is_behind: bool,
+}
+
+async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) -> Result<EventBatch, Problem> {
+    let shards = app.cluster.router.shards();
+    let asked = shards.iter().zip(cursor.after.clone()).map(|(shard, after)| async move {
+        call_shard(app, *shard, ShardCall::Feed { site, after: after.unwrap_or(0), limit }).await
+    });
+    let pages = futures_util::future::join_all(asked).await;
+    if !pages.iter().any(|page| matches!(page, ShardReply::Feed(_))) {
+        return Err(Problem::unavailable("no shard has a leader right now: try again in a moment"));
+    }
+    let mut found = EventBatch::default();
+    for (at, page) in pages.into_iter().enumerate() {
+        // A shard without a leader is asked again with the next read.
+        let ShardReply::Feed(FeedPage { items, next, head, first }) = page else { continue };
+        if let Some(after) = cursor.after[at] {
+            if after > head {
+                return Err(gone("the cluster was restored from a backup that is older than `after`"));
+            }
+            if after + 1 < first {
+                return Err(gone("the events that follow `after` are no longer retained"));
+            }
+        }
+        let room = (limit as usize).saturating_sub(found.events.len());
+        let is_cut = items.len() > room;
+        found.is_behind |= is_cut || next < head;
+        for item in items.into_iter().take(room) {
+            cursor.after[at] = Some(item.number);
+            found.events.push((view(item), cursor.text()));
+        }
+        if !is_cut {
+            cursor.after[at] = Some(next);
+        }
+    }
+    Ok(found)
+}
+
+fn view(FeedItem { session, visitor, event, .. }: FeedItem) -> EventView {
+    let id = event_id(session, event.seq);
+    EventView { id, visitor, event: client_event(session, visitor, &event, true).into_owned() }
+}
+
+async fn begin(app: &Data<App>, site: SiteId, after: Option<&str>) -> Result<Cursor, Problem> {
+    let shards = app.cluster.router.shards();
+    match after {
+        None => Ok(Cursor { after: vec![None; shards.len()] }),
+        Some("now") => {
+            let mut after = Vec::with_capacity(shards.len());
+            for shard in shards {
+                // No event has this number, so the answer only says where the newest one is.
+                let page = call_shard(app, shard, ShardCall::Feed { site, after: u64::MAX, limit: 1 }).await;
+                let ShardReply::Feed(page) = page else {
+                    return Err(Problem::unavailable(format!(
+                        "{shard} has no leader right now: try again in a moment"
+                    )));
+                };
+                after.push(Some(page.head));
+            }
+            Ok(Cursor { after })
+        }
+        Some(text) => Cursor::read(text, shards.len())
+            .ok_or_else(|| Problem::bad_request("after must be `now` or the `next` value of an earlier response")),
+    }
+}
+
+pub async fn list(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    query: Query<EventsQuery>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let is_of_site = request.extensions().contains::<Caller>();
+    let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
+    let wait_s = query.wait_s.unwrap_or(0);
+    if !(1..=LIMIT_MAX).contains(&limit) || wait_s > WAIT_S_MAX {
+        return Err(Problem::bad_request("limit must be 1 to 1000, and wait_s at most 60"));
+    }
+    let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
+    // A browser that reconnects sends its last cursor in this header.
+    let after = header("last-event-id").or(query.after.as_deref());
+    let cursor = begin(&app, site, after).await?;
+    let permit = request.extensions().get::<Permit>().copied().ok_or_else(node_sockets::calls::meta::unexpected)?;
+    if header("accept").is_some_and(|types| types.to_ascii_lowercase().contains("text/event-stream")) {
+        return stream(app, site, cursor, limit, (permit, is_of_site));
+    }
+    let wait = Duration::from_secs(wait_s);
+    Ok(HttpResponse::Ok().json(page(&app, site, cursor, limit, wait, permit).await?.into_inner()))
+}
+
+async fn page(
+    app: &Data<App>,
+    site: SiteId,
+    mut cursor: Cursor,
+    limit: u32,
+    wait: Duration,
+    mut permit: Permit,
+) -> Answer<Events> {
+    let until = Instant::now() + wait;
+    loop {
+        let EventBatch { events, is_behind } = read(app, site, &mut cursor, limit).await?;
+        if !permit.is_still_valid(app).await {
+            return Err(Problem::new(StatusCode::UNAUTHORIZED, "this credential is no longer valid"));
+        }
+        // The shards may have returned only events of other sites. Then there is nothing to answer yet, and no reason to wait either.
+        if !events.is_empty() || (Instant::now() >= until && !is_behind) {
+            let events = events.into_iter().map(|(event, _)| event).collect();
+            return Ok(Json(Events { events, next: cursor.text() }));
+        }
+        if !is_behind {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+struct Stream {
+    app: Data<App>,
+    site: SiteId,
+    cursor: Cursor,
+    limit: u32,
+    /// The stream ends at this time, so that its reader shows the credential again.
+    until: Option<Instant>,
+    waiting: VecDeque<Bytes>,
+    told: Instant,
+    permit: Permit,
+    _place: StreamSlot,
+}
+
+/// Counts an open stream until it is dropped.
+enum StreamSlot {
+    OfSite(#[expect(dead_code, reason = "it counts until it is dropped")] StreamPermit),
+    OfOperators(#[expect(dead_code, reason = "it counts until it is dropped")] tokio::sync::OwnedSemaphorePermit),
+}
+
+fn stream(
+    app: Data<App>,
+    site: SiteId,
+    cursor: Cursor,
+    limit: u32,
+    (permit, is_of_site): (Permit, bool),
+) -> Result<HttpResponse, Problem> {
+    // The streams of sites and those of operators have separate limits.
+    let place = match is_of_site {
+        true => app.streams.sites.take(site).map(StreamSlot::OfSite),
+        false => app.streams.operators.clone().try_acquire_owned().ok().map(StreamSlot::OfOperators),
+    };
+    let place =
+        place.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;
+    let until = is_of_site.then(|| Instant::now() + SITE_STREAM);
+    let (waiting, told) = (VecDeque::new(), Instant::now());
+    let first = Stream { app, site, cursor, limit, until, waiting, told, permit, _place: place };
+    let events = futures_util::stream::unfold(first, |mut stream| async move {
+        let bytes = stream.next().await?;
+        stream.told = Instant::now();
+        Some((Ok::<_, std::convert::Infallible>(bytes), stream))
+    });
+    Ok(HttpResponse::Ok()
+        .content_type("text/event-stream")
+        .insert_header(("cache-control", "no-store"))
+        .streaming(events))
+}
+
+impl Stream {
+    /// The next bytes of the stream; `None` when it ends and the reader must open a new one.
+    async fn next(&mut self) -> Option<Bytes> {
+        loop {
+            if !self.permit.is_still_valid(&self.app).await {
+                return None;
+            }
+            if let Some(bytes) = self.waiting.pop_front() {
+                return Some(bytes);
+            }
+            if self.until.is_some_and(|until| Instant::now() >= until) {
+                return None;
+            }
+            if self.told.elapsed() >= KEEP_ALIVE_COMMENT {
+                return Some(Bytes::from_static(b": still there\n\n"));
+            }
+            let mut is_behind = false;
+            match read(&self.app, self.site, &mut self.cursor, self.limit).await {
+                Ok(found) => {
+                    is_behind = found.is_behind;
+                    for (event, cursor) in found.events {
+                        let data = serde_json::to_string(&event).ok()?;
+                        self.waiting.push_back(Bytes::from(format!("id: {cursor}\ndata: {data}\n\n")));
+                    }
+                }
+                Err(problem) if problem.status == 503 => {}
+                Err(_) => return None,
+            }
+            if self.waiting.is_empty() && !is_behind {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cursor_reads_back_and_one_of_another_cluster_is_none() {
+        let cursor = Cursor { after: vec![Some(0), Some(7), None] };
+        assert_eq!(Cursor::read(&cursor.text(), 3), Some(cursor));
+        for wrong in ["", "e1", "e1.", "e1.1.2", "e1.1.2.3.4", "e1.1.2.x", "e1.1.2.-3", "e1.1.2.--", "e2.1.2.3", "now"]
+        {
+            assert_eq!(Cursor::read(wrong, 3), None, "{wrong}");
+        }
+    }
+}

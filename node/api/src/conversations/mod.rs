@@ -1,0 +1,11 @@
+//! The routes that list, read, search and write conversations.
+
+pub(crate) mod end_to_end;
+pub mod events;
+pub(crate) mod inbox;
+pub(crate) mod reads;
+pub(crate) mod search;
+mod send_body;
+pub(crate) mod transcript;
+pub(crate) mod views;
+pub(crate) mod writes;

@@ -1,0 +1,145 @@
+//! The routes to list and read a site's conversations. Invariant: a session of another site looks like one that does not exist.
+
+use crate::names::agent_filter;
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, Query};
+use actix_web::{HttpRequest, HttpResponse};
+use node_base::http::paging::{id_of, limit};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::session_list::{SessionsRequest, find_in_shard};
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, own};
+use node_sockets::calls::shards::call_session;
+use node_sockets::compression::{compressed, has_secrets};
+use node_sockets::connection::{client_event, with_names};
+use proto::client;
+use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
+use proto::ids::{AgentId, SessionId, VisitorId};
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct ConversationsQuery {
+    #[param(inline, nullable = false)]
+    state: Option<SessionState>,
+    /// Filter by the current or last assigned agent.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    visitor: Option<String>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Conversations {
+    pub conversations: Vec<ConversationLine>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<SessionId>,
+    /// Whether some conversations are missing because they are temporarily unavailable.
+    pub partial: bool,
+}
+
+/// A conversation in a list.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ConversationLine {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    pub state: SessionState,
+    /// The current or last assigned agent.
+    #[schema(value_type = Option<String>)]
+    pub agent: Option<AgentId>,
+    /// The sequence number of the latest event.
+    pub head: u64,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
+    let asked = SessionsRequest {
+        site: Some(site),
+        state: query.state,
+        agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
+        visitor: id_of("visitor", query.visitor.as_deref())?,
+        after: id_of("after", query.after.as_deref())?,
+        limit: limit(query.limit)?,
+    };
+    let found = find_in_shard(&app, asked).await;
+    let line = |line: node_sockets::calls::session_list::SessionLine| ConversationLine {
+        session: line.session,
+        visitor: line.visitor,
+        state: line.state,
+        agent: line.agent,
+        head: line.head,
+    };
+    Ok(Json(Conversations {
+        conversations: found.sessions.into_iter().map(line).collect(),
+        next: found.next,
+        partial: !found.missing.is_empty(),
+    }))
+}
+
+pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
+    Ok(Json(own(&app, site, &path.session).await?.shown))
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct HistoryQuery {
+    /// Return events after this sequence number, oldest first.
+    #[param(nullable = false)]
+    after: Option<u64>,
+    /// Return the latest events before this sequence number. If you omit both `after` and `before`, the latest events
+    /// are returned.
+    #[param(nullable = false)]
+    before: Option<u64>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct HistoryView {
+    /// The events, oldest first and without gaps, in the format that agents receive. See `event` in docs/PROTOCOL.md.
+    #[schema(value_type = Vec<Object>)]
+    pub events: Vec<client::Event<'static>>,
+    /// The sequence number of the latest event.
+    pub head: u64,
+}
+
+pub async fn events(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    query: Query<HistoryQuery>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let limit = query.limit.unwrap_or(HISTORY_LIMIT_DEFAULT);
+    if !(1..=HISTORY_LIMIT_MAX).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let page = match (query.after, query.before) {
+        (Some(seq), None) => Page::After(seq),
+        (None, Some(seq)) => Page::Before(seq),
+        (None, None) => Page::Latest,
+        (Some(_), Some(_)) => return Err(Problem::bad_request("specify either after or before, not both")),
+    };
+    let Conversation { session, visitor, .. } = own(&app, site, &path.session).await?.shown;
+    let call = ShardCall::History { session, page, limit: limit as u32, site: Some(site) };
+    match call_session(&app, session, call).await? {
+        ShardReply::History { events, head } => {
+            let event = |event| with_names(&app.hub, client_event(session, visitor, event, true)).into_owned();
+            let page = HistoryView { events: events.iter().map(event).collect(), head };
+            let response = HttpResponse::Ok().json(&page);
+            Ok(if has_secrets(&page.events) { response } else { compressed(&request, response).await })
+        }
+        _ => Err(node_sockets::calls::meta::unexpected()),
+    }
+}

@@ -1,0 +1,391 @@
+//! Searches the messages of a site over all shards. The leader of each shard searches its own.
+//! Invariant: only messages of the credential's site are found. Pages hold every hit once, from the newest to the oldest, as long as the hits do
+//! not change.
+
+use crate::conversations::inbox::states;
+use crate::names::{agent_filter, team_filter};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use chat::limits::SCORE_MAX;
+use jiff::tz::TimeZone;
+use node_base::http::problem::Problem;
+use node_search::ParsedQuery;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::http::query::QueryTime;
+use node_sockets::calls::sessions::SessionState;
+use node_sockets::calls::shards::{call_shard, refusal};
+use node_sockets::site::desk::ChannelName;
+use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::log::command::Party;
+use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
+use proto::peer::{ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{IntoParams, ToSchema};
+
+/// Hits of an answer, unless the caller asks for another number.
+const LIMIT_DEFAULT: u32 = 20;
+/// Most hits of one answer.
+const LIMIT_MAX: u32 = 100;
+
+/// The author of the text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum By {
+    Visitor,
+    Agent,
+    System,
+    /// A private note by an agent.
+    Note,
+}
+
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct SearchQuery {
+    /// The words to search for. All must match. Use quotation marks for a phrase. If omitted, everything matches. To
+    /// search for visitors, use `who` on `GET /v1/inbox`.
+    #[param(max_length = 512, nullable = false)]
+    q: Option<String>,
+    #[param(inline, nullable = false)]
+    by: Option<By>,
+    /// Match only text written at or after this time: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`,
+    /// or a date (UTC).
+    #[param(value_type = Option<u64>, nullable = false)]
+    from: Option<QueryTime>,
+    /// Match only text written before this time. Accepts the same formats as `from`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    to: Option<QueryTime>,
+    /// Filter by the current or last assigned agent.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    /// Filter by the team that was assigned, or that the visitor chose.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+    /// Filter by conversation label.
+    #[param(max_length = 64, nullable = false)]
+    label: Option<String>,
+    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`.
+    #[param(pattern = "^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$", nullable = false)]
+    state: Option<String>,
+    /// The minimum value of the visitor's latest rating, from 1 to 5.
+    #[param(minimum = 1, maximum = 5, nullable = false)]
+    rating_min: Option<u8>,
+    /// The maximum value of the visitor's latest rating, from 1 to 5.
+    #[param(minimum = 1, maximum = 5, nullable = false)]
+    rating_max: Option<u8>,
+    /// Filter by the visitor's channel.
+    #[param(inline, nullable = false)]
+    channel: Option<ChannelName>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 128, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 100, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SearchView {
+    /// The hits, newest first.
+    pub hits: Vec<HitView>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    pub next: Option<String>,
+    /// The number of events not yet indexed. It usually drops to 0 a second or two after the last event.
+    pub behind: u64,
+}
+
+/// A matching message or note.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct HitView {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    pub seq: u64,
+    /// When it was written, in milliseconds since 1970.
+    pub ts: u64,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    pub by: By,
+    /// The agent who wrote it.
+    #[schema(value_type = Option<String>)]
+    pub author: Option<AgentId>,
+    /// Current state of the session's conversation.
+    pub state: SessionState,
+    /// The current or last assigned agent.
+    #[schema(value_type = Option<String>)]
+    pub agent: Option<AgentId>,
+    pub labels: Vec<String>,
+    /// An excerpt of the text. Concatenate the parts in order.
+    pub snippet: Vec<PartView>,
+}
+
+/// A part of a text. It is plain text, so escape it before you put it into HTML.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PartView {
+    pub text: String,
+    /// Whether this part matches the search.
+    pub found: bool,
+}
+
+/// Search filters, used by both `GET /v1/search` and saved views.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Filters {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_length = 512, nullable = false)]
+    pub q: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub by: Option<By>,
+    /// Match only text written at or after this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub from: Option<u64>,
+    /// Match only text written before this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub to: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = "a17")]
+    pub agent: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = "t2")]
+    pub team: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub label: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = state_filter)]
+    pub state: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 5, nullable = false)]
+    pub rating_min: Option<u8>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 5, nullable = false)]
+    pub rating_max: Option<u8>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub channel: Option<ChannelName>,
+}
+
+/// Programs of the first release know one state from a list. Now there may also be several, with commas between them.
+fn state_filter() -> RefOr<Schema> {
+    let text = || ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
+    let one = text().enum_values(Some(["open", "waiting", "snoozed", "closed"]));
+    let several = text().pattern(Some("^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$"));
+    let about = "Filter by one or more states, such as `open,waiting`.";
+    AnyOfBuilder::new().item(one).item(several).description(Some(about)).into()
+}
+
+/// The lowest and highest rating to search for; `None` when ratings do not matter.
+/// # Errors
+/// 400: they are not ratings, or the first is larger than the second.
+pub fn ratings(min: Option<u8>, max: Option<u8>) -> Result<Option<(u8, u8)>, Problem> {
+    let (low, high) = (min.unwrap_or(1), max.unwrap_or(SCORE_MAX));
+    if low < 1 || high > SCORE_MAX || low > high {
+        return Err(Problem::bad_request(
+            "rating_min and rating_max must be 1 to 5, and rating_min must not exceed rating_max",
+        ));
+    }
+    Ok((min.is_some() || max.is_some()).then_some((low, high)))
+}
+
+impl Filters {
+    /// The search that is sent to each shard.
+    /// # Errors
+    /// 400: one of the filters is malformed.
+    pub async fn ask(&self, app: &App, site: SiteId) -> Result<SearchRequest, Problem> {
+        let text = self.q.clone().unwrap_or_default();
+        let words = text.clone();
+        // The dictionary may have to be read from disk first.
+        let read = app.on_raft(cluster::blocking(move || ParsedQuery::read(&words).map(drop))).await;
+        match read {
+            Some(Ok(Ok(()))) => {}
+            Some(Ok(Err(error))) => return Err(Problem::bad_request(error.to_string())),
+            Some(Err(_)) | None => return Err(Problem::unavailable("this node is shutting down")),
+        }
+        if self.label.as_ref().is_some_and(|label| label.len() > chat::limits::LABEL_BYTES_MAX) {
+            return Err(Problem::bad_request("label is too long"));
+        }
+        Ok(SearchRequest {
+            site,
+            text,
+            by: self.by.map(said_by),
+            from_ms: self.from,
+            to_ms: self.to,
+            agent: agent_filter(app, Some(site), self.agent.as_deref())?,
+            team: team_filter(app, site, self.team.as_deref()).await?,
+            label: self.label.clone(),
+            // Shards look for one state, or for all.
+            standing: match states(self.state.as_deref())?[..] {
+                // Nodes of earlier versions cannot read this state.
+                [SessionState::Bot] if app.cluster.version() < proto::model::bot::BOTS_SINCE => None,
+                [one] => Some(one.into()),
+                _ => None,
+            },
+            rating: ratings(self.rating_min, self.rating_max)?,
+            channel: self.channel.map(ChannelName::channel),
+            after: None,
+            limit: LIMIT_DEFAULT,
+        })
+    }
+}
+
+pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
+    let SearchQuery { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel, after, limit } =
+        query.into_inner();
+    let limit = limit.unwrap_or(LIMIT_DEFAULT);
+    if !(1..=LIMIT_MAX).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 100"));
+    }
+    let after = match after {
+        None => None,
+        Some(text) => Some(
+            parse_cursor(&text)
+                .ok_or_else(|| Problem::bad_request("after must be the `next` value of an earlier page"))?,
+        ),
+    };
+    let ms = |time: QueryTime| time.ms(&TimeZone::UTC);
+    let (from, to) = (from.map(ms), to.map(ms));
+    let filters = Filters { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel };
+    let asked = filters.ask(&app, site).await?;
+    let states = states(filters.state.as_deref())?;
+    let asked = SearchRequest { after, limit, ..asked };
+    let pages = app.cluster.router.shards().into_iter().map(|shard| {
+        let (app, call, states) = (app.clone(), ShardCall::Search(Box::new(asked.clone())), &states);
+        async move {
+            match call_shard(&app, shard, call).await {
+                ShardReply::Found(mut page) => {
+                    page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
+                    Ok(page)
+                }
+                ShardReply::Refused(refused) => Err(refusal(&refused)),
+                _ => Err(Problem::unavailable(format!(
+                    "{shard} has no leader or no search index right now: try again in a moment"
+                ))),
+            }
+        }
+    });
+    let pages: Result<Vec<SearchPage>, Problem> = futures_util::future::join_all(pages).await.into_iter().collect();
+    let SearchPage { hits, next, behind } = merge(pages?, limit as usize);
+    Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(text_of), behind }))
+}
+
+/// Merges the pages of all shards into one.
+fn merge(pages: Vec<SearchPage>, limit: usize) -> SearchPage {
+    let behind = pages.iter().map(|page| page.behind).sum();
+    // A shard that stopped may have more hits that are older, so such hits of other shards wait for the next page.
+    let mut next = pages.iter().filter_map(|page| page.next).max();
+    let mut hits: Vec<SearchHit> = pages.into_iter().flat_map(|page| page.hits).collect();
+    hits.retain(|hit| next.is_none_or(|next| hit.place >= next));
+    hits.sort_by_key(|hit| std::cmp::Reverse(hit.place));
+    if hits.len() > limit {
+        hits.truncate(limit);
+        next = hits.last().map(|hit| hit.place);
+    }
+    SearchPage { hits, next, behind }
+}
+
+fn text_of(SearchPosition { ts_ms, session, seq }: SearchPosition) -> String {
+    format!("s1.{ts_ms}.{session}.{seq}")
+}
+
+fn parse_cursor(text: &str) -> Option<SearchPosition> {
+    let mut parts = text.strip_prefix("s1.")?.split('.');
+    let (ts_ms, session, seq) = (parts.next()?, parts.next()?, parts.next()?);
+    let place = SearchPosition { ts_ms: ts_ms.parse().ok()?, session: session.parse().ok()?, seq: seq.parse().ok()? };
+    parts.next().is_none().then_some(place)
+}
+
+fn said_by(by: By) -> SaidBy {
+    match by {
+        By::Visitor => SaidBy::Visitor,
+        By::Agent => SaidBy::Agent,
+        By::System => SaidBy::System,
+        By::Note => SaidBy::Note,
+    }
+}
+
+fn view(hit: SearchHit) -> HitView {
+    let SearchPosition { ts_ms, session, seq } = hit.place;
+    HitView {
+        session,
+        seq,
+        ts: ts_ms,
+        visitor: hit.visitor,
+        by: match hit.by {
+            SaidBy::Visitor => By::Visitor,
+            SaidBy::Agent => By::Agent,
+            SaidBy::System => By::System,
+            SaidBy::Note => By::Note,
+        },
+        author: match hit.from {
+            Party::Agent(agent) => Some(agent),
+            Party::Visitor | Party::System | Party::Bot(_) => None,
+        },
+        state: hit.standing.into(),
+        agent: hit.agent,
+        labels: hit.labels,
+        snippet: hit.snippet.into_iter().map(|(text, found)| PartView { text, found }).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::peer::search::Standing;
+
+    fn place(ts_ms: u64, session: u128) -> SearchPosition {
+        SearchPosition { ts_ms, session: SessionId(session), seq: 7 }
+    }
+
+    fn hit(ts_ms: u64, session: u128) -> SearchHit {
+        SearchHit {
+            place: place(ts_ms, session),
+            visitor: VisitorId(1),
+            from: Party::Visitor,
+            by: SaidBy::Visitor,
+            standing: Standing::Open,
+            agent: None,
+            labels: Vec::new(),
+            snippet: Vec::new(),
+        }
+    }
+
+    fn page(times: &[u64], session: u128, next: Option<u64>) -> SearchPage {
+        let hits = times.iter().map(|ts_ms| hit(*ts_ms, session)).collect();
+        SearchPage { hits, next: next.map(|ts_ms| place(ts_ms, session)), behind: 1 }
+    }
+
+    fn times(page: &SearchPage) -> Vec<u64> {
+        page.hits.iter().map(|hit| hit.place.ts_ms).collect()
+    }
+
+    #[test]
+    fn pages_of_shards_become_one_without_holes() {
+        let all = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 10);
+        assert_eq!((times(&all), all.next, all.behind), (vec![9, 8, 5, 3], None, 2));
+        let cut = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 3);
+        assert_eq!((times(&cut), cut.next), (vec![9, 8, 5], Some(place(5, 1))));
+        // The second shard may have more between 5 and 8.
+        let stopped = merge(vec![page(&[9, 5], 1, None), page(&[8], 2, Some(6))], 10);
+        assert_eq!((times(&stopped), stopped.next), (vec![9, 8], Some(place(6, 2))));
+        let empty = merge(vec![page(&[], 1, Some(4)), page(&[], 2, None)], 10);
+        assert_eq!((times(&empty), empty.next), (vec![], Some(place(4, 1))));
+    }
+
+    #[test]
+    fn a_place_reads_back_and_nothing_else_is_one() {
+        assert_eq!(parse_cursor(&text_of(place(3, 4))), Some(place(3, 4)));
+        for wrong in [
+            "",
+            "s1",
+            "s1.1.2.3",
+            "s2.3.00000000000000000000000000000004.7",
+            "s1.3.00000000000000000000000000000004.7.1",
+        ] {
+            assert_eq!(parse_cursor(wrong), None, "{wrong}");
+        }
+    }
+}

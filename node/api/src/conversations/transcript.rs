@@ -1,0 +1,59 @@
+//! The route that returns a session's transcript.
+
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Path, Query};
+use actix_web::{HttpRequest, HttpResponse};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::email::site_of;
+use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
+use node_services::transcript::{Format, Transcript, answer, lines, newest};
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::compression::compressed;
+use proto::log::command::Party;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct TranscriptQuery {
+    /// Format of the transcript: `html` (the default) or `json`.
+    #[param(inline, nullable = false)]
+    format: Option<Format>,
+    /// Set to true to include private notes.
+    #[param(nullable = false)]
+    notes: Option<bool>,
+    /// The language of the page, such as `de` or `zh-TW`. Default: the site's email language.
+    #[param(nullable = false)]
+    language: Option<String>,
+    /// The time zone of the page, such as `Europe/Berlin`. Default: that of the site's business hours.
+    #[param(nullable = false)]
+    zone: Option<String>,
+}
+
+pub async fn transcript(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    query: Query<TranscriptQuery>,
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
+    let view = own(&app, site, &path.session).await?;
+    let (events, cut) = newest(&app, &view).await?;
+    let (clock, names) = clock_and_names(&app, site, &events).await;
+    let (site, rules) = site_of(&app, site)?;
+    let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
+    let mut lines = read_meta(&app, |state| {
+        let name = |party| match party {
+            Party::Visitor => "visitor".to_owned(),
+            Party::System | Party::Bot(_) => "system".to_owned(),
+            Party::Agent(agent) => state.agents.get(&agent).map_or(agent.to_string(), |row| row.name.clone()),
+        };
+        lines(&events, query.notes.unwrap_or(false), name)
+    })?;
+    names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
+    let name = names.site.unwrap_or_else(|| site.clone());
+    let transcript = Transcript { site, name, session: view.session, cut, lines };
+    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
+}

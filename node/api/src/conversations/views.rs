@@ -1,0 +1,125 @@
+//! The routes for saved views: the filters of a search under a name. Invariant: nobody else can see or change an agent's own views.
+
+use super::search::Filters;
+use crate::names::Named;
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, Query, ReqData};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use proto::ids::AgentId;
+use proto::log::command::AgentRole;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// The stored form.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct StoredView {
+    filters: Filters,
+    agent: Option<AgentId>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ViewView {
+    pub name: String,
+    pub filters: Filters,
+    /// Whether this is a personal view that only you can see and use.
+    pub mine: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Views {
+    /// The views, sorted by name, with personal views first.
+    pub views: Vec<ViewView>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ViewBody {
+    /// The filters of the view, as for `GET /v1/search`.
+    pub filters: Filters,
+    /// Set to true to create a personal view.
+    #[serde(default)]
+    pub mine: bool,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct OwnerQuery {
+    /// Set to true to remove your personal view.
+    #[param(nullable = false)]
+    mine: Option<bool>,
+}
+
+/// The part of a path that names a view.
+#[derive(Debug, Deserialize)]
+pub struct ViewPath {
+    name: String,
+}
+
+fn agent_of(caller: &Caller) -> Option<AgentId> {
+    match caller.who {
+        Who::Agent { agent, .. } => Some(agent),
+        Who::Key { .. } => None,
+    }
+}
+
+/// The name under which a view is stored, if the caller may change it.
+fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> {
+    let name = resources::checked_title(name)?;
+    match (mine, agent_of(caller)) {
+        (true, None) => Err(Problem::refused("API keys cannot have personal views")),
+        (true, Some(agent)) => Ok(format!("{agent}/{name}")),
+        (false, _) if caller.role() < AgentRole::Supervisor => {
+            let detail = "only supervisors can change shared views: set mine to true for a personal one";
+            Err(Problem::new(StatusCode::FORBIDDEN, detail))
+        }
+        (false, _) => Ok(format!("/{name}")),
+    }
+}
+
+pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
+    let all: Vec<(String, StoredView)> = resources::all(&app, caller.site, ItemKind::View).await?;
+    let me = agent_of(&caller);
+    let may = |(_, kept): &(String, StoredView)| kept.agent.is_none() || kept.agent == me;
+    let view = |(name, StoredView { filters, agent }): (String, StoredView)| ViewView {
+        name: resources::own_name(&name),
+        filters,
+        mine: agent.is_some(),
+    };
+    let mut views: Vec<ViewView> = all.into_iter().filter(may).map(view).collect();
+    views.sort_by(|one, other| (!one.mine, &one.name).cmp(&(!other.mine, &other.name)));
+    Ok(Json(Views { views }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<ViewPath>,
+    Named(body): Named<ViewBody>,
+) -> Answer<ViewView> {
+    let ViewBody { filters, mine } = body;
+    let name = name_for(&caller, &of.name, mine)?;
+    // Filters that a search would refuse are refused now.
+    let asked = filters.ask(&app, caller.site).await;
+    asked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
+    let kept = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
+    let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&kept)).await?;
+    Ok(Json(ViewView { name: resources::own_name(&stored), filters: kept.filters, mine }))
+}
+
+/// Succeeds also when there is no such view.
+pub async fn remove(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<ViewPath>,
+    query: Query<OwnerQuery>,
+) -> Result<HttpResponse, Problem> {
+    let name = name_for(&caller, &of.name, query.mine.unwrap_or(false))?;
+    resources::put::<StoredView>(&app, caller.site, ItemKind::View, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}

@@ -1,0 +1,58 @@
+//! The routes for the networks and words that a site blocks. Every node enforces them, see `crate::site::blocklist`.
+
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use node_sockets::site::blocklist::Blocked;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BlockedView {
+    pub name: String,
+    #[serde(flatten)]
+    pub blocked: Blocked,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BlocklistView {
+    pub blocked: Vec<BlockedView>,
+}
+
+/// The part of a path that names an entry.
+#[derive(Debug, Deserialize)]
+pub struct BlocklistPath {
+    name: String,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView> {
+    let all: Vec<(String, Blocked)> = resources::all(&app, site, ItemKind::Blocked).await?;
+    let blocked = all.into_iter().map(|(name, blocked)| BlockedView { name, blocked }).collect();
+    Ok(Json(BlocklistView { blocked }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<BlocklistPath>,
+    body: Json<Blocked>,
+) -> Answer<BlockedView> {
+    let (name, blocked) = (resources::checked_title(&of.name)?.to_owned(), body.into_inner());
+    if let Some(fault) = blocked.fault() {
+        return Err(Problem::refused(fault));
+    }
+    let name = resources::put(&app, site, ItemKind::Blocked, name, Some(&blocked)).await?;
+    Ok(Json(BlockedView { name, blocked }))
+}
+
+/// Succeeds also when there is no such entry.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&of.name)?.to_owned();
+    resources::put::<Blocked>(&app, site, ItemKind::Blocked, name, None).await?;
+    Ok(HttpResponse::NoContent().finish())
+}

@@ -1,0 +1,73 @@
+//! Lets an agent write first to a visitor who is on the site. The visitor's session decides whether that is allowed.
+//! Invariant: of several invitations at the same time one is made, and under one `Idempotency-Key` it is made once.
+
+use super::online::{OnlineRequest, OnlineResponse};
+use crate::conversations::writes::{SentView, SessionWriter, WriteKind};
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask_all;
+use node_sockets::calls::sessions::SessionPath;
+use proto::ids::{NodeId, SessionId, SiteId};
+use proto::model::action::Act;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+const MINUTE_MS: u64 = 60_000;
+const MINUTES_MAX: u32 = (chat::limits::INVITE_MS_MAX / MINUTE_MS) as u32;
+const MINUTES_DEFAULT: u32 = 10;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InviteBody {
+    /// The text that the visitor sees.
+    #[schema(min_length = 1, max_length = 16384)]
+    pub text: String,
+    /// How many minutes the visitor has to reply. Default: 10.
+    #[schema(minimum = 1, maximum = 60, nullable = false)]
+    pub minutes: Option<u32>,
+}
+
+pub async fn invite(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    request: HttpRequest,
+    body: Json<InviteBody>,
+) -> Answer<SentView> {
+    let InviteBody { text, minutes } = body.into_inner();
+    let minutes = minutes.unwrap_or(MINUTES_DEFAULT);
+    if !(1..=MINUTES_MAX).contains(&minutes) {
+        return Err(Problem::bad_request("minutes must be 1 to 60"));
+    }
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    if !matches!(caller.who, Who::Agent { .. }) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot send invitations: sign in as an agent"));
+    }
+    let is_there = is_on_site(&app, caller.site, deeds.view.session).await;
+    // The session is asked even if the visitor has left, because this may repeat an invitation that was made. A new one expires at once and is
+    // refused.
+    let until_ms = if is_there { now_ms() + u64::from(minutes) * MINUTE_MS } else { 0 };
+    let act = Act::Invite { text: text.clone(), until_ms };
+    let part = format!("invite {}", WriteKind::Text { text, reply_to: None, attachments: Vec::new() }.name());
+    match deeds.write_event(&part, WriteKind::Act(act)).await {
+        Ok(sent) => Ok(Json(sent)),
+        Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY.as_u16() && !is_there => {
+            Err(Problem::conflict("the visitor is not currently on the site"))
+        }
+        Err(problem) => Err(problem),
+    }
+}
+
+/// Whether the visitor has a page open, at any node that answers.
+async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
+    let asked =
+        OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1, sessions: vec![session] };
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, &asked).await;
+    found.iter().any(|(_, found)| found.begins_with(session))
+}

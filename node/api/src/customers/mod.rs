@@ -1,0 +1,101 @@
+//! The routes that list and show customers: visitors who had a conversation or have contact details.
+//! Invariant: a customer of another site looks like one that does not exist.
+
+pub(crate) mod attributes;
+pub(crate) mod blocklist;
+mod changes;
+mod details;
+pub(crate) mod invitations;
+pub mod online;
+pub(crate) mod visitors;
+
+pub(super) use changes::change_details;
+pub use changes::{CustomerBody, ImportBody, Imported, MergeBody, NewCustomer, add, import, merge, update};
+pub(super) use details::checked_detail;
+pub use details::visitor_by;
+
+use crate::conversations::inbox;
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, Query};
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::calls::sessions::{SessionPath, known};
+use node_sockets::reads::customers::{Customer, CustomerRequest};
+use node_sockets::reads::inbox::{InboxPart, InboxRequest, LINES_MAX, Place, Sort};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Target;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+const LIMIT_DEFAULT: usize = 50;
+/// How many merges a lookup follows.
+const MERGES_MAX: usize = 32;
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct CustomersQuery {
+    /// Each word must appear in the customer's contact details, attributes or form fields. Partial words match.
+    #[param(max_length = 128, nullable = false)]
+    q: Option<String>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 128, nullable = false)]
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<usize>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Customers {
+    /// The customers, most recently active first.
+    pub customers: Vec<Customer>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<Place>,
+    /// Whether some customers are missing because a shard currently has no leader.
+    pub partial: bool,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>) -> Answer<Customers> {
+    let asked = InboxRequest {
+        who: inbox::words("q", query.q.as_deref())?,
+        after: id_of("after", query.after.as_deref())?,
+        ..InboxRequest::all(site, Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
+    };
+    if !(1..=LINES_MAX).contains(&asked.limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let found: Vec<InboxPart<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(asked.clone())).await?;
+    let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
+    let (customers, next) = inbox::merge(found, asked.limit);
+    Ok(Json(Customers { customers, next, partial }))
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Customer> {
+    Ok(Json(find(&app, site, known(&path.session)?).await?))
+}
+
+/// The customer of this session, or the one that it was merged into.
+async fn find(app: &App, site: SiteId, mut session: SessionId) -> Result<Customer, Problem> {
+    for _ in 0..MERGES_MAX {
+        let leader = leader_of(app, app.cluster.router.shard_of(Target::Session(session)))?;
+        match ask(app, leader, &CustomerRequest { site, session }).await? {
+            (customer, None) => return Ok(customer),
+            (_, Some(into)) => session = into,
+        }
+    }
+    Err(Problem::unavailable("the customer is being merged: try again in a moment"))
+}
+
+/// Requests a part of a site's customer list.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CustomersRequest(pub InboxRequest);
+
+impl PeerRequest for CustomersRequest {
+    const NAME: &str = "customers";
+    type Response = InboxPart<Customer>;
+}

@@ -1,0 +1,262 @@
+//! The routes for a visitor as a whole: block, log out, export and erase. Invariant: a visitor of another site looks like one that does not exist.
+
+use crate::gateway::session_of;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, ReqData};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::propose;
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
+use node_sockets::calls::shards::{call_session, call_shard, done};
+use node_sockets::connection::client_event;
+use proto::client;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use utoipa::ToSchema;
+
+/// Most visitors in one request.
+const ERASE_MAX: usize = 100;
+/// How many times a conversation that begins during an erasure is closed.
+const CLOSE_TRIES: usize = 5;
+/// Longest block for a limited time, in seconds: ten years.
+const BLOCK_S_MAX: u64 = 315_360_000;
+/// Most events in one part of an export. The caller then asks for the next part.
+const EXPORT_EVENTS_MAX: usize = 10_000;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BlockBody {
+    /// How many seconds to block the visitor for. If omitted, the block lasts until you remove it.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 315_360_000)]
+    pub for_s: Option<u64>,
+}
+
+async fn set_block(app: &Data<App>, site: SiteId, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
+    let view = own(app, site, session).await?;
+    let command = Command::Block { session: view.session, until_ms };
+    call_session(app, view.session, ShardCall::Propose(command)).await?;
+    Ok(Json(of(app, view.session).await?.shown))
+}
+
+/// Refuses everything that the visitor sends from now on.
+pub async fn block(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    body: Json<BlockBody>,
+) -> Answer<Conversation> {
+    let until_ms = match body.for_s {
+        None => u64::MAX >> 1,
+        Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => now_ms() + seconds * 1_000,
+        Some(_) => return Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
+    };
+    set_block(&app, site, &path.session, Some(until_ms)).await
+}
+
+/// Succeeds also when the visitor was not blocked.
+pub async fn unblock(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
+    set_block(&app, site, &path.session, None).await
+}
+
+/// The part of a path that names a visitor.
+#[derive(Debug, Deserialize)]
+pub struct VisitorPath {
+    visitor: String,
+}
+
+/// The session of a visitor of this site.
+fn session_named(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
+    let visitor: VisitorId = visitor.parse().map_err(|_| Problem::not_found("no such visitor"))?;
+    Ok(session_of(site, visitor))
+}
+
+async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
+    let view = of(app, session_named(site, visitor)?).await.map_err(|problem| match problem.status {
+        404 => Problem::not_found("no such visitor"),
+        _ => problem,
+    })?;
+    if view.site == site { Ok(view) } else { Err(Problem::not_found("no such visitor")) }
+}
+
+/// The sessions that were merged into this one, directly or through others. Each comes before the one that it was merged into.
+async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
+    let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
+    while let Some(session) = pending.pop() {
+        if seen.insert(session) {
+            let earlier = of(app, session).await?;
+            pending.extend(&earlier.merged);
+            found.push(earlier);
+        }
+    }
+    found.reverse();
+    Ok(found)
+}
+
+/// Everything that is stored about a visitor.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Export {
+    pub session: Conversation,
+    /// The visitor's sessions from before they were verified, oldest first.
+    pub earlier: Vec<Conversation>,
+    /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
+    /// See `event` in docs/PROTOCOL.md.
+    #[schema(value_type = Vec<Object>)]
+    pub events: Vec<client::Event<'static>>,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    pub next: Option<String>,
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct ExportQuery {
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})$", nullable = false)]
+    after: Option<String>,
+}
+
+/// Reads a cursor: the number of a session, and a `seq` in it.
+fn parse_cursor(text: &str) -> Option<(usize, u64)> {
+    let (number, seq) = text.split_once('-')?;
+    Some((number.parse().ok()?, seq.parse().ok()?))
+}
+
+pub async fn export(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+    query: actix_web::web::Query<ExportQuery>,
+) -> Answer<Export> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    let wrong = || Problem::bad_request("after: must be the `next` value of an export");
+    let place = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(wrong));
+    let (mut number, mut after) = place?;
+    let mut views = earlier_sessions(&app, &view).await?;
+    views.push(view);
+    let mut events: Vec<client::Event<'static>> = Vec::new();
+    while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
+        && events.len() < EXPORT_EVENTS_MAX
+    {
+        let (session, visitor) = (*session, *visitor);
+        let call =
+            ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
+        let ShardReply::History { events: found, .. } = call_session(&app, session, call).await? else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        match found.last() {
+            Some(last) if last.seq < *head => after = last.seq,
+            _ => (number, after) = (number + 1, 0),
+        }
+        events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
+    }
+    let next = (number < views.len()).then(|| format!("{number}-{after}"));
+    let session = views.pop().ok_or_else(node_sockets::calls::meta::unexpected)?.shown;
+    let earlier = views.into_iter().map(|view| view.shown).collect();
+    Ok(Json(Export { session, earlier, events, next }))
+}
+
+/// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
+pub async fn end_logins(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+) -> Result<HttpResponse, Problem> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    if app.cluster.version() < 2 {
+        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
+    }
+    for session in earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session) {
+        call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The result of an erasure.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Erased {
+    #[schema(value_type = Vec<String>)]
+    pub erased: Vec<VisitorId>,
+    /// The IDs that do not match a visitor of this site.
+    pub unknown: Vec<String>,
+}
+
+/// Closes an open conversation, then erases everything that was said in the visitor's sessions or is known about the visitor.
+pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
+    let view = view_of(&app, site, &path.visitor).await?;
+    forget_all(&app, &view).await?;
+    Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EraseBody {
+    #[schema(min_items = 1, max_items = 100)]
+    pub visitors: Vec<String>,
+}
+
+/// Erases several visitors in the same way. Repeating it does no harm.
+pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
+    if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
+        return Err(Problem::refused("send 1 to 100 visitors per request"));
+    }
+    let mut told = Erased { erased: Vec::new(), unknown: Vec::new() };
+    for visitor in &body.visitors {
+        match view_of(&app, caller.site, visitor).await {
+            Ok(view) => {
+                forget_all(&app, &view).await?;
+                told.erased.push(view.visitor);
+            }
+            Err(problem) if problem.status == 404 => told.unknown.push(visitor.chars().take(64).collect()),
+            Err(problem) => return Err(problem),
+        }
+    }
+    Ok(Json(told))
+}
+
+/// Erases the sessions that were merged into the visitor's, then their current one.
+/// # Errors
+/// A shard has no leader. Whoever repeats it erases the rest.
+pub async fn forget_all(app: &App, view: &SessionView) -> Result<(), Problem> {
+    // This is recorded first, so that a later restore of a backup does not bring them back.
+    let earlier = earlier_sessions(app, view).await?;
+    let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
+    match propose(app, MetaCommand::NoteErased { sessions }).await {
+        // A cluster of the version before cannot record it. The erasure does not wait for the upgrade.
+        Err(problem) if problem.status != 422 => return Err(problem),
+        Ok(_) | Err(_) => {}
+    }
+    for earlier in &earlier {
+        forget(app, earlier.session, earlier.head).await?;
+    }
+    forget(app, view.session, view.head).await
+}
+
+/// Erases a session up to its newest event, in as many steps as needed.
+async fn forget(app: &App, session: SessionId, head: u64) -> Result<(), Problem> {
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    let (mut upto, mut tries) = (head, 0);
+    loop {
+        let command = Command::Erase { session, upto, forget: true };
+        match call_shard(app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Refused(Refused::Changed) if tries < CLOSE_TRIES => {
+                tries += 1;
+                let by = Party::System;
+                call_session(app, session, ShardCall::Propose(Command::Close { session, by })).await?;
+                // This includes the event that closed the conversation.
+                upto = of(app, session).await?.head;
+            }
+            ShardReply::Sent { seq, .. } if seq >= upto => return Ok(()),
+            ShardReply::Sent { .. } => {}
+            other => drop(done(other)?),
+        }
+    }
+}

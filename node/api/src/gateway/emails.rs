@@ -1,0 +1,380 @@
+//! Answers requests of visitors about emails: reading or emailing their transcript, unsubscribing, and confirming an address.
+//! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
+
+use actix_web::http::{StatusCode, header};
+use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
+use actix_web::{HttpRequest, HttpResponse};
+use channels::email::reply_address::day_of;
+use chat::EMAIL_SIGNATURE_BYTES;
+use chat::limits::EMAIL_SECRET_BYTES;
+use cluster::shard::now_ms;
+use lettre::Address;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::attachments::only;
+use node_services::auth::visitor_login::{authenticate, check_open};
+use node_services::email::compose::{self, Site, page};
+use node_services::email::texts::{self, Texts};
+use node_services::email::{address, site_of};
+use node_services::http::extractors::Answer;
+use node_services::http::registry::register_public;
+use node_services::http::route::{Open, Route};
+use node_services::transcript::{
+    Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
+};
+use node_sockets::calls::sessions::{SessionView, of};
+use node_sockets::calls::shards::{call_session, call_shard, done};
+use node_sockets::compression::compressed;
+use proto::ids::SessionId;
+use proto::log::command::{Command, Party, SecretBytes, Target};
+use proto::model::action::{Act, Whose};
+use proto::model::email::{EmailChange, EmailLanguage};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::time::Instant;
+use tokio::sync::Semaphore;
+use utoipa::{IntoParams, ToSchema};
+
+/// Transcripts that a node writes for visitors at the same time.
+static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
+
+/// The first version in which a transcript can be of one conversation.
+const PARTS_SINCE: u16 = 2;
+
+/// The routes by which visitors get their transcript.
+pub fn open_routes() -> Vec<Route<Open>> {
+    vec![
+        Route::get(
+            "/v1/visitors/transcript",
+            Open::Visitors,
+            "visitors transcript",
+            "Get the visitor's transcript",
+            || web::get().to(transcript),
+        )
+        .query::<TranscriptQuery>()
+        .sends(&["text/html", "application/json"])
+        .refuses(&[400, 401, 403, 404, 429, 503]),
+        Route::get(
+            "/v1/visitors/transcript/status",
+            Open::Visitors,
+            "visitors transcript-status",
+            "Check whether the transcript can be emailed to the visitor",
+            || web::get().to(transcript_status),
+        )
+        .answers::<TranscriptStatus>(200)
+        .refuses(&[401, 404, 503]),
+        Route::post(
+            "/v1/visitors/transcript/mail",
+            Open::Visitors,
+            "visitors mail-transcript",
+            "Email the transcript to the visitor",
+            || web::post().to(mail_transcript),
+        )
+        .takes::<MailBody>()
+        .accepts()
+        .refuses(&[400, 401, 403, 404, 409, 413, 415, 422, 429, 503]),
+    ]
+}
+
+/// Adds the routes to the clients' listener.
+pub fn configure(config: &mut ServiceConfig) {
+    let refuse = |method: &'static str| move || async move { only(method) };
+    let (json, payload, query, path) = node_services::http::extractors::limits();
+    for route in open_routes() {
+        let resource = web::resource(route.path).app_data(json.clone()).app_data(payload.clone());
+        let resource = resource.app_data(query.clone());
+        let resource = resource.wrap(actix_web::middleware::from_fn(node_services::http::cors::allow));
+        let other_methods = web::to(refuse(route.method.name()));
+        register_public(config, resource.route((route.handler)()).default_service(other_methods));
+    }
+    let unsubscribe = web::resource("/v1/unsubscribe/{session}").app_data(query).app_data(path);
+    let unsubscribe = unsubscribe.route(web::get().to(unsubscribe_page)).route(web::post().to(unsubscribed));
+    register_public(config, unsubscribe.default_service(web::to(refuse("GET or POST"))));
+    let confirm = web::resource("/v1/confirm/{session}").route(web::get().to(confirm_page));
+    register_public(config, confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
+}
+
+fn limited() -> Problem {
+    Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcript requests: try again later")
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct TranscriptQuery {
+    /// The transcript format. Default: `html`, a printable page.
+    #[param(inline, nullable = false)]
+    format: Option<Format>,
+    /// The language of the page, such as `de` or `zh-TW`. Default: the visitor's `language` fact.
+    #[param(nullable = false)]
+    language: Option<String>,
+    /// The time zone of the page, such as `Europe/Berlin`. Default: the visitor's `timezone` fact.
+    #[param(nullable = false)]
+    zone: Option<String>,
+}
+
+/// `GET /v1/visitors/transcript`: returns the visitor's transcript.
+async fn transcript(
+    app: Data<App>,
+    request: HttpRequest,
+    query: Query<TranscriptQuery>,
+) -> Result<HttpResponse, Problem> {
+    let session = authenticate(&app, &request).await?;
+    if !app.downloads.may(session, Instant::now()) {
+        return Err(limited());
+    }
+    let Ok(_place) = RENDER_SLOTS.try_acquire() else {
+        return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
+    };
+    let view = of(&app, session).await?;
+    check_open(&app, view.site)?;
+    let (events, cut) = newest(&app, &view).await?;
+    let (name, rules) = site_of(&app, view.site)?;
+    let (clock, names) = clock_and_names(&app, view.site, &events).await;
+    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let language = query.language.as_deref().or_else(|| fact(&view, "language"));
+    let reader = Reader::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
+    let transcript = compose::of_visitor(&site, (session, &events), cut, (&reader, visitor_name(&view)));
+    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct TranscriptStatus {
+    /// Whether the site sends email and the visitor has a verified address.
+    can_email: bool,
+}
+
+/// `GET /v1/visitors/transcript/status`
+async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
+    let view = of(&app, authenticate(&app, &request).await?).await?;
+    let can_send = app.mailer.is_some() && site_of(&app, view.site)?.1.on;
+    Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = OwnTranscriptBody)]
+struct MailBody {
+    /// Not allowed for visitors. The transcript is sent to the visitor's email address on file.
+    to: Option<String>,
+    /// The conversation number. Default: the latest conversation.
+    conversation: Option<u64>,
+    /// Set to `true` to send all conversations.
+    #[serde(default)]
+    whole: bool,
+}
+
+/// `POST /v1/visitors/transcript/mail`: sends the transcript to the visitor's address.
+async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBody>) -> Result<HttpResponse, Problem> {
+    let session = authenticate(&app, &request).await?;
+    let MailBody { to, conversation, whole } = body.into_inner();
+    if to.is_some() {
+        // Anybody can be a visitor, and could otherwise make the site's server write to any address.
+        return Err(Problem::bad_request(
+            "to: visitors cannot choose the recipient; the transcript is sent to their email address on file",
+        ));
+    }
+    let view = of(&app, session).await?;
+    check_open(&app, view.site)?;
+    if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
+    }
+    let to = verified_address(&view).ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
+    order(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
+    Ok(HttpResponse::Accepted().finish())
+}
+
+/// The part of the session that a transcript contains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TranscriptRange {
+    LastConversation,
+    /// The number of the conversation within the session.
+    Conversation(u64),
+    /// The whole session.
+    Whole,
+}
+
+impl TranscriptRange {
+    /// Reads the choice from the fields of a request.
+    pub fn of(conversation: Option<u64>, whole: bool) -> TranscriptRange {
+        match conversation {
+            _ if whole => TranscriptRange::Whole,
+            Some(number) => TranscriptRange::Conversation(number),
+            None => TranscriptRange::LastConversation,
+        }
+    }
+}
+
+/// The visitor's address. One that agents or the site have set is used before one that the page reported.
+pub fn address_of(view: &SessionView) -> Option<Address> {
+    verified_address(view).or_else(|| fact(view, "email").and_then(address))
+}
+
+/// The visitor's address, unless only the page reported it.
+fn verified_address(view: &SessionView) -> Option<Address> {
+    view.attributes.visitor.get("email").and_then(|text| address(text))
+}
+
+/// Orders a transcript by email, to the address `to` or to the visitor's. The order is stored in the shard.
+/// # Errors
+/// The site sends no emails, the address is missing or not valid, the conversation does not exist, or there were too many orders.
+pub async fn order(
+    app: &App,
+    view: &SessionView,
+    to: Option<String>,
+    wanted: TranscriptRange,
+    limited: bool,
+) -> Result<(), Problem> {
+    let (_, rules) = site_of(app, view.site)?;
+    if !rules.on {
+        return Err(Problem::conflict("email is turned off for this site"));
+    }
+    let to = match to {
+        Some(to) => address(&to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?.to_string(),
+        None if address_of(view).is_none() => {
+            return Err(Problem::bad_request("to is required because the visitor has no email address on file"));
+        }
+        None => String::new(),
+    };
+    let mut id = [0; 16];
+    getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let (session, id) = (view.session, u128::from_be_bytes(id));
+    let change = match part(app, view, wanted).await? {
+        Some((first, upto)) => EmailChange::AskPart { session, id, to, limited, first, upto },
+        None => EmailChange::Ask { session, id, to, limited },
+    };
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    match call_shard(app, shard, ShardCall::Propose(Command::Email { change })).await {
+        ShardReply::Refused(Refused::LimitReached) => Err(self::limited()),
+        ShardReply::Refused(Refused::TargetInvalid) => Err(Problem::conflict("there are no messages yet")),
+        other => done(other).map(|_| ()),
+    }
+}
+
+/// The first and the last event of the part; `None`: the whole session.
+async fn part(app: &App, view: &SessionView, wanted: TranscriptRange) -> Result<Option<(u64, u64)>, Problem> {
+    let number = match wanted {
+        TranscriptRange::Whole => return Ok(None),
+        TranscriptRange::Conversation(number) => Some(number),
+        TranscriptRange::LastConversation => None,
+    };
+    // Nodes of version 1 do not know parts.
+    if app.cluster.version() < PARTS_SINCE {
+        return Ok(None);
+    }
+    let (events, _) = newest(app, view).await?;
+    match conversation(&events, number) {
+        Some(part) => Ok(Some(part)),
+        None if number.is_some() => {
+            Err(Problem::bad_request("conversation: the session has no conversation with that number"))
+        }
+        None => Err(Problem::conflict("there are no messages yet")),
+    }
+}
+
+/// The query of a link from an email.
+#[derive(Debug, Deserialize)]
+struct LinkQuery {
+    key: String,
+}
+
+impl LinkQuery {
+    fn secret(&self) -> Option<SecretBytes> {
+        let bytes = hex::decode(&self.key).ok()?;
+        [EMAIL_SECRET_BYTES, EMAIL_SIGNATURE_BYTES].contains(&bytes.len()).then_some(SecretBytes(bytes))
+    }
+}
+
+/// A page in the browser's language, or in English and Chinese if it sends none. It may load nothing and may not be shown in a frame.
+fn localized_page(request: &HttpRequest, content: impl Fn(&Texts) -> String) -> HttpResponse {
+    let accepted = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+    let languages = match accepted.and_then(|list| list.split([',', ';']).next()) {
+        Some(tag) => vec![texts::for_reader(Some(tag.trim()), EmailLanguage::English)],
+        None => vec![texts::of(EmailLanguage::English), texts::of(EmailLanguage::Chinese)],
+    };
+    let body: String = languages.iter().map(|texts| content(texts)).collect();
+    HttpResponse::Ok()
+        .content_type("text/html; charset=utf-8")
+        .insert_header((
+            header::CONTENT_SECURITY_POLICY,
+            "default-src 'none'; form-action 'self'; frame-ancestors 'none'",
+        ))
+        .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
+        .insert_header((header::REFERRER_POLICY, "no-referrer"))
+        .body(page(languages[0].lang, &body))
+}
+
+fn button(label: &str) -> String {
+    format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escaped(label))
+}
+
+/// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in emails before people do must change nothing.
+async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
+    localized_page(&request, |texts| button(texts.unsubscribe_ask))
+}
+
+/// `GET /v1/confirm/{session}`: a page with a button, for the same reason.
+async fn confirm_page(request: HttpRequest) -> HttpResponse {
+    localized_page(&request, |texts| button(texts.confirm))
+}
+
+/// The query of the link with which a receiver confirms an address.
+#[derive(Debug, Deserialize)]
+struct ConfirmQuery {
+    key: String,
+    address: String,
+    /// The last day on which the link is valid, counted from 1970. Legacy links have none.
+    until: Option<u16>,
+}
+
+/// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
+async fn confirmed(
+    app: Data<App>,
+    request: HttpRequest,
+    path: Path<String>,
+    query: Query<ConfirmQuery>,
+) -> Result<HttpResponse, Problem> {
+    let wrong = || Problem::not_found("this link is invalid or has expired");
+    let session: SessionId = path.parse().map_err(|_| wrong())?;
+    let ConfirmQuery { key, address: to, until } = query.into_inner();
+    let to = address(&to).ok_or_else(wrong)?.to_string();
+    let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(wrong)?;
+    let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
+    let view = of(&app, session).await.map_err(|problem| if problem.status == 404 { wrong() } else { problem })?;
+    check_open(&app, view.site)?;
+    // The link ends in time, with a merge, and when the visitor gets another address.
+    let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
+    if until.is_some_and(|until| day_of(now_ms()) > until) || view.merged_into.is_some() || has_other {
+        return Err(wrong());
+    }
+    let site = Some(view.site);
+    let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
+    let (device, from) = ("confirm".into(), Party::System);
+    let known = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
+    for command in [Command::Email { change }, known] {
+        match call_session(&app, session, ShardCall::Propose(command)).await {
+            Ok(_) => {}
+            Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
+            Err(_) => return Err(wrong()),
+        }
+    }
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.confirmed))))
+}
+
+/// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email follows when the site reopens.
+/// Mail programs also use this for their own button. Source: RFC 8058.
+async fn unsubscribed(
+    app: Data<App>,
+    request: HttpRequest,
+    path: Path<String>,
+    keyed: Query<LinkQuery>,
+) -> Result<HttpResponse, Problem> {
+    let wrong = || Problem::not_found("this link is invalid or has expired");
+    let session: SessionId = path.parse().map_err(|_| wrong())?;
+    let change = EmailChange::Unsubscribe { session, secret: keyed.secret().ok_or_else(wrong)? };
+    match call_session(&app, session, ShardCall::Propose(Command::Email { change })).await {
+        Ok(_) => {}
+        Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
+        Err(_) => return Err(wrong()),
+    }
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed))))
+}

@@ -1,0 +1,179 @@
+//! Logs agents in with site, name and password. Invariant: an unknown name takes as much time as a wrong password.
+
+use crate::LoggedIn;
+use crate::sign_in::{Denied, Proof, admit};
+use actix_web::web::{Data, Json};
+use actix_web::{HttpRequest, HttpResponse, ResponseError};
+use cluster::node::ClusterNode;
+use node_base::http::refusal::{refuse, refuse_with};
+use node_base::telemetry::excerpt;
+use node_base::util::secrets::{self, Bearer};
+use node_services::app::App;
+use node_services::audit;
+use node_services::auth::login_limit::Account;
+use node_sockets::connection::error_of;
+use proto::client::{ErrorCode, ErrorInfo};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{AgentRole, Command, Target};
+use proto::model::agent::AgentChange;
+use proto::model::audit::{AuditAct, AuditPhase};
+use proto::peer::{ShardCall, ShardReply};
+use std::time::{Duration, Instant};
+
+/// The path of the login.
+pub const PATH: &str = "/v1/agents/login";
+/// When to try again if the audit log cannot record the login.
+const AUDIT_RETRY: Duration = Duration::from_millis(500);
+
+#[derive(serde::Deserialize)]
+pub struct Login {
+    site: String,
+    name: String,
+    password: String,
+}
+
+impl Login {
+    fn log_refusal(&self, address: &str, reason: &str) {
+        tracing::warn!(site = excerpt(&self.site), name = excerpt(&self.name), %address, "login refused: {reason}");
+    }
+}
+
+/// `POST /v1/agents/login`
+pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> HttpResponse {
+    let Login { site, name, password } = login.into_inner();
+    // Keyboards of phones put a blank behind a word, and no name has one.
+    let login = Login { site: site.trim().to_owned(), name: name.trim().to_owned(), password };
+    let account = Account::Agent { site: &login.site, name: &login.name };
+    let client = node_base::util::client_address::of(&request, &app.trusted_proxies);
+    let attempt = match app.logins.admit(account, client, Instant::now()) {
+        Ok(attempt) => attempt,
+        Err(wait) => {
+            let address = audit::address_text(client);
+            login.log_refusal(&address, "too many failed attempts");
+            return refuse_with(ErrorInfo::retry(ErrorCode::RateLimited, "too many failed logins", wait));
+        }
+    };
+    let Some(turn) = app.logins.turn(attempt.queue()).await else {
+        app.logins.undo(&attempt);
+        return refuse(ErrorCode::Overloaded, "too many concurrent logins: try again");
+    };
+    let cluster = app.cluster.clone();
+    let address = audit::address_text(client);
+    let checked = app.on_raft(async move {
+        cluster.meta_catch_up(Duration::from_secs(3)).await;
+        let found = cluster
+            .with_meta(|state| {
+                let (site, _) = state.site_by_name(&login.site)?;
+                let (agent, row) = state.agent_by_name(site, &login.name)?;
+                state.active_agent(agent).map(|_| (agent, state.generation(agent), row.password.clone()))
+            })
+            .flatten();
+        // An invited agent has no password yet.
+        let stored = found.as_ref().map(|(.., stored)| stored.clone()).filter(|stored| !stored.is_empty());
+        let password = login.password.clone();
+        let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
+        let (Some(Ok(true)), Some((agent, generation, _))) = (checked, found) else {
+            login.log_refusal(&address, "incorrect username or password");
+            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
+        };
+        Ok((agent, generation))
+    });
+    let done = match checked.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")))
+    {
+        Ok(account) => admit(&app, &request, account, Proof::Password, PATH).await.map_err(with_error_code),
+        Err(error) => Err(Denied::Error(error)),
+    };
+    let outcome = match &done {
+        Ok(_) => "ok",
+        Err(Denied::Error(error)) => error.code.as_str(),
+        Err(_) => "second_factor",
+    };
+    metrics::counter!("chat_gateway_logins_total", "outcome" => outcome).increment(1);
+    match &done {
+        Err(Denied::Error(error)) if error.code == ErrorCode::Unauthorized => {}
+        // A failure of the cluster says nothing about the client, so the attempt does not count.
+        Err(Denied::Error(_)) => app.logins.undo(&attempt),
+        _ => app.logins.passed(&attempt, Instant::now()),
+    }
+    match done {
+        Ok(body) => HttpResponse::Ok().json(body),
+        Err(denied) => denied.error_response(),
+    }
+}
+
+/// Clients of this route read the field `error` of every refusal.
+fn with_error_code(denied: Denied) -> Denied {
+    let Denied::Problem(problem) = denied else { return denied };
+    let code = match problem.status {
+        403 => ErrorCode::Forbidden,
+        503 => ErrorCode::Unavailable,
+        500 => ErrorCode::Internal,
+        _ => ErrorCode::Unauthorized,
+    };
+    Denied::Error(ErrorInfo::new(code, problem.detail))
+}
+
+/// Records a sign-in or its refusal in the site's audit log.
+/// # Errors
+/// The audit log cannot be written now.
+pub async fn audit_login(
+    cluster: &ClusterNode,
+    (agent, site, role): (AgentId, SiteId, AgentRole),
+    address: String,
+    path: &'static str,
+    phase: AuditPhase,
+) -> Result<(), ErrorInfo<'static>> {
+    let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
+    let told = AuditAct {
+        act,
+        phase,
+        who: format!("agent:{agent}"),
+        role: node_services::auth::access::role_name(role).to_owned(),
+        address,
+        node: cluster.me.to_string(),
+        method: "POST".into(),
+        route: path.into(),
+        target: path.into(),
+        body: None,
+    };
+    let unwritten =
+        |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log is temporarily unavailable", AUDIT_RETRY);
+    audit::write(cluster, site, told).await.map(drop).map_err(unwritten)
+}
+
+/// What the client says it is (`User-Agent`), for the list of logins.
+pub fn device_of(request: &HttpRequest) -> String {
+    let said = request.headers().get("user-agent").and_then(|value| value.to_str().ok());
+    said.unwrap_or_default().chars().filter(|c| !c.is_control()).collect()
+}
+
+/// A login of an agent who proved who they are.
+pub struct NewLogin {
+    pub agent: AgentId,
+    pub site: SiteId,
+    pub name: String,
+    /// The account's generation when the password was checked. If the password was changed since, the token is not valid.
+    pub generation: u32,
+    pub device: String,
+}
+
+/// Creates and stores a token. For an agent who is not signed in yet, call `sign_in::admit`, which checks the second factor.
+/// # Errors
+/// The cluster cannot answer now.
+pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<LoggedIn, ErrorInfo<'static>> {
+    let NewLogin { agent, site, name, generation, device } = login;
+    let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
+    let token = secrets::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
+    let hash = token.hash();
+    let command = if cluster.version() >= 2 {
+        Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token: hash, device }) }
+    } else {
+        Command::AgentLogin { agent, site, name, token: hash }
+    };
+    let shard = cluster.router.shard_of(Target::Agent(agent));
+    match cluster.router.call(shard, ShardCall::Propose(command)).await {
+        ShardReply::Done => Ok(LoggedIn { agent: agent.to_string(), token: token.expose().to_owned() }),
+        ShardReply::Refused(_) => Err(fault()),
+        no_answer => Err(error_of(&no_answer)),
+    }
+}

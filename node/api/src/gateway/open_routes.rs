@@ -1,0 +1,220 @@
+//! The table of the routes that need no login of an agent and no key. The listener registers them from it, and the OpenAPI document lists them.
+//! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
+
+use super::login::{self, login};
+use super::widget::{site_key, suggestions, widget};
+use super::{pictures, visitors};
+use crate::gateway::experiments::{Conversion, VisitorVariant, convert, enroll};
+use crate::gateway::public_questions::PublicQuestions;
+use crate::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
+use actix_web::web;
+use node_services::appearance::widget_view::WidgetView;
+use node_services::http::route::{Open, Route};
+use proto::client::http::{Login, SiteState, VisitorCreated};
+use proto::model::end_to_end::PublishedKey;
+
+/// Every such route, also those of attachments and transcripts.
+pub fn open_routes() -> Vec<Route<Open>> {
+    let mut table = login_routes();
+    table.extend(crate::sign_in::open_routes());
+    table.extend(visitor_routes());
+    table.extend(node_services::attachments::open_routes());
+    table.extend(crate::gateway::emails::open_routes());
+    table.extend(node_services::channels::open_routes());
+    table
+}
+
+/// The routes by which agents get their tokens.
+pub(super) fn login_routes() -> Vec<Route<Open>> {
+    vec![
+        Route::post(login::PATH, Open::Everybody, "agents login", "Sign in with a username and password", || {
+            web::post().to(login)
+        })
+        .takes::<Login>()
+        .answers::<LoggedIn>(200)
+        .refuses(&[400, 401, 403, 413, 415, 429, 503]),
+        Route::post(LINK_PATH, Open::Everybody, "agents use-link", "Set a password with a link and sign in", || {
+            web::post().to(use_link)
+        })
+        .takes::<LinkBody>()
+        .answers::<LoggedIn>(200)
+        .refuses(&[400, 401, 403, 404, 413, 415, 422, 429, 503]),
+        Route::post(
+            "/v1/agents/password-reset",
+            Open::Everybody,
+            "agents reset-password",
+            "Request a password reset email",
+            || web::post().to(link_emails::request_reset),
+        )
+        .takes::<link_emails::ResetBody>()
+        .accepts()
+        .refuses(&[400, 413, 415, 429, 503]),
+        Route::get(
+            "/v1/sites/{site}/password-reset",
+            Open::Everybody,
+            "sites password-reset",
+            "Check whether agents can reset their passwords by email",
+            || web::get().to(link_emails::reset_status),
+        )
+        .answers::<link_emails::ResetStatus>(200)
+        .refuses(&[503]),
+        Route::post(
+            SETUP_PATH,
+            Open::Everybody,
+            "setup use-link",
+            "Create the first site and its owner with the setup link",
+            || web::post().to(set_up),
+        )
+        .takes::<SetupBody>()
+        .answers::<LoggedIn>(200)
+        .refuses(&[400, 404, 409, 413, 415, 422, 429, 503]),
+    ]
+}
+
+/// The routes for the pages of a site, which other origins may use, too.
+pub(super) fn visitor_routes() -> Vec<Route<Open>> {
+    vec![
+        Route::post(
+            "/v1/sites/{site}/visitors",
+            Open::Everybody,
+            "visitors create",
+            "Create or identify a visitor",
+            || web::post().to(visitors::create),
+        )
+        .takes::<visitors::NewVisitor>()
+        .answers::<VisitorCreated>(200)
+        .refuses(&[400, 401, 403, 404, 413, 415, 429, 503]),
+        Route::get(
+            "/v1/sites/{site}/widget",
+            Open::Everybody,
+            "sites widget",
+            "Get a site's widget configuration",
+            || web::get().to(widget),
+        )
+        .answers::<WidgetView>(200)
+        .refuses(&[403, 404, 503]),
+        Route::get(
+            "/v1/sites/{site}",
+            Open::Everybody,
+            "sites show",
+            "Check whether a site is within business hours",
+            || web::get().to(visitors::site),
+        )
+        .answers::<SiteState>(200)
+        .refuses(&[403, 404, 503]),
+        Route::post("/v1/visitors/logout", Open::Visitors, "visitors logout", "Revoke the visitor's token", || {
+            web::post().to(visitors::logout)
+        })
+        .refuses(&[401, 503]),
+        Route::get(
+            "/v1/pictures/{agent}/{picture}",
+            Open::Everybody,
+            "pictures show",
+            "Get an agent's picture",
+            || web::get().to(pictures::picture),
+        )
+        .sends(&["image/jpeg"])
+        .refuses(&[404, 503]),
+        Route::get("/v1/sites/{site}/logo/{picture}", Open::Everybody, "sites logo", "Get a site's logo", || {
+            web::get().to(pictures::logo)
+        })
+        .sends(&["image/png", "image/jpeg"])
+        .refuses(&[404, 503]),
+        Route::get(
+            "/v1/sites/{site}/suggestions",
+            Open::Everybody,
+            "sites suggestions",
+            "List questions to suggest",
+            || web::get().to(suggestions),
+        )
+        .answers::<PublicQuestions>(200)
+        .refuses(&[403, 404, 503]),
+        Route::post(
+            "/v1/visitors/experiments",
+            Open::Visitors,
+            "visitors enroll",
+            "Get the visitor's greeting",
+            || web::post().to(enroll),
+        )
+        .answers::<VisitorVariant>(200)
+        .refuses(&[401, 403, 429, 503]),
+        Route::post("/v1/visitors/conversions", Open::Visitors, "visitors convert", "Report a conversion", || {
+            web::post().to(convert)
+        })
+        .takes::<Conversion>()
+        .refuses(&[400, 401, 403, 429, 503]),
+        site_key_route(),
+    ]
+}
+
+fn site_key_route() -> Route<Open> {
+    let about = "Get the site key for end-to-end encryption";
+    Route::get("/v1/sites/{site}/end-to-end", Open::Everybody, "sites end-to-end", about, || web::get().to(site_key))
+        .answers::<PublishedKey>(200)
+        .refuses(&[403, 404, 503])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use node_services::http::openapi::of_table;
+    use node_services::http::route::{assert_routes_documented, assert_unique_schema_names};
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn the_guide_holds_the_table_of_open_routes() {
+        assert_routes_documented("reference/routes.md", &open_routes(), |route| {
+            format!("{} | {}", route.about, route.access.who())
+        });
+    }
+
+    #[test]
+    fn the_document_holds_open_routes_beside_those_of_the_api() {
+        let table = open_routes();
+        assert_unique_schema_names(&table);
+        let document = serde_json::to_value(crate::document()).unwrap();
+        let alone = serde_json::to_value(of_table("", "", &table, |_| String::new())).unwrap();
+        for (name, form) in alone["components"]["schemas"].as_object().unwrap() {
+            assert_eq!(&document["components"]["schemas"][name], form, "{name}: say `as`");
+        }
+        let mut ids: BTreeSet<String> = BTreeSet::new();
+        for operation in document["paths"].as_object().unwrap().values().flat_map(|path| path.as_object().unwrap()) {
+            let id = operation.1["operationId"].as_str().unwrap();
+            assert!(ids.insert(id.to_owned()), "{id} stands for two routes");
+        }
+        assert_eq!(ids.len(), table.len() + crate::table().len());
+        assert_eq!(document["paths"]["/v1/agents/login"]["post"]["security"], serde_json::json!([]));
+    }
+
+    #[test]
+    fn the_document_allows_the_scopes_and_kinds_that_the_server_takes() {
+        let document = serde_json::to_value(crate::document()).unwrap();
+        let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
+        let kinds = [&proto::client::EVENT_KINDS[..], &[node_services::bots::QUESTION_KIND]].concat();
+        for (form, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
+            let list = &document["components"]["schemas"][form]["properties"][field];
+            assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");
+            assert_eq!((list["type"].as_str(), list["maxItems"].as_u64()), (Some("array"), Some(all.len() as u64)));
+        }
+    }
+
+    #[test]
+    fn every_path_of_the_listener_is_documented() {
+        let sources = [
+            include_str!("mod.rs"),
+            include_str!("../../../services/src/attachments/mod.rs"),
+            include_str!("emails.rs"),
+            include_str!("../../../services/src/transports/http.rs"),
+        ];
+        // The protocol of the sockets has a document of its own, and links in emails are for people.
+        let others = ["/v1/ws", "/v1/sse", "/v1/poll", "/v1/unsubscribe/", "/v1/confirm/"];
+        let table = open_routes();
+        for source in sources {
+            for part in source.split("\"/v1/").skip(1) {
+                let path = format!("/v1/{}", part.split('"').next().unwrap_or_default());
+                let is_known = table.iter().any(|route| route.path == path);
+                assert!(is_known || others.iter().any(|other| path.starts_with(other)), "{path}");
+            }
+        }
+    }
+}

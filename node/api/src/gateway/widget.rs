@@ -1,0 +1,147 @@
+//! Tells everybody what a site's widget shows before the visitor writes: how it looks, whether the site is open, whom one can write to.
+//! Invariant: the answer holds only what visitors may see: no login names, no rules, no list of allowed pages.
+
+use crate::median_response_ms;
+use crate::routing::desk;
+use crate::tenant::Tenant;
+use actix_web::http::header;
+use actix_web::web::{Bytes, Data, Path};
+use actix_web::{HttpRequest, HttpResponse, ResponseError};
+use node_base::http::problem::Problem;
+use node_base::http::refusal::{refuse, refuse_with};
+use node_services::app::App;
+use node_services::appearance::widget_view::{AgentOfWidget, ProfileView, TeamOfWidget, WidgetView};
+use node_services::appearance::{has_tag, of_site as appearance_of, tag_of};
+use node_services::bots::Bots;
+use node_services::email::site_of;
+use node_services::resources::all as all_resources;
+use node_sockets::calls::meta::{read_meta, site_named};
+use node_sockets::site::desk::State;
+use node_sockets::triggers::Rule;
+use proto::client::ErrorCode;
+use proto::ids::{AgentId, SiteId, TeamId};
+use proto::model::bot::BotDesk;
+use proto::model::connector::ConnectorKind;
+use proto::model::resources::ItemKind;
+use std::collections::BTreeSet;
+
+/// How long browsers and proxies may keep the answer.
+const CACHE: &str = "public, max-age=60";
+/// Most agents in the answer. Those who are online come first.
+const AGENTS_MAX: usize = 50;
+const MINUTE_MS: u64 = 60_000;
+
+/// `GET /v1/sites/{site}/widget`
+pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site: Path<String>) -> HttpResponse {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return refuse_with(error),
+    };
+    let view = match app.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
+        Ok(view) => view,
+        Err(problem) if problem.status == 503 => {
+            return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
+        }
+        Err(problem) => return problem.error_response(),
+    };
+    let body = serde_json::to_vec(&*view).unwrap_or_default();
+    let tag = tag_of(&body);
+    if has_tag(request.headers(), header::IF_NONE_MATCH, &tag) {
+        return HttpResponse::NotModified()
+            .insert_header((header::ETAG, tag))
+            .insert_header((header::CACHE_CONTROL, CACHE))
+            .finish();
+    }
+    HttpResponse::Ok()
+        .insert_header((header::ETAG, tag))
+        .insert_header((header::CACHE_CONTROL, CACHE))
+        .content_type("application/json")
+        .body(body)
+}
+
+/// `GET /v1/sites/{site}/suggestions`
+pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -> Result<HttpResponse, Problem> {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return Ok(refuse_with(error)),
+    };
+    if !app.public_sites.appearance(&app, site).await?.suggestions {
+        return Err(Problem::not_found("suggestions are turned off for this site"));
+    }
+    let load = Box::pin(crate::gateway::public_questions::load(&app, &bots, site));
+    let body = Bytes::clone(&*app.public_sites.questions(site, load).await?);
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, CACHE)).content_type("application/json").body(body))
+}
+
+/// `GET /v1/sites/{site}/end-to-end`
+pub async fn site_key(app: Data<App>, site: Path<String>) -> Result<HttpResponse, Problem> {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return Ok(refuse_with(error)),
+    };
+    let key = read_meta(&app, |state| state.keyring(site)?.published())?;
+    let key = key.ok_or_else(|| Problem::not_found("end-to-end encryption is turned off for this site"))?;
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(key))
+}
+
+async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
+    let mut appearance = appearance_of(app, site).await?;
+    let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
+    let offered: BTreeSet<TeamId> = std::mem::take(&mut appearance.teams).into_iter().collect();
+    // The list of allowed pages stays secret: a page only learns from response headers whether it is allowed.
+    appearance.origins.clear();
+    let open = desk.closed_until_ms.is_none();
+    let online_seats = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
+    let available_seats = || online_seats().filter(|seat| open && seat.rules.capacity > 0);
+    let staffed: BTreeSet<TeamId> = available_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect();
+    let teams = desk.teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
+    let teams: Vec<TeamOfWidget> = teams
+        .map(|team| TeamOfWidget {
+            team: team.team,
+            name: team.rules.name.clone(),
+            available: staffed.contains(&team.team),
+        })
+        .collect();
+    let online: BTreeSet<AgentId> = online_seats().map(|seat| seat.agent).collect();
+    let mut agents = read_meta(app, |state| {
+        let view = |agent: AgentId| {
+            let row = state.active_agent(agent).and(state.profile(agent)).filter(|row| row.name.is_some())?;
+            Some(AgentOfWidget { profile: ProfileView::of(agent, Some(row)), online: online.contains(&agent) })
+        };
+        state.agents_of(site).filter_map(view).collect::<Vec<_>>()
+    })?;
+    agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
+    agents.truncate(AGENTS_MAX);
+    let pace = app.public_sites.pace(site, async {
+        let median_ms = median_response_ms(app, site).await?;
+        Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
+    });
+    let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
+    let (_, email) = site_of(app, site)?;
+    let can_email = app.mailer.is_some() && email.on;
+    let experiments = node_services::experiments::of_site(&app.cluster, site);
+    let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;
+    Ok(WidgetView {
+        end_to_end,
+        open,
+        opens: desk.closed_until_ms.filter(|opens| *opens > 0),
+        available: available_seats().next().is_some(),
+        bot: !end_to_end && has_bot_on_duty(app, bots, site, open)?,
+        email_replies: !end_to_end && can_email && email.missed_after_s > 0,
+        email_transcripts: !end_to_end && can_email,
+        triggers: triggers.iter().any(|(_, rule)| rule.enabled),
+        choose_team: !offered.is_empty() && teams.len() > 1,
+        greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),
+        appearance,
+        teams,
+        agents,
+        reply_minutes: pace.await,
+    })
+}
+
+fn has_bot_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<bool, Problem> {
+    // `Bots::site` would start to track a site that has no bots.
+    let has_bots = read_meta(app, |state| state.connectors_of(site, ConnectorKind::Bot).next().is_some())?;
+    let desk = BotDesk { is_closed: !open, ..BotDesk::default() };
+    Ok(has_bots && bots.bots_of(&bots.site(site)).iter().any(|bot| bot.candidate(Some(&desk)).is_some()))
+}

@@ -1,0 +1,118 @@
+//! Finds out who sends a request, before every route of a site's API. Invariant: a handler runs only for a caller who may use its route.
+
+use crate::integrations::mail_replies;
+use actix_web::body::BoxBody;
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::StatusCode;
+use actix_web::middleware::Next;
+use actix_web::web::Data;
+use actix_web::{HttpMessage, ResponseError};
+use base64ct::{Base64, Encoding};
+use node_base::http::problem::Problem;
+use node_base::rate_limit_rules::Limit;
+use node_base::shedding::{self, Work};
+use node_base::telemetry::cpu_time;
+use node_base::util::secrets;
+use node_services::app::App;
+use node_services::audit::{self, Actor};
+use node_services::auth::access::{Access, Caller, Who, role_name};
+use node_services::auth::caller::{KEY_PREFIX, caller_of, invalid_token};
+use node_services::auth::credentials::Permit;
+use node_services::http::body_budget::{self, Sender};
+use node_services::http::registry::Guard;
+use node_services::http::route::Route;
+use node_sockets::rate_limits::Key;
+
+/// Guards the routes of a site's API.
+pub struct SiteGuard;
+
+impl Guard for SiteGuard {
+    type Access = Access;
+
+    async fn guard(
+        app: Data<App>,
+        route: Option<&'static Route<Access>>,
+        request: ServiceRequest,
+        next: Next<BoxBody>,
+    ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+        let caller = match caller(&app, route, &request).await {
+            Ok(caller) => caller,
+            Err(problem) => {
+                if let Some(route) = route.filter(|route| route.is_audited() && problem.status == 401) {
+                    audit::refused(&app, route, &Actor::unknown(), &request, problem.status);
+                }
+                return Ok(request.into_response(problem.error_response()));
+            }
+        };
+        let Some(route) = route else { return next.call(request).await };
+        let actor = caller.actor();
+        if !route.access.allows(&caller.who) {
+            if route.is_audited() {
+                audit::refused(&app, route, &actor, &request, 403);
+            }
+            let denied = Problem::new(StatusCode::FORBIDDEN, denial(route.access, &caller.who));
+            return Ok(request.into_response(denied.error_response()));
+        }
+        if route.writes_conversation() {
+            let (limit, key) = match caller.who {
+                Who::Agent { agent, .. } => {
+                    // Pages ask for suggestions without the agent, who may be away.
+                    if !route.path.ends_with("/suggestions") {
+                        app.hub.notices.acts(agent);
+                    }
+                    (Limit::AgentSends, Key::from(agent))
+                }
+                Who::Key { .. } => (Limit::KeySends, Key::from(&caller.hash)),
+            };
+            if let Err(limited) = app.hub.rate_limits.take(limit, key, 1) {
+                return Ok(request.into_response(Problem::from(limited).error_response()));
+            }
+        }
+        let is_report = route.path.starts_with("/v1/reports/") || route.path.ends_with("/report");
+        if is_report && let Err(shed) = shedding::admit(Work::Reports) {
+            return Ok(request.into_response(Problem::from(shed).error_response()));
+        }
+        let owner = (caller.site, if let Who::Agent { agent, .. } = caller.who { Some(agent) } else { None });
+        body_budget::set_sender(request.request(), Sender::Member);
+        let hash = caller.hash;
+        request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
+        request.extensions_mut().insert(caller);
+        cpu_time::measure_future(owner, Box::pin(audit::pass_on(&app, route, actor, &hash, request, next))).await
+    }
+}
+
+fn denial(access: Access, who: &Who) -> String {
+    match (who, access.role, access.scope.name()) {
+        (Who::Agent { role, .. }, Some(least), _) if *role >= least => {
+            format!("this route is not available to the role {}", role_name(*role))
+        }
+        (Who::Agent { role, .. }, Some(least), _) => {
+            format!("this route requires the role {}; your role is {}", role_name(least), role_name(*role))
+        }
+        (Who::Key { .. }, _, Some(scope)) => {
+            format!("this route requires the scope {scope}, which the API key does not have")
+        }
+        (Who::Agent { .. }, None, _) => "this route requires an API key".to_owned(),
+        (Who::Key { .. }, _, None) => "API keys cannot use this route: sign in as an agent".to_owned(),
+    }
+}
+
+/// Whose credential the request has.
+async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &ServiceRequest) -> Result<Caller, Problem> {
+    if route.is_some_and(|route| route.path == mail_replies::PATH)
+        && let Some(key) = key_in_url(request)
+    {
+        return caller_of(app, &key).await;
+    }
+    let token = secrets::credential(request.headers(), "Bearer").ok_or_else(invalid_token)?;
+    caller_of(app, token).await
+}
+
+/// The key in `Authorization: Basic`. Providers of e-mail send it so, because they only take a URL: `https://everdesk:KEY@chat.example.com/...`.
+/// Only their route allows it.
+fn key_in_url(request: &ServiceRequest) -> Option<String> {
+    let encoded = secrets::credential(request.headers(), "Basic")?;
+    let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;
+    let (_, password) = text.split_once(':')?;
+    password.starts_with(KEY_PREFIX).then(|| password.to_owned())
+}

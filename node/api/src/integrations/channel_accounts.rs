@@ -1,0 +1,295 @@
+//! The routes for a site's accounts on messaging platforms, and for resending a message.
+//! Invariant: a secret is never returned, and never sent to a server other than the one that it was entered for.
+
+use crate::bots::{NamePath, change_connector};
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use channels::{Account, Settings, platforms};
+use chat::text::is_same;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::channels::accounts::{self, LiveAccount, key_of};
+use node_services::channels::status::{self, ChannelError, ChannelFailure, Statuses};
+use node_services::extensions::NodeHost;
+use node_services::http::extractors::Answer;
+use node_services::resources::{checked_name, remove_where};
+use node_sockets::calls::meta::{catch_up, read_meta};
+use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::shards::call_session;
+use node_sockets::site::desk::ChannelName;
+use proto::ids::SiteId;
+use proto::log::command::{Command, MetaCommand, SecretBytes};
+use proto::model::channel::ChannelChange;
+use proto::model::resources::ItemKind;
+use proto::peer::ShardCall;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+const TEXT_BYTES_MAX: usize = 1_024;
+
+/// Omitted fields stay unchanged.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChannelAccountBody {
+    /// Required for a new account, and cannot be changed.
+    platform: Option<ChannelName>,
+    /// Default: true.
+    on: Option<bool>,
+    /// Replaces the origin of the platform's API, such as `https://open.larksuite.com`.
+    #[schema(max_length = 1024)]
+    base_url: Option<String>,
+    /// Sends requests through the proxy that the operator set with `--channel-proxy`.
+    use_proxy: Option<bool>,
+    /// Sent to the visitor when a bot hands off.
+    #[schema(max_length = 1024)]
+    handoff_text: Option<String>,
+    /// Sent to a visitor who writes outside business hours.
+    #[schema(max_length = 1024)]
+    away_text: Option<String>,
+    /// The platform's settings and secrets, by name. An empty text removes one.
+    #[serde(default)]
+    #[schema(schema_with = fields_schema)]
+    fields: BTreeMap<String, String>,
+}
+
+/// The password format keeps the request's body out of stored hashes.
+fn fields_schema() -> utoipa::openapi::Object {
+    use utoipa::openapi::{KnownFormat, ObjectBuilder, SchemaFormat, Type};
+    let value =
+        ObjectBuilder::new().schema_type(Type::String).format(Some(SchemaFormat::KnownFormat(KnownFormat::Password)));
+    let about = "The platform's settings and secrets, by name. An empty text removes one.";
+    ObjectBuilder::new().description(Some(about)).additional_properties(Some(value)).build()
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChannelAccount {
+    name: String,
+    platform: ChannelName,
+    on: bool,
+    base_url: String,
+    use_proxy: bool,
+    handoff_text: String,
+    away_text: String,
+    /// The settings that are not secret.
+    fields: BTreeMap<String, String>,
+    /// The names of the secrets that are set.
+    secrets: Vec<String>,
+    /// The path that the platform calls, after the public URL of Everdesk.
+    callback_path: String,
+    /// About when the last message arrived, in milliseconds since 1970.
+    received_ms: Option<u64>,
+    /// The last error since the account was saved or passed a test.
+    error: Option<ChannelError>,
+    /// The messages that were not delivered, newest first.
+    failures: Vec<ChannelFailure>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChannelAccounts {
+    /// The accounts, sorted by name.
+    accounts: Vec<ChannelAccount>,
+    /// Whether this node has a proxy for channels.
+    has_proxy: bool,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChannelTestBody {
+    /// The public URL of Everdesk. For Telegram, the test registers the callback under this URL.
+    #[schema(max_length = 1024, example = "https://chat.example.com")]
+    public_url: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChannelTest {
+    ok: bool,
+    error: Option<String>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResendBody {
+    /// The sequence number of the message that was not delivered.
+    seq: u64,
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelAccounts> {
+    catch_up(&app).await;
+    let statuses = Statuses::read(&app, site).await?;
+    let accounts = accounts::of_site(&app, site).into_iter().map(|account| view(&app, &account, &statuses));
+    Ok(Json(ChannelAccounts { accounts: accounts.collect::<Result<_, _>>()?, has_proxy: app.outbound.has_proxy() }))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(body): Json<ChannelAccountBody>,
+) -> Answer<ChannelAccount> {
+    let old = find(&app, site, checked_name(&path.name)?).await;
+    let mut account =
+        old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(Account::clone(old)))?;
+    update(&mut account, body)?;
+    validate(&app, &account)?;
+    let settings = serde_json::to_string(&account.settings).expect("settings are plain data");
+    let secret = Some(SecretBytes(serde_json::to_vec(&account.secrets).expect("secrets are plain data")));
+    change_connector(&app, MetaCommand::PutConnector { key: key_of(site, &account.name), settings, secret }).await?;
+    let is_same_app = old.is_some_and(|old| old.platform.app_id(&old) == account.platform.app_id(&account));
+    let (all, error) = (format!("{}/", account.name), format!("{}/error", account.name));
+    let is_outdated = |item: &str| item == error || !is_same_app && item.starts_with(&all);
+    remove_where(&app, site, ItemKind::ChannelState, is_outdated).await?;
+    Ok(Json(view(&app, &account, &Statuses::read(&app, site).await?)?))
+}
+
+/// Succeeds also when there is no such account. Its conversations stay.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+    if let Some(account) = find(&app, site, checked_name(&path.name)?).await {
+        change_connector(&app, MetaCommand::RemoveConnector { key: key_of(site, &account.name) }).await?;
+        let prefix = format!("{}/", account.name);
+        remove_where(&app, site, ItemKind::ChannelState, |item| item.starts_with(&prefix)).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn test(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    body: Json<ChannelTestBody>,
+) -> Answer<ChannelTest> {
+    let account = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such channel"))?;
+    let url = format!("{}{}", body.public_url.trim().trim_end_matches('/'), callback_path(&app, &account)?);
+    let host = NodeHost(app.clone());
+    let result = match account.platform.spec().name {
+        "email" => Box::pin(node_services::channels::email::connect(&app, &account)).await,
+        _ => account.client(&host).connect(&url).await,
+    };
+    let error = result.err().map(|failure| ChannelError { at_ms: now_ms(), detail: failure.to_string() });
+    status::put(&app, &account, "error", error.as_ref()).await?;
+    Ok(Json(ChannelTest { ok: error.is_none(), error: error.map(|error| error.detail) }))
+}
+
+pub async fn resend(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+    Json(ResendBody { seq }): Json<ResendBody>,
+) -> Result<HttpResponse, Problem> {
+    let view = own(&app, site, &path.session).await?;
+    let link = view.link.as_ref().ok_or_else(|| Problem::refused("the visitor does not write through a channel"))?;
+    let (session, account, change) = (view.session, link.account.clone(), Box::new(ChannelChange::Resend { seq }));
+    call_session(&app, session, ShardCall::Propose(Command::Channel { session, site, account, change })).await?;
+    status::remove_failure(&app, site, &link.account, session, seq).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+async fn find(app: &App, site: SiteId, name: &str) -> Option<Arc<LiveAccount>> {
+    catch_up(app).await;
+    accounts::of_site(app, site).into_iter().find(|account| is_same(&account.name, name))
+}
+
+fn new_account(site: SiteId, name: &str, body: &ChannelAccountBody) -> Result<Account, Problem> {
+    let platform = body.platform.and_then(|platform| platforms::by_name(platform.channel().name()));
+    let names = platforms::ALL.map(|platform| platform.spec().name).join(", ");
+    let platform = platform.ok_or_else(|| Problem::refused(format!("platform must be one of {names}")))?;
+    let settings =
+        Settings { platform: platform.spec().name.into(), on: true, created_ms: now_ms(), ..Settings::default() };
+    Ok(Account { site, name: name.to_owned(), platform, settings, secrets: BTreeMap::new() })
+}
+
+fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem> {
+    let (spec, before, settings) = (account.platform.spec(), servers(&account.settings), &mut account.settings);
+    if body.platform.is_some_and(|platform| platform.channel().name() != spec.name) {
+        return Err(Problem::refused("platform cannot be changed: add another channel"));
+    }
+    (settings.on, settings.use_proxy) = (body.on.unwrap_or(settings.on), body.use_proxy.unwrap_or(settings.use_proxy));
+    for (stored, given) in [
+        (&mut settings.base_url, body.base_url),
+        (&mut settings.handoff_text, body.handoff_text),
+        (&mut settings.away_text, body.away_text),
+    ] {
+        *stored = given.as_deref().unwrap_or(stored).trim().to_owned();
+    }
+    for (name, value) in &body.fields {
+        let names = || spec.fields.iter().map(|field| field.name).collect::<Vec<_>>().join(", ");
+        let field = spec.fields.iter().find(|field| field.name == name);
+        let field = field.ok_or_else(|| Problem::refused(format!("fields must be among {}", names())))?;
+        let (values, value) = (if field.is_secret { &mut account.secrets } else { &mut settings.fields }, value.trim());
+        if value.len() > TEXT_BYTES_MAX || value.contains(char::is_control) {
+            return Err(Problem::refused(format!("{name} must be one line of at most {TEXT_BYTES_MAX} bytes")));
+        }
+        values.insert(name.clone(), value.to_owned());
+        values.retain(|_, value| !value.is_empty());
+    }
+    match account.secrets.keys().find(|name| !body.fields.contains_key(*name)) {
+        Some(name) if servers(&account.settings) != before => {
+            Err(Problem::refused(format!("{name} must be entered again when you change a server's address")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The settings that decide where secrets are sent.
+fn servers(settings: &Settings) -> Vec<String> {
+    let hosts = settings.fields.iter().filter(|(name, _)| name.ends_with("_server")).map(|(_, value)| value);
+    hosts.chain([&settings.base_url]).cloned().collect()
+}
+
+fn validate(app: &App, account: &Account) -> Result<(), Problem> {
+    let Settings { base_url, use_proxy, handoff_text, away_text, .. } = &account.settings;
+    if let Some(name) = account.missing_field().filter(|_| account.settings.on) {
+        return Err(Problem::refused(format!("{name} is required")));
+    }
+    if [base_url, handoff_text, away_text].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
+        return Err(Problem::refused(format!("base_url and the texts must be at most {TEXT_BYTES_MAX} bytes")));
+    }
+    // The proxy resolves names itself, so this node cannot check where a request would go.
+    if *use_proxy && (!app.outbound.has_proxy() || !base_url.is_empty() || account.platform.spec().base_url.is_empty())
+    {
+        return Err(Problem::refused("use_proxy requires --channel-proxy, and works only with the platform's own API"));
+    }
+    if !base_url.is_empty() {
+        let url = url::Url::parse(base_url).ok().filter(|url| url.query().or(url.fragment()).is_none());
+        let url = url.ok_or_else(|| Problem::refused("base_url must be a URL such as https://api.example.com"))?;
+        let allowed = app.outbound.allowed_for(&site_name(app, account.site)?);
+        allowed.check_secure(&url).map_err(|why| Problem::refused(format!("base_url: {why}")))?;
+    }
+    if account.missing_field().is_some() {
+        Ok(())
+    } else {
+        account.platform.validate(account).map_err(Problem::refused)
+    }
+}
+
+fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAccount, Problem> {
+    let Settings { platform, on, base_url, use_proxy, handoff_text, away_text, fields, .. } = account.settings.clone();
+    let name = account.name.clone();
+    Ok(ChannelAccount {
+        platform: ChannelName::of(platform.parse().unwrap_or_default()),
+        on,
+        base_url,
+        use_proxy,
+        handoff_text,
+        away_text,
+        fields,
+        secrets: account.secrets.keys().cloned().collect(),
+        callback_path: callback_path(app, account)?,
+        received_ms: statuses.get(&name, "received"),
+        error: statuses.get(&name, "error"),
+        failures: statuses.failures(&format!("{name}/")).into_iter().map(|(_, failure)| failure).collect(),
+        name,
+    })
+}
+
+fn callback_path(app: &App, account: &Account) -> Result<String, Problem> {
+    let encode = |name: &str| url::form_urlencoded::byte_serialize(name.as_bytes()).collect::<String>();
+    Ok(format!("/v1/channels/{}/{}", encode(&site_name(app, account.site)?), encode(&account.name)))
+}
+
+fn site_name(app: &App, site: SiteId) -> Result<String, Problem> {
+    read_meta(app, |state| state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default())
+}

@@ -1,0 +1,107 @@
+//! The routes with which agents write first: a new email, and a WhatsApp template after the reply window.
+//! Invariant: a repeated request sends nothing twice, and never changes the thread of an open conversation.
+
+use crate::bots::NamePath;
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use channels::{Sender, email, inbound, outbound};
+use chat::text::is_same;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::channels::accounts::{self, LiveAccount};
+use node_services::extensions::NodeHost;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::catch_up;
+use node_sockets::calls::sessions::{self, SessionPath, own};
+use node_sockets::calls::shards::call_session;
+use proto::ids::{SessionId, SiteId};
+use proto::peer::ShardCall;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Mailboxes {
+    /// The email channels that are on, sorted by name.
+    mailboxes: Vec<MailboxView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MailboxView {
+    /// The name of the channel account.
+    name: String,
+    address: String,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewEmailBody {
+    #[schema(max_length = 254, example = "ada@example.org")]
+    to: String,
+    /// Ignored if the recipient has an open conversation with this mailbox.
+    #[schema(max_length = 1024)]
+    subject: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NewEmail {
+    /// Messages in this session are sent to the recipient.
+    #[schema(value_type = String)]
+    session: SessionId,
+}
+
+pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
+    let view = |one: Arc<LiveAccount>| MailboxView { name: one.name.clone(), address: one.get("address").to_owned() };
+    Ok(Json(Mailboxes { mailboxes: email_accounts(&app, site).await.into_iter().map(view).collect() }))
+}
+
+pub async fn new_email(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(body): Json<NewEmailBody>,
+) -> Answer<NewEmail> {
+    let account = email_accounts(&app, site).await.into_iter().find(|account| is_same(&account.name, &path.name));
+    let account = account.ok_or_else(|| Problem::not_found("no such mailbox"))?;
+    let to =
+        email::address(&body.to).ok_or_else(|| Problem::refused("to: enter an address such as ada@example.org"))?;
+    let (to, subject) = (to.to_string().to_ascii_lowercase(), email::one_line(&body.subject));
+    if to.eq_ignore_ascii_case(account.get("address")) {
+        return Err(Problem::refused("the recipient must not be the mailbox itself"));
+    }
+    if subject.is_empty() {
+        return Err(Problem::refused("subject: enter a subject"));
+    }
+    let session = chat::session_of(site, inbound::visitor_of(&account, &to));
+    let known = match sessions::of(&app, session).await {
+        Err(problem) if problem.status == 404 => None,
+        view => Some(view?),
+    };
+    if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {
+        let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to) };
+        (recipient.to.thread, recipient.to.is_verified) = (subject, known.is_some_and(|view| view.identified));
+        inbound::open(&NodeHost(app.clone()), &account, &recipient).await?;
+    }
+    Ok(Json(NewEmail { session }))
+}
+
+pub async fn send_template(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<SessionPath>,
+) -> Result<HttpResponse, Problem> {
+    let view = own(&app, site, &path.session).await?;
+    catch_up(&app).await;
+    let account = view.link.as_ref().and_then(|link| accounts::find(&app, site, &link.account));
+    let message = account.and_then(|account| outbound::template_message(&account, view.session, now_ms()));
+    let message = message.ok_or_else(|| Problem::refused("the visitor's channel has no message template"))?;
+    call_session(&app, view.session, ShardCall::Propose(message)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+async fn email_accounts(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
+    catch_up(app).await;
+    accounts::mailboxes(app, site)
+}

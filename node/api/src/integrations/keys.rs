@@ -1,0 +1,142 @@
+//! The routes for the keys with which other systems use a site's API. Invariant: a key is shown once. The meta group stores only its hash.
+
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path};
+use cluster::meta::ApiKeyRow;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_base::util::secrets;
+use node_services::app::App;
+use node_services::auth::access::{SCOPES, Scope};
+use node_services::auth::caller::KEY_PREFIX;
+use node_services::auth::credentials::expires_ms;
+use node_services::http::extractors::Answer;
+use node_services::http::openapi::words;
+use node_sockets::calls::meta::{propose, read_meta};
+use proto::log::command::MetaCommand;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+
+/// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to set passwords. It grants
+/// nothing, so older builds can store it too.
+const NO_PASSWORDS: &str = "-passwords";
+
+/// Whether a key with these stored scopes can add an agent with a password, and so log in as them.
+pub fn can_set_passwords(scopes: &[String]) -> bool {
+    let has = |name: &str| scopes.iter().any(|scope| scope == name);
+    Scope::WritePeople.name().is_some_and(has) && !has(NO_PASSWORDS)
+}
+
+/// The stored scopes of a key, as the API shows them.
+pub fn shown_scopes(scopes: &[String]) -> Vec<String> {
+    scopes.iter().filter(|scope| *scope != NO_PASSWORDS).cloned().collect()
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewKey {
+    /// 1 to 64 characters: letters, digits or -_.@
+    #[schema(min_length = 1, max_length = 64, example = "crm")]
+    pub name: String,
+    #[schema(schema_with = scopes)]
+    pub scopes: Vec<String>,
+    /// Seconds until the key expires. If omitted, the key is valid until you revoke it.
+    #[schema(minimum = 1, maximum = 315_360_000)]
+    #[serde(default)]
+    pub expires_in_s: Option<u64>,
+}
+
+fn scopes() -> RefOr<Schema> {
+    words(SCOPES.iter().map(|(_, name)| *name), 1, "The scopes granted to the key.")
+}
+
+/// A newly created API key.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeKey {
+    pub name: String,
+    /// The API key. It is returned only once, so store it now.
+    pub key: String,
+}
+
+/// An API key, without its secret.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct KeyView {
+    pub name: String,
+    pub scopes: Vec<String>,
+    /// When the key was created, in milliseconds since 1970.
+    pub created_ms: u64,
+    pub expires_ms: Option<u64>,
+    pub expired: bool,
+    /// True for an older key with `people:write` that can still add agents with a password. Replace the key to remove that right.
+    pub can_set_passwords: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Keys {
+    pub keys: Vec<KeyView>,
+}
+
+/// The part of a path that names a key.
+#[derive(Debug, Deserialize)]
+pub struct KeyPath {
+    name: String,
+}
+
+pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Result<HttpResponse, Problem> {
+    let NewKey { name, mut scopes, expires_in_s } = body.into_inner();
+    let expires_ms = expires_ms(expires_in_s)?;
+    scopes.sort_unstable();
+    scopes.dedup();
+    let is_scope = |scope: &String| SCOPES.iter().any(|(_, known)| known == scope);
+    if scopes.is_empty() || !scopes.iter().all(is_scope) {
+        let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
+        return Err(Problem::refused(format!("scopes: must be one or more of {}", known.join(", "))));
+    }
+    if can_set_passwords(&scopes) {
+        scopes.push(NO_PASSWORDS.to_owned());
+    }
+    let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    assert!(secret.expose().starts_with(KEY_PREFIX));
+    let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
+    propose(&app, command).await?;
+    Ok(HttpResponse::Created().json(MadeKey { name, key: secret.expose().to_owned() }))
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
+    let now_ms = now_ms();
+    let mut keys: Vec<KeyView> = read_meta(&app, |state| {
+        let view = |row: &ApiKeyRow| KeyView {
+            name: row.name.clone(),
+            scopes: shown_scopes(&row.scopes),
+            can_set_passwords: can_set_passwords(&row.scopes),
+            created_ms: row.created_ms,
+            expires_ms: row.expires_ms,
+            expired: row.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms),
+        };
+        state.api_keys.values().filter(|row| row.site == site).map(view).collect()
+    })?;
+    keys.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(Json(Keys { keys }))
+}
+
+pub async fn revoke(app: Data<App>, Tenant(site): Tenant, of: Path<KeyPath>) -> Result<HttpResponse, Problem> {
+    if !read_meta(&app, |state| state.api_keys.values().any(|row| row.site == site && row.name == of.name))? {
+        return Err(Problem::not_found("no such key"));
+    }
+    propose(&app, MetaCommand::RevokeApiKey { site, name: of.name.clone() }).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_keys_stored_by_older_builds_can_set_passwords() {
+        let can = |scopes: &[&str]| can_set_passwords(&scopes.iter().map(ToString::to_string).collect::<Vec<_>>());
+        assert!(can(&["desk:read", "people:write"]));
+        assert!(!can(&["people:write", "-passwords"]) && !can(&["people:read"]));
+    }
+}

@@ -1,0 +1,430 @@
+//! The routes for a site's e-mails: settings, transcripts and the queue. `crate::email` writes and sends them.
+//! Invariant: a changed setting applies to messages from then on.
+
+use crate::members::password_links::addresses::approve_base_url;
+use crate::tenant::Tenant;
+use actix_web::http::{StatusCode, header};
+use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
+use chat::limits::EMAIL_ADDRESS_BYTES_MAX;
+use cluster::shard::now_ms;
+use lettre::Address;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::appearance::check_unchanged;
+use node_services::audit;
+use node_services::auth::access::Caller;
+use node_services::email::{self, address, site_of};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::{catch_up, propose};
+use node_sockets::calls::sessions::{SessionPath, known, own};
+use node_sockets::calls::shards::{call_session, call_shard};
+use proto::codec;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
+use proto::model::audit::{AuditAct, AuditPhase};
+use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
+use proto::peer::{ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use url::Url;
+use utoipa::ToSchema;
+
+/// Default time after which an unread message counts as missed, in seconds.
+const MISSED_AFTER_S: u32 = 600;
+/// Default time for which messages to a closed site are collected into one e-mail, in seconds.
+const FORM_AFTER_S: u32 = 60;
+/// Shortest and longest such times, in seconds.
+const AFTER_S: std::ops::RangeInclusive<u32> = 2..=604_800;
+/// Longest wait for the SMTP server when somebody tests the settings.
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// Most e-mails of each shard in one answer.
+const QUEUE_MAX: u32 = 200;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub enum Language {
+    #[serde(rename = "en")]
+    English,
+    #[serde(rename = "zh")]
+    Chinese,
+}
+
+/// The settings to update. Omitted fields are unchanged.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MailBody {
+    #[serde(default)]
+    pub on: Option<bool>,
+    /// Seconds to wait before emailing an agent's message to a visitor who has not read it and has no page open. 0
+    /// disables these emails.
+    #[serde(default)]
+    #[schema(maximum = 604800)]
+    pub missed_after_s: Option<u32>,
+    /// The address that receives messages left outside business hours. If empty, they are not emailed.
+    #[serde(default)]
+    #[schema(max_length = 254)]
+    pub forms_to: Option<String>,
+    /// How many seconds to collect such messages into one email.
+    #[serde(default)]
+    #[schema(minimum = 2, maximum = 604800)]
+    pub form_after_s: Option<u32>,
+    /// The sender name. If empty, the site's name is used.
+    #[serde(default)]
+    #[schema(max_length = 254)]
+    pub sender: Option<String>,
+    /// The public URL of this service, e.g. `https://chat.example.com`. Required for missed-message emails and password links.
+    #[serde(default)]
+    #[schema(max_length = 254)]
+    pub base_url: Option<String>,
+    /// The language of the text that Everdesk adds. The `language` reported by the visitor's page takes precedence.
+    #[serde(default)]
+    pub language: Option<Language>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MailView {
+    pub on: bool,
+    pub missed_after_s: u32,
+    pub forms_to: String,
+    pub form_after_s: u32,
+    pub sender: String,
+    pub base_url: String,
+    pub language: Language,
+    /// Whether this node has an SMTP server configured. If not, it leaves sending to other nodes.
+    pub can_send: bool,
+}
+
+fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
+    let (_, rules) = site_of(app, site)?;
+    if rules == EmailRules::default() {
+        return Ok(EmailRules { missed_after_s: MISSED_AFTER_S, form_after_s: FORM_AFTER_S, ..rules });
+    }
+    Ok(rules)
+}
+
+fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
+    let rules = rules_of(app, site)?;
+    let tag = tag_of(&rules);
+    let EmailRules { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, .. } = rules;
+    let language = match language {
+        EmailLanguage::English => Language::English,
+        EmailLanguage::Chinese => Language::Chinese,
+    };
+    let can_send = app.mailer.is_some();
+    let view = MailView { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, can_send };
+    Ok(HttpResponse::Ok().insert_header((header::ETAG, tag)).json(view))
+}
+
+/// The `ETag` of these settings, the same at every node.
+fn tag_of(rules: &EmailRules) -> String {
+    node_services::appearance::tag_of(&codec::encode_bare(rules))
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+    to_response(&app, site)
+}
+
+/// Changes the settings. With `If-Match`, only if they still have that `ETag`.
+pub async fn set(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Json<MailBody>,
+) -> Result<HttpResponse, Problem> {
+    let (site, body) = (caller.site, body.into_inner());
+    let sets_url = body.base_url.is_some();
+    let before = rules_of(&app, site)?;
+    check_unchanged(&request, &tag_of(&before), "the settings")?;
+    let mut rules = before.clone();
+    rules.on = body.on.unwrap_or(rules.on);
+    rules.missed_after_s = body.missed_after_s.unwrap_or(rules.missed_after_s);
+    rules.form_after_s = body.form_after_s.unwrap_or(rules.form_after_s);
+    rules.forms_to = body.forms_to.unwrap_or(rules.forms_to);
+    rules.sender = body.sender.unwrap_or(rules.sender);
+    rules.base_url = body.base_url.unwrap_or(rules.base_url);
+    rules.language = match body.language {
+        None => rules.language,
+        Some(Language::English) => EmailLanguage::English,
+        Some(Language::Chinese) => EmailLanguage::Chinese,
+    };
+    validation_error(&rules).map_or(Ok(()), |fault| Err(Problem::bad_request(fault)))?;
+    let begins = |is: fn(&EmailRules) -> bool| is(&rules) && !is(&before);
+    if begins(|rules| rules.on)
+        || begins(|rules| rules.missed_after_s > 0)
+        || begins(|rules| !rules.forms_to.is_empty())
+    {
+        rules.since_ms = now_ms();
+    }
+    propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Email { rules } }).await?;
+    catch_up(&app).await;
+    if sets_url {
+        approve_base_url(&app, &caller).await?;
+    }
+    to_response(&app, site)
+}
+
+/// Why the settings cannot work; `None` when they can.
+fn validation_error(rules: &EmailRules) -> Option<&'static str> {
+    let is_time = |after_s: u32| AFTER_S.contains(&after_s);
+    let is_url = |text: &str| {
+        let url = text.parse::<Url>().ok().filter(|_| text.is_ascii() && text.len() <= EMAIL_ADDRESS_BYTES_MAX);
+        url.is_some_and(|url| {
+            matches!(url.scheme(), "http" | "https")
+                && url.has_host()
+                && url.query().is_none()
+                && url.fragment().is_none()
+                && !text.contains(['<', '>', '"', '\'', ' '])
+        })
+    };
+    if rules.missed_after_s != 0 && !is_time(rules.missed_after_s) {
+        return Some("missed_after_s must be 2 to 604800, or 0");
+    }
+    if !is_time(rules.form_after_s) {
+        return Some("form_after_s must be 2 to 604800");
+    }
+    if !rules.forms_to.is_empty() && address(&rules.forms_to).is_none() {
+        return Some("forms_to must be a valid email address");
+    }
+    if rules.sender.len() > EMAIL_ADDRESS_BYTES_MAX || rules.sender.chars().any(char::is_control) {
+        return Some("sender must be at most 254 bytes, with no control characters");
+    }
+    if !rules.base_url.is_empty() && !is_url(&rules.base_url) {
+        return Some("base_url must be an http or https URL without a query string");
+    }
+    if rules.on && rules.missed_after_s > 0 && rules.base_url.is_empty() {
+        return Some(
+            "missed-message emails require base_url for their unsubscribe link: set it, or \
+                set missed_after_s to 0",
+        );
+    }
+    None
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TestBody {
+    pub to: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Tested {
+    /// Whether the SMTP server accepted the email.
+    pub sent: bool,
+    /// The reason the email was not sent, such as the SMTP server's response.
+    pub why: Option<String>,
+}
+
+pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<Tested> {
+    let to = address(&body.to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?;
+    let Some(mailer) = app.mailer.clone() else {
+        return Ok(Json(Tested { sent: false, why: Some("this node has no SMTP server: set --smtp-url".to_owned()) }));
+    };
+    if !mailer.has_room(site) {
+        return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
+    }
+    let (name, rules) = site_of(&app, site)?;
+    let mut id = [0; 16];
+    getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let message =
+        email::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
+    let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, None, false)).await {
+        Ok(sent) => sent.err().map(|failed| failed.why),
+        Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
+    };
+    Ok(Json(Tested { sent: why.is_none(), why }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TranscriptBody {
+    /// The recipient. Default: the visitor's address. Other addresses require the supervisor role or higher.
+    #[serde(default)]
+    pub to: Option<String>,
+    /// The number of the conversation within the session, starting at 1. Default: the latest conversation.
+    #[serde(default)]
+    #[schema(minimum = 1, nullable = false)]
+    pub conversation: Option<u64>,
+    /// Set to true to send all conversations of the session.
+    #[serde(default)]
+    pub whole: bool,
+}
+
+pub async fn transcript(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    path: Path<SessionPath>,
+    body: Json<TranscriptBody>,
+) -> Result<HttpResponse, Problem> {
+    let view = own(&app, caller.site, &path.session).await?;
+    let TranscriptBody { to, conversation, whole } = body.into_inner();
+    let known = crate::gateway::emails::address_of(&view);
+    let given = to
+        .map(|to| address(&to).ok_or_else(|| Problem::bad_request("to must be a valid email address")))
+        .transpose()?;
+    if given.is_some() && given != known && caller.role() < AgentRole::Supervisor {
+        let text = "sending a transcript to an address other than the visitor's requires the role supervisor";
+        return Err(Problem::new(StatusCode::FORBIDDEN, text));
+    }
+    let receiver = given.or(known);
+    if let Some(receiver) = &receiver {
+        note_transcript(&app, &caller, &request, receiver).await?;
+    }
+    // The address is part of the order: the visitor's address may change, and the audit log names this one.
+    crate::gateway::emails::order(
+        &app,
+        &view,
+        receiver.map(|to| to.to_string()),
+        crate::gateway::emails::TranscriptRange::of(conversation, whole),
+        false,
+    )
+    .await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Records in the site's audit log to whom the transcript is sent, before it is sent.
+async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
+    let actor = caller.actor();
+    let act = AuditAct {
+        act: audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?,
+        phase: AuditPhase::Told { status: StatusCode::NO_CONTENT.as_u16() },
+        who: actor.who,
+        role: actor.role.to_owned(),
+        address: audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies)),
+        node: app.cluster.me.to_string(),
+        method: "POST".into(),
+        route: "/v1/conversations/{session}/transcript/mail".into(),
+        target: format!("{} to {to}", request.path()),
+        body: None,
+    };
+    let cluster = app.cluster.clone();
+    match app.on_raft(async move { audit::write(&cluster, actor.chain, act).await }).await {
+        Some(Ok(_)) => Ok(()),
+        _ => Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was sent: try again")),
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Queue {
+    /// The emails of each shard, oldest first.
+    pub emails: Vec<Queued>,
+    /// The total number of emails in the queue.
+    pub total: u64,
+    /// Whether some emails are missing because a shard did not respond.
+    pub partial: bool,
+}
+
+/// A pending or undeliverable email.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Queued {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    pub number: u64,
+    /// The type of email: `missed` (messages that the visitor missed), `form` (messages left outside business hours) or
+    /// `transcript`.
+    pub kind: &'static str,
+    /// The delivery state: `gathers` (still collecting messages), `waits` (waiting to be sent) or `dead`
+    /// (undeliverable).
+    pub state: &'static str,
+    /// The time of the next attempt, in milliseconds since 1970. For a `dead` email, the time it will be deleted.
+    pub due_ms: u64,
+    /// The number of failed attempts.
+    pub tries: u32,
+    /// The reason the last attempt failed.
+    pub why: String,
+}
+
+impl From<Email> for Queued {
+    fn from(email: Email) -> Queued {
+        let kind = match email.kind {
+            EmailKind::Missed => "missed",
+            EmailKind::Form => "form",
+            EmailKind::Transcript => "transcript",
+        };
+        let state = match email.stage {
+            EmailStage::Gathers => "gathers",
+            EmailStage::Sealed => "waits",
+            EmailStage::Dead => "dead",
+        };
+        let Email { session, number, due_ms, tries, why, .. } = email;
+        Queued { session, number, kind, state, due_ms, tries, why }
+    }
+}
+
+pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
+    let asked = app.cluster.router.shards().into_iter().map(|shard| {
+        let app = app.clone();
+        async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
+    });
+    let mut queue = Queue { emails: Vec::new(), total: 0, partial: false };
+    for to_response in futures_util::future::join_all(asked).await {
+        match to_response {
+            ShardReply::Emails { emails, total } => {
+                queue.emails.extend(emails.into_iter().map(Queued::from));
+                queue.total += total;
+            }
+            _ => queue.partial = true,
+        }
+    }
+    Ok(Json(queue))
+}
+
+/// The part of a path that names an e-mail.
+#[derive(Debug, Deserialize)]
+pub struct EmailPath {
+    session: String,
+    number: u64,
+}
+
+async fn decide(
+    app: &App,
+    site: SiteId,
+    of: &EmailPath,
+    change: impl Fn(SessionId, u64) -> EmailChange,
+) -> Result<HttpResponse, Problem> {
+    own(app, site, &of.session).await?;
+    let session = known(&of.session)?;
+    let change = change(session, of.number);
+    call_session(app, session, ShardCall::Propose(Command::Email { change })).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Succeeds also when there is no such dead e-mail.
+pub async fn retry(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    decide(&app, site, &of, |session, number| EmailChange::Again { session, number }).await
+}
+
+/// Succeeds also when there is no such e-mail.
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    decide(&app, site, &of, |session, number| EmailChange::Forget { session, number }).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rules_that_cannot_work_are_refused_by_name() {
+        let good = EmailRules {
+            on: true,
+            missed_after_s: 600,
+            form_after_s: 60,
+            base_url: "https://chat.example.com/desk".into(),
+            ..EmailRules::default()
+        };
+        assert_eq!(validation_error(&good), None);
+        let faulty: [(EmailRules, &str); 8] = [
+            (EmailRules { missed_after_s: 1, ..good.clone() }, "missed_after_s"),
+            (EmailRules { form_after_s: 0, ..good.clone() }, "form_after_s"),
+            (EmailRules { forms_to: "desk".into(), ..good.clone() }, "forms_to"),
+            (EmailRules { forms_to: "a@b.example\r\nBcc: c@d.example".into(), ..good.clone() }, "forms_to"),
+            (EmailRules { sender: "a\nb".into(), ..good.clone() }, "sender"),
+            (EmailRules { base_url: "ftp://chat.example.com".into(), ..good.clone() }, "base_url"),
+            (EmailRules { base_url: "https://chat.example.com/?a=>".into(), ..good.clone() }, "base_url"),
+            (EmailRules { base_url: String::new(), ..good }, "base_url"),
+        ];
+        for (rules, part) in faulty {
+            assert!(validation_error(&rules).is_some_and(|fault| fault.contains(part)), "{rules:?}");
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The route that receives visitors' replies, and emails to a site's mailboxes, from a mail server or provider. `channels::email` verifies and stores them.
+
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Payload, ReqData};
+use actix_web::{HttpMessage, HttpRequest};
+use channels::email::{Arrival, Conversation, Received, SentText, Stored, Wrapping, deliver, read, unwrapped};
+use host::{Error, Host};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::attachments::is_form;
+use node_services::auth::access::Caller;
+use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_of};
+use node_services::extensions::NodeHost;
+use node_services::http::extractors::{Answer, read_body};
+use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
+use node_sockets::calls::sessions::{SessionView, own};
+use node_sockets::calls::shards::call_session;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::{SessionId, SiteId};
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// Where replies are sent. Mailgun sends raw emails only to URLs that end with `mime`.
+pub const PATH: &str = "/v1/mail/inbound/mime";
+
+/// The result of receiving an email. Do not deliver the email again.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct ReceivedView {
+    /// The session that contains the message. Null if the email was ignored.
+    #[schema(value_type = Option<String>)]
+    pub session: Option<SessionId>,
+    /// The message's sequence number in its session.
+    pub seq: Option<u64>,
+    /// True if an earlier delivery already stored the email.
+    pub dup: bool,
+    /// Why the email was ignored, for example because it is an automatic reply.
+    pub ignored: Option<String>,
+}
+
+/// `POST /v1/mail/inbound/mime`: the body is the raw email, or a form with it.
+pub async fn receive(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Payload,
+) -> Answer<ReceivedView> {
+    let outcome = Box::pin(process(&app, caller.site, &request, body)).await;
+    let result = match &outcome {
+        Ok(view) if view.ignored.is_some() => "ignored",
+        Ok(view) if view.dup => "duplicate",
+        Ok(_) => "stored",
+        Err(error) if error.is_temporary() => "deferred",
+        Err(error) => {
+            tracing::info!(site = %caller.site, status = error.status, reason = error.detail, "refused an inbound email");
+            "refused"
+        }
+    };
+    metrics::counter!("chat_email_received_total", "result" => result).increment(1);
+    Ok(Json(outcome?))
+}
+
+async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Payload) -> Result<ReceivedView, Error> {
+    let busy = || Problem::unavailable("this node is receiving too many emails for this site: try again");
+    let _place = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
+    let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
+    let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
+    let raw = host.parse(move || unwrapped(body.into(), &wrapping)).await??;
+    if let Some(arrival) = Box::pin(node_services::channels::email::receive(app, site, raw.clone())).await? {
+        return Ok(view_of(arrival));
+    }
+    let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
+        Received::Reply(reply) => reply,
+        Received::Automatic(header) => {
+            let ignored = Some(format!("the header {header} marks this email as automatic"));
+            return Ok(ReceivedView { ignored, ..ReceivedView::default() });
+        }
+    };
+    let unknown = |problem: Problem| match problem.status {
+        404 => Problem::not_found("this site has no conversation for the reply address"),
+        _ => problem,
+    };
+    let view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
+    let (session, merged_into, address) = (view.session, view.merged_into, crate::gateway::emails::address_of(&view));
+    let to = Conversation { site, session, merged_into, address };
+    let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
+    Ok(ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None })
+}
+
+fn view_of(arrival: Arrival) -> ReceivedView {
+    let ignored = |why: String| ReceivedView { ignored: Some(why), ..ReceivedView::default() };
+    match arrival {
+        Arrival::Message(session, Stored { seq, dup }) => {
+            ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None }
+        }
+        Arrival::Bounce(_) => ignored("this email is a bounce".to_owned()),
+        Arrival::Ignored(why) => ignored(why),
+    }
+}
+
+fn too_large() -> Problem {
+    let why =
+        format!("an email with its files must not exceed {INBOUND_BYTES_MAX} bytes: send large files in the chat");
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, why)
+}
+
+fn wrapping_of(request: &HttpRequest) -> Wrapping {
+    if is_form(request) {
+        let boundary =
+            request.mime_type().ok().flatten().and_then(|kind| Some(kind.get_param("boundary")?.to_string()));
+        return Wrapping::Multipart { boundary: boundary.unwrap_or_default() };
+    }
+    let is_encoded = request.content_type().eq_ignore_ascii_case("application/x-www-form-urlencoded");
+    if is_encoded { Wrapping::UrlEncoded } else { Wrapping::None }
+}
+
+/// What the reply may quote. If the history cannot be read, the quotation is kept rather than the reply delayed.
+async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
+    let (session, page, limit) = (view.session, Page::Before(view.head + 1), HISTORY_LIMIT_MAX as u32);
+    let events =
+        match call_session(app, session, ShardCall::History { session, page, limit, site: Some(view.site) }).await {
+            Ok(ShardReply::History { events, .. }) => events,
+            _ => Vec::new(),
+        };
+    let ((name, rules), (clock, names)) = (site_of(app, view.site)?, clock_and_names(app, view.site, &events).await);
+    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
+    let from = app.mailer.as_ref().map(|mailer| mailer.from());
+    Ok(email::sent_text(from, &site, (session, &events), (&reader, visitor_name(view))))
+}

@@ -1,0 +1,10 @@
+//! The routes that connect a site to other systems: API keys, webhooks, plug-ins, channels and email.
+
+pub(crate) mod channel_accounts;
+pub(crate) mod channel_outreach;
+pub(crate) mod keys;
+pub(crate) mod mail;
+pub(crate) mod mail_replies;
+pub mod plugins;
+pub mod webhook_deliveries;
+pub mod webhooks;

@@ -1,0 +1,262 @@
+//! The routes for plug-ins. Invariant: a secret is never returned, and never sent to a host that was added after it.
+
+use super::webhooks::{self, DeadLetterPath, DeadLetters, ReplayBody};
+use crate::bots::{NamePath, batch_work, change_connector, merged, read_file};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path, Payload};
+use actix_web::{HttpRequest, HttpResponse};
+use cluster::meta::{MODULE_CHUNK_BYTES, PluginRow, is_valid_name};
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::bots::Bots;
+use node_services::http::extractors::Answer;
+use node_services::http::json_errors;
+use node_services::plugins::{Activity, Plugin, PluginError};
+use node_services::resources::checked_name;
+use node_sockets::calls::ask::{ask_responsive, members};
+use node_sockets::calls::meta::catch_up;
+use plugins::{MODULE_BYTES_MAX, Module, Settings};
+use proto::ids::{NodeId, SiteId};
+use proto::log::command::{MetaCommand, SecretBytes};
+use proto::model::webhook::WebhookChange;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use utoipa::ToSchema;
+
+const SECRETS_MAX: usize = 16;
+const NODES_WITHIN: Duration = Duration::from_secs(3);
+
+/// Describes the request body. The handler reads it field by field.
+#[derive(Serialize, ToSchema)]
+pub struct PluginBody {
+    #[serde(flatten)]
+    settings: Settings,
+    /// Secrets to set, by name. Null deletes a secret, and omitted ones stay.
+    #[schema(nullable = false)]
+    secrets: Option<BTreeMap<String, PluginSecret>>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(value_type = Option<String>, format = Password)]
+struct PluginSecret(Option<String>);
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PluginView {
+    name: String,
+    #[serde(flatten)]
+    settings: Settings,
+    /// The names of the stored secrets.
+    secrets: Vec<String>,
+    module: PluginModule,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct PluginModule {
+    sha256: String,
+    bytes: u32,
+    /// A Unix timestamp in milliseconds.
+    uploaded_ms: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PluginList {
+    /// The plug-ins, sorted by name.
+    plugins: Vec<PluginView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+enum PluginState {
+    Running,
+    Off,
+    /// The plug-in failed repeatedly, and is tried again at growing intervals.
+    Paused,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PluginStatus {
+    #[serde(flatten)]
+    plugin: PluginView,
+    state: PluginState,
+    /// The number of runs since the nodes started.
+    calls: u64,
+    /// The number of failed runs and skipped actions since the nodes started.
+    failures: u64,
+    /// The number of conversations whose events wait for a retry.
+    retrying: usize,
+    /// The number of dead letters.
+    dead: usize,
+    /// The last 50 errors, newest first.
+    errors: Vec<PluginError>,
+    /// Whether the figures of a node or a shard are missing.
+    partial: bool,
+}
+
+fn view(plugin: &Plugin) -> PluginView {
+    let PluginRow { module, bytes, uploaded_ms, .. } = plugin.row;
+    PluginView {
+        name: plugin.key.name.clone(),
+        settings: plugin.settings.clone(),
+        secrets: plugin.secrets.keys().cloned().collect(),
+        module: PluginModule { sha256: hex::encode(module), bytes, uploaded_ms },
+    }
+}
+
+async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Plugin>, Problem> {
+    catch_up(app).await;
+    bots.plugins
+        .named(&app.cluster, site, name)
+        .ok_or_else(|| Problem::not_found("no such plug-in: upload its module first"))
+}
+
+async fn activities(app: &App, site: SiteId, name: &str) -> Vec<(NodeId, Activity)> {
+    ask_responsive(app, &PluginActivityRequest { site, name: name.to_owned() }, NODES_WITHIN).await
+}
+
+/// Returns a changed plug-in once all reachable nodes have the change.
+async fn published(app: &App, bots: &Bots, site: SiteId, name: &str) -> Answer<PluginView> {
+    activities(app, site, name).await;
+    Ok(Json(view(&*find(app, bots, site, name).await?)))
+}
+
+pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<PluginList> {
+    catch_up(&app).await;
+    Ok(Json(PluginList {
+        plugins: bots.plugins.of_site(&app.cluster, site).iter().map(|plugin| view(plugin)).collect(),
+    }))
+}
+
+pub async fn show(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Answer<PluginStatus> {
+    let plugin = find(&app, &bots, site, &path.name).await?;
+    let (shards, silent) = webhooks::delivery_status(&app, plugin.row.id).await;
+    let (of_nodes, mut all) = (activities(&app, site, &path.name).await, Activity::default());
+    let partial = !silent.is_empty() || of_nodes.len() < members(&app.cluster).len();
+    of_nodes.into_iter().for_each(|(_, activity)| all.merge(activity));
+    let Activity { calls, failures, is_paused, errors } = all;
+    let state = match (plugin.settings.on, is_paused) {
+        (false, _) => PluginState::Off,
+        (true, true) => PluginState::Paused,
+        (true, false) => PluginState::Running,
+    };
+    let retrying = shards.iter().map(|(_, state, _)| state.lags.len()).sum();
+    let dead = shards.iter().map(|(_, state, _)| state.dead.len()).sum();
+    Ok(Json(PluginStatus { plugin: view(&plugin), state, calls, failures, retrying, dead, errors, partial }))
+}
+
+pub async fn set_module(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    request: HttpRequest,
+    body: Payload,
+) -> Answer<PluginView> {
+    let known = find(&app, &bots, site, checked_name(&path.name)?).await;
+    let name = known.map_or_else(|_| path.name.clone(), |plugin| plugin.key.name.clone());
+    let file = read_file(&request, body, MODULE_BYTES_MAX).await?;
+    let check = move || Module::new(&file).map(|_| (Sha256::digest(&file).into(), file));
+    let (module, file): ([u8; 32], _) = batch_work(&bots, check).await?.map_err(Problem::refused)?;
+    for (number, chunk) in (0..).zip(file.chunks(MODULE_CHUNK_BYTES)) {
+        change_connector(&app, MetaCommand::PutModuleChunk { module, number, bytes: SecretBytes(chunk.to_vec()) })
+            .await?;
+    }
+    change_connector(&app, MetaCommand::SetPluginModule { site, name, module, bytes: file.len() as u32 }).await?;
+    published(&app, &bots, site, &path.name).await
+}
+
+pub async fn set(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(mut fields): Json<Map<String, Value>>,
+) -> Answer<PluginView> {
+    let old = find(&app, &bots, site, &path.name).await?;
+    let changes: BTreeMap<String, Option<String>> = match fields.remove("secrets") {
+        // The list of names from a response changes nothing.
+        None | Some(Value::Null | Value::Array(_)) => BTreeMap::new(),
+        Some(changes) => json_errors::from_value(&changes)?,
+    };
+    let mut settings = old.settings.clone();
+    if fields.contains_key("config") {
+        settings.config.clear();
+    }
+    let settings = merged(&settings, fields, &["name", "module"])?.checked().map_err(Problem::refused)?;
+    let mut secrets = old.secrets.clone();
+    secrets.retain(|name, _| !changes.contains_key(name));
+    if !secrets.is_empty() && settings.hosts.iter().any(|host| !old.settings.hosts.contains(host)) {
+        return Err(Problem::refused("secrets: enter all secrets again when you add a host"));
+    }
+    secrets.extend(changes.into_iter().filter_map(|(name, value)| Some((name, value?.trim().to_owned()))));
+    if secrets.len() > SECRETS_MAX || secrets.iter().any(|(name, value)| !is_valid_name(name) || value.is_empty()) {
+        return Err(Problem::refused(
+            "a plug-in can have 16 secrets, each with a value and a name of 1 to 64 letters, digits or -_.@",
+        ));
+    }
+    let secret = Some(SecretBytes(serde_json::to_vec(&secrets).expect("secrets are plain data")));
+    let json = serde_json::to_string(&settings).expect("settings are plain data");
+    change_connector(&app, MetaCommand::PutConnector { key: old.key.clone(), settings: json, secret }).await?;
+    if !settings.events.is_empty() {
+        // A shard without a leader begins by itself once it has one.
+        webhooks::in_every_shard(&app, old.row.id, &WebhookChange::Begin).await;
+    }
+    published(&app, &bots, site, &path.name).await
+}
+
+/// Succeeds also when there is no such plug-in. Bots that use it skip it.
+pub async fn remove(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Result<HttpResponse, Problem> {
+    if let Ok(plugin) = find(&app, &bots, site, &path.name).await {
+        change_connector(&app, MetaCommand::RemoveConnector { key: plugin.key.clone() }).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn dead(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<DeadLetters> {
+    webhooks::dead_letters(&app, find(&app, &bots, site, &path.name).await?.row.id).await
+}
+
+pub async fn replay(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    body: Json<ReplayBody>,
+) -> Result<HttpResponse, Problem> {
+    webhooks::replay_letters(&app, find(&app, &bots, site, &path.name).await?.row.id, &body).await
+}
+
+pub async fn forget(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<DeadLetterPath>,
+) -> Result<HttpResponse, Problem> {
+    webhooks::forget_letter(&app, find(&app, &bots, site, &path.name).await?.row.id, &path.letter).await
+}
+
+/// Requests a plug-in's runs and errors on a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PluginActivityRequest {
+    pub site: SiteId,
+    pub name: String,
+}
+
+impl PeerRequest for PluginActivityRequest {
+    const NAME: &str = "plugin_activity";
+    type Response = Activity;
+}

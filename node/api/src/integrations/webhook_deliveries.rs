@@ -1,0 +1,39 @@
+//! The route that lists a webhook's recent deliveries.
+
+use crate::integrations::webhooks::{WebhookPath, find};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path};
+use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::webhooks::delivery_log::{Delivery, newest};
+use node_sockets::calls::ask::ask_all;
+use proto::ids::WebhookId;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Deliveries {
+    /// Up to 50 deliveries, newest first. Each node's list is cleared when it restarts.
+    pub deliveries: Vec<Delivery>,
+}
+
+/// The last deliveries of a webhook, from all nodes. Nodes that do not answer are left out.
+/// # Errors
+/// 404: there is no such webhook.
+pub async fn list(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<Deliveries> {
+    let webhook = find(&app, site, &of.name)?.webhook;
+    let found: Vec<(_, Vec<Delivery>)> = ask_all(&app, &DeliveriesRequest { webhook }).await;
+    Ok(Json(Deliveries { deliveries: newest(found.into_iter().flat_map(|(_, found)| found).collect()) }))
+}
+
+/// Requests a webhook's recent deliveries from a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DeliveriesRequest {
+    pub webhook: WebhookId,
+}
+
+impl PeerRequest for DeliveriesRequest {
+    const NAME: &str = "deliveries";
+    type Response = Vec<Delivery>;
+}

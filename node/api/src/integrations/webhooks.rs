@@ -1,0 +1,450 @@
+//! The routes for webhooks. Invariant: a secret is shown once, when it is created.
+
+use crate::tenant::Tenant;
+use actix_web::dev::Payload;
+use actix_web::web::{Data, Json, Path};
+use actix_web::{FromRequest, HttpMessage, HttpRequest, HttpResponse};
+use cluster::meta::{MetaState, WebhookRow};
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_services::http::openapi::words;
+use node_services::webhooks::{SECRET_BYTES, is_subscribed, secret_text};
+use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
+use node_sockets::calls::shards::call_shard;
+use proto::client::EVENT_KINDS;
+use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
+use proto::log::command::{Command, MetaCommand, Role, SecretBytes};
+use proto::model::webhook::{DeadLetter, Lag, WebhookChange, WebhookRules, WebhookState};
+use proto::peer::{MetaReply, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+
+/// How long deliveries are also signed with the old secret after a new one was created.
+const OLD_SECRET_VALID_MS: u64 = 86_400_000;
+/// Events that are read at a time to count those that wait.
+const COUNTED_PER_PAGE: u32 = 1_000;
+/// Most pages of them that are read of one shard.
+const COUNTED_PAGES_MAX: usize = 16;
+/// Most delayed sessions in one answer.
+const LAGS_MAX: usize = 100;
+
+fn kinds() -> RefOr<Schema> {
+    let about = "The kinds of events to send. If empty, all events are sent. Questions for custom bots are sent only if `question` is listed.";
+    words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
+}
+
+fn all_kinds() -> impl Iterator<Item = &'static str> {
+    EVENT_KINDS.into_iter().chain([node_services::bots::QUESTION_KIND])
+}
+
+/// A webhook's URL and the events it subscribes to.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Webhook {
+    /// The URL that events are posted to.
+    #[schema(min_length = 1, max_length = 2048, example = "https://crm.example.com/everdesk")]
+    pub url: String,
+    #[serde(default)]
+    #[schema(schema_with = kinds)]
+    pub kinds: Vec<String>,
+    /// Seconds before an undeliverable event becomes a dead letter.
+    #[serde(default = "give_up_s")]
+    #[schema(minimum = 1, maximum = 604800)]
+    pub give_up_s: u32,
+    /// Set to false to pause the webhook. Events are held until you resume it.
+    #[serde(default = "is_on")]
+    pub on: bool,
+}
+
+/// The default: a day.
+fn give_up_s() -> u32 {
+    86_400
+}
+
+fn is_on() -> bool {
+    true
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct WebhookView {
+    #[schema(value_type = String, example = "w1")]
+    pub webhook: WebhookId,
+    pub name: String,
+    #[serde(flatten)]
+    pub rules: Webhook,
+    /// False after the cluster is restored from a backup. Rotate the secret to resume deliveries.
+    pub has_secret: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Webhooks {
+    pub webhooks: Vec<WebhookView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeWebhook {
+    #[schema(value_type = String, example = "w1")]
+    pub webhook: WebhookId,
+    /// The signing secret. It is returned only when the webhook is created, so store it now.
+    #[schema(example = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD")]
+    pub secret: Option<String>,
+    /// Whether delivery has started on all shards. If false, a shard has no leader, and its events are delivered once
+    /// it has one.
+    pub begun: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct WebhookSecret {
+    /// The new signing secret. For one day, deliveries are also signed with the old secret. It is returned only once,
+    /// so store it now.
+    #[schema(example = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD")]
+    pub secret: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct WebhookStanding {
+    #[serde(flatten)]
+    pub view: WebhookView,
+    /// The number of events pending for this webhook. Above 10,000, the count may include events of other sites and
+    /// kinds.
+    pub behind: u64,
+    /// The first 100 sessions whose events are held up by a failed delivery.
+    pub lags: Vec<LagView>,
+    /// The total number of such sessions.
+    pub lags_total: usize,
+    pub dead: usize,
+    /// Number of dead letters that were deleted to make room for newer ones.
+    pub dropped: u64,
+    /// The number of events that were deleted before the receiver recovered.
+    pub missed: u64,
+    /// The shards that could not be queried because they currently have no leader.
+    #[schema(value_type = Vec<String>)]
+    pub silent: Vec<ShardId>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LagView {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// The sequence number of the first pending event.
+    pub seq: u64,
+    /// The number of pending events.
+    pub waiting: u64,
+    pub tries: u32,
+    /// When the first delivery failed, in milliseconds since 1970, or null if none was tried.
+    pub since_ms: Option<u64>,
+    pub why: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DeadLetters {
+    /// The dead letters of each shard, oldest first. Those of shards without a leader are missing.
+    pub letters: Vec<DeadLetterView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DeadLetterView {
+    #[schema(example = "g3-17")]
+    pub letter: String,
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    pub seq: u64,
+    /// When delivery was abandoned, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub why: String,
+    /// Whether the event is being replayed.
+    pub replays: bool,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReplayBody {
+    /// The dead letter to replay. If omitted, all dead letters are replayed.
+    #[serde(default)]
+    #[schema(pattern = "^g[0-9]{1,10}-[0-9]{1,20}$", example = "g3-17", nullable = false)]
+    pub letter: Option<String>,
+}
+
+/// Whether the caller may see whole addresses, because a path often holds a secret.
+#[derive(Debug, Clone, Copy)]
+pub struct CanSeeUrls(bool);
+
+impl FromRequest for CanSeeUrls {
+    type Error = Problem;
+    type Future = std::future::Ready<Result<CanSeeUrls, Problem>>;
+
+    /// Requests of a site's own people and keys come without this role. They see everything.
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        let role = request.extensions().get::<Role>().copied();
+        std::future::ready(Ok(CanSeeUrls(role.is_none_or(|role| role >= Role::Viewer))))
+    }
+}
+
+impl WebhookView {
+    /// Removes what the caller may not see.
+    fn view_for(mut self, CanSeeUrls(whole): CanSeeUrls) -> WebhookView {
+        if !whole {
+            self.rules.url = without_path(&self.rules.url);
+        }
+        self
+    }
+
+    fn of(state: &MetaState, webhook: WebhookId, row: &WebhookRow) -> WebhookView {
+        let has_secret = state.webhook_secrets.contains_key(&webhook);
+        let WebhookRules { url, kinds, give_up_s, on } = row.rules.clone();
+        WebhookView { webhook, name: row.name.clone(), rules: Webhook { url, kinds, give_up_s, on }, has_secret }
+    }
+}
+
+/// Scheme, host and port of an address.
+fn without_path(url: &str) -> String {
+    url.parse::<url::Url>().map_or_else(|_| String::new(), |url| url.origin().ascii_serialization())
+}
+
+/// The webhook's part of a path.
+#[derive(Debug, Deserialize)]
+pub struct WebhookPath {
+    pub name: String,
+}
+
+/// The part of a path that names a webhook and a dead letter.
+#[derive(Debug, Deserialize)]
+pub struct DeadLetterPath {
+    pub name: String,
+    pub letter: String,
+}
+
+/// # Errors
+/// 404: the site has no such webhook.
+pub fn find(app: &App, site: SiteId, name: &str) -> Result<WebhookView, Problem> {
+    let view = read_meta(app, |state| {
+        let (id, row) = state.webhook_by_name(site, name)?;
+        Some(WebhookView::of(state, id, row))
+    })?;
+    view.ok_or_else(|| Problem::not_found("no such webhook"))
+}
+
+pub async fn list(app: Data<App>, Tenant(site): Tenant, sees: CanSeeUrls) -> Answer<Webhooks> {
+    let webhooks = read_meta(&app, |state| {
+        let of_site = state.webhooks.iter().filter(|(_, row)| row.site == site);
+        of_site.map(|(id, row)| WebhookView::of(state, *id, row).view_for(sees)).collect()
+    })?;
+    Ok(Json(Webhooks { webhooks }))
+}
+
+fn generate_secret() -> Result<SecretBytes, Problem> {
+    let mut secret = vec![0; SECRET_BYTES];
+    getrandom::fill(&mut secret).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    Ok(SecretBytes(secret))
+}
+
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<WebhookPath>,
+    body: Json<Webhook>,
+) -> Answer<MadeWebhook> {
+    let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
+    let parsed =
+        url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
+    let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
+    app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
+    kinds.sort_unstable();
+    kinds.dedup();
+    if let Some(unknown) = kinds.iter().find(|kind| !all_kinds().any(|known| known == *kind)) {
+        return Err(Problem::refused(format!(
+            "kinds: unknown kind {unknown:?}: choose from {}",
+            all_kinds().collect::<Vec<_>>().join(", ")
+        )));
+    }
+    let rules = WebhookRules { url, kinds, give_up_s, on };
+    let secret = generate_secret()?;
+    let text = secret_text(&secret.0);
+    let command = MetaCommand::PutWebhook { site, name: of.name.clone(), rules, secret };
+    let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
+    let begun = in_every_shard(&app, webhook, &WebhookChange::Begin).await;
+    Ok(Json(MadeWebhook { webhook, secret: is_new.then_some(text), begun }))
+}
+
+/// Makes the same change in every shard; false when one had no leader.
+pub(super) async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
+    let shards = app.cluster.router.shards().into_iter();
+    let asked = shards.map(|shard| self::change(app, webhook, shard, change.clone()));
+    futures_util::future::join_all(asked).await.iter().all(Result::is_ok)
+}
+
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
+    // Succeeds also when there is no such webhook. The shards forget a removed one by themselves.
+    catch_up(&app).await;
+    if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &of.name).map(|(id, _)| id))? {
+        propose(&app, MetaCommand::RemoveWebhook { webhook }).await?;
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<WebhookSecret> {
+    let webhook = find(&app, site, &of.name)?.webhook;
+    let secret = generate_secret()?;
+    let text = secret_text(&secret.0);
+    let before_until_ms = now_ms() + OLD_SECRET_VALID_MS;
+    propose(&app, MetaCommand::SetWebhookSecret { webhook, secret, before_until_ms }).await?;
+    Ok(Json(WebhookSecret { secret: text }))
+}
+
+/// How far each shard is with its deliveries, and the shards without a leader.
+pub(super) async fn delivery_status(
+    app: &Data<App>,
+    webhook: WebhookId,
+) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
+    let asked = app.cluster.router.shards().into_iter().map(|shard| async move {
+        match call_shard(app, shard, ShardCall::Webhook { webhook }).await {
+            ShardReply::Webhook { state, head } => Ok((shard, state.unwrap_or_default(), head)),
+            _ => Err(shard),
+        }
+    });
+    let (mut found, mut silent) = (Vec::new(), Vec::new());
+    for answer in futures_util::future::join_all(asked).await {
+        match answer {
+            Ok(one) => found.push(one),
+            Err(shard) => silent.push(shard),
+        }
+    }
+    (found, silent)
+}
+
+/// How many events of a shard wait for a webhook that has looked at those up to `after`. What cannot be read soon counts whole.
+async fn waiting(
+    app: &Data<App>,
+    (site, kinds): (SiteId, &[String]),
+    shard: ShardId,
+    (mut after, head): (u64, u64),
+) -> u64 {
+    let mut count = 0;
+    for _ in 0..COUNTED_PAGES_MAX {
+        if after >= head {
+            break;
+        }
+        let call = ShardCall::Feed { site, after, limit: COUNTED_PER_PAGE };
+        let ShardReply::Feed(page) = call_shard(app, shard, call).await else { break };
+        count += page.items.iter().filter(|item| is_subscribed(kinds, &item.event)).count() as u64;
+        after = page.next;
+    }
+    count + head.saturating_sub(after)
+}
+
+pub async fn show(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<WebhookPath>,
+    sees: CanSeeUrls,
+) -> Answer<WebhookStanding> {
+    let view = find(&app, site, &of.name)?.view_for(sees);
+    let (found, silent) = delivery_status(&app, view.webhook).await;
+    let lag = |lag: &Lag| LagView {
+        session: lag.session,
+        seq: lag.next,
+        waiting: (lag.upto + 1).saturating_sub(lag.next),
+        tries: lag.tries,
+        since_ms: (lag.since_ms > 0).then_some(lag.since_ms),
+        why: lag.why.clone(),
+    };
+    let kinds = view.rules.kinds.as_slice();
+    let counts = found.iter().map(|(shard, state, head)| waiting(&app, (site, kinds), *shard, (state.after, *head)));
+    let behind = futures_util::future::join_all(counts).await.into_iter().sum();
+    let states = || found.iter().map(|(_, state, _)| state);
+    Ok(Json(WebhookStanding {
+        behind,
+        lags: states().flat_map(|state| &state.lags).take(LAGS_MAX).map(lag).collect(),
+        lags_total: states().map(|state| state.lags.len()).sum(),
+        dead: states().map(|state| state.dead.len()).sum(),
+        dropped: states().map(|state| state.dropped).sum(),
+        missed: states().map(|state| state.missed).sum(),
+        silent,
+        view,
+    }))
+}
+
+pub async fn dead(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<DeadLetters> {
+    dead_letters(&app, find(&app, site, &of.name)?.webhook).await
+}
+
+pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<DeadLetters> {
+    let (found, _) = delivery_status(app, webhook).await;
+    let letters = found.into_iter().flat_map(|(shard, state, _)| {
+        state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, why, again }| DeadLetterView {
+            letter: format!("{shard}-{number}"),
+            session,
+            seq,
+            at_ms,
+            why,
+            replays: again,
+        })
+    });
+    Ok(Json(DeadLetters { letters: letters.collect() }))
+}
+
+/// The shard and number of a dead letter.
+fn letter_of(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
+    let read = text.split_once('-').and_then(|(shard, number)| Some((shard.parse().ok()?, number.parse().ok()?)));
+    let known = read.filter(|(shard, _)| app.cluster.router.shards().contains(shard));
+    known.ok_or_else(|| Problem::not_found("no such undelivered event"))
+}
+
+async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: WebhookChange) -> Result<(), Problem> {
+    match call_shard(app, shard, ShardCall::Propose(Command::Webhook { webhook, change })).await {
+        // A shard that does not know the webhook has no dead letters of it either.
+        ShardReply::Done | ShardReply::Refused(_) => Ok(()),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}
+
+pub async fn replay(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<WebhookPath>,
+    body: Json<ReplayBody>,
+) -> Result<HttpResponse, Problem> {
+    replay_letters(&app, find(&app, site, &of.name)?.webhook, &body).await
+}
+
+pub(super) async fn replay_letters(
+    app: &Data<App>,
+    webhook: WebhookId,
+    body: &ReplayBody,
+) -> Result<HttpResponse, Problem> {
+    match &body.letter {
+        Some(letter) => {
+            let (shard, number) = letter_of(app, letter)?;
+            change(app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
+        }
+        None => {
+            if !in_every_shard(app, webhook, &WebhookChange::Replay { letter: None }).await {
+                return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+            }
+        }
+    }
+    Ok(HttpResponse::NoContent().finish())
+}
+
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
+    forget_letter(&app, find(&app, site, &of.name)?.webhook, &of.letter).await
+}
+
+pub(super) async fn forget_letter(app: &Data<App>, webhook: WebhookId, letter: &str) -> Result<HttpResponse, Problem> {
+    let (shard, number) = letter_of(app, letter)?;
+    change(app, webhook, shard, WebhookChange::Forget { letter: number }).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_without_its_path_holds_no_secret() {
+        assert_eq!(without_path("https://u:p@crm.example:8443/hook/s3cret?key=1"), "https://crm.example:8443");
+    }
+}

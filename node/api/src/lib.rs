@@ -1,0 +1,91 @@
+//! The API of a site, for its people and for other systems: one table of routes, and what each of them does.
+//! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
+
+// The route table and its access check.
+mod guard;
+pub mod names;
+mod routes;
+pub mod tenant;
+
+// The routes that need no agent's token or API key.
+pub mod gateway;
+pub mod sign_in;
+
+// The handlers, by subject.
+mod bots;
+mod content;
+pub mod conversations;
+pub mod customers;
+pub mod integrations;
+pub mod members;
+mod reports;
+pub mod routing;
+pub mod settings;
+
+pub(crate) use bots::current_base;
+pub(crate) use bots::reports::of_entries as entry_usage;
+pub use conversations::writes::{Holder, wait_for_assignment};
+pub use customers::online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
+pub use customers::visitors::forget_all as forget_visitor;
+pub use guard::SiteGuard;
+pub use members::accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
+pub(crate) use members::accounts::{
+    changed_by, check_password, logins_of, me as signed_in_agent, of_site as agent_of_site, too_many,
+};
+pub(crate) use members::password_links::emails as link_emails;
+pub use members::password_links::{
+    LINK_PATH, LinkBody, MadeLink, check as agent_of_link, new_link, revoke as revoke_link,
+    revoke_before as revoke_link_before, use_link,
+};
+pub(crate) use members::people::OfAgent;
+pub use members::profile::number_of as picture_number;
+pub(crate) use members::setup::{SETUP_PATH, SetupBody, set_up};
+pub use reports::median_response_ms;
+pub use routes::table;
+pub use routing::dry_run::{DryRunBody, local_dry_run};
+pub use routing::seat::{SeatOfMine, local_seat};
+pub use settings::logo::LOGO_OWNER;
+
+use crate::gateway::open_routes;
+use actix_web::HttpResponse;
+use actix_web::middleware::from_fn;
+use actix_web::web::{self, ServiceConfig};
+use node_services::auth::access::Access;
+use node_services::http::extractors::limits;
+use node_services::http::openapi::of_table;
+use node_services::http::registry::{register, register_public};
+use node_services::http::route::{Open, Route};
+use std::sync::LazyLock;
+use utoipa::openapi::OpenApi;
+
+/// The OpenAPI document of a site's API, with the routes that are open to visitors and everybody.
+pub fn document() -> OpenApi {
+    let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
+        credential determines the site. See docs/REST.md.";
+    let mut document = of_table("Everdesk API", about, &table(), |route| route.access.description());
+    let routes = open_routes();
+    let mut open = of_table("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
+    for route in routes.iter().filter(|route| route.access == Open::Everybody) {
+        let item = open.paths.paths.get_mut(route.path);
+        let operations = item.map(|item| [&mut item.get, &mut item.post]).into_iter().flatten().flatten();
+        // An empty list means that no token is needed.
+        operations.for_each(|operation| operation.security = Some(Vec::new()));
+    }
+    document.merge(open);
+    document
+}
+
+/// Built when somebody asks for it first.
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
+
+/// Registers the routes of the table and the OpenAPI document on the clients' listener.
+pub fn configure(config: &mut ServiceConfig) {
+    static TABLE: LazyLock<Vec<Route<Access>>> = LazyLock::new(table);
+    register::<SiteGuard, _>(config, &TABLE, |resource| {
+        let (json, payload, query, path) = limits();
+        let resource = resource.app_data(json).app_data(payload).app_data(query).app_data(path);
+        resource.wrap(from_fn(node_services::http::cors::allow_members))
+    });
+    let document = || async { HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str()) };
+    register_public(config, web::resource("/v1/openapi.json").get(document));
+}

@@ -1,0 +1,313 @@
+//! The routes for agents' accounts: passwords, logins, suspension and removal. The meta group checks who may do what when it applies a change.
+//! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
+
+use super::agents::MadeAgent;
+use super::password_links;
+use super::people::{OfAgent, higher_role_error};
+use crate::gateway::{NewLogin, device_of, new_token};
+use crate::names::agent_of;
+use crate::routing::seat::call_agent;
+use crate::sign_in::{Denied, Proof, admit, check_passwords_allowed};
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
+use cluster::meta::MetaState;
+use node_base::http::problem::Problem;
+use node_base::util::secrets;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
+use node_services::auth::login_limit::{Account, Queue};
+use node_services::http::extractors::Answer;
+use node_services::passwords::{self, busy};
+use node_services::resources;
+use node_sockets::calls::agents::{Logins, LoginsRequest, name_of};
+use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::calls::meta::{propose, read_meta, unexpected};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, SiteChange, Target};
+use proto::model::agent::{AgentChange, login_name};
+use proto::peer::MetaReply;
+use serde::{Deserialize, Serialize};
+use std::time::{Duration, Instant};
+use utoipa::ToSchema;
+
+/// Who is recorded as having changed the account.
+pub fn changed_by(caller: &Caller) -> ChangedBy {
+    match caller.who {
+        Who::Agent { agent, .. } => ChangedBy::Agent(agent),
+        Who::Key { .. } => ChangedBy::Key,
+    }
+}
+
+pub fn me(caller: &Caller) -> Result<AgentId, Problem> {
+    match caller.who {
+        Who::Agent { agent, .. } => Ok(agent),
+        Who::Key { .. } => {
+            Err(Problem::new(StatusCode::FORBIDDEN, "API keys have no password or logins: sign in as an agent"))
+        }
+    }
+}
+
+/// The agent of a path, if they belong to the caller's site and their role is not above the caller's. The meta group checks it again when it
+/// applies the change.
+pub fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
+    let no_agent = || Problem::not_found("no such agent");
+    let agent = agent_of(app, Some(caller.site), &of.agent)?;
+    let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
+    let (_, role) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
+    if role > caller.role() { Err(higher_role_error()) } else { Ok(agent) }
+}
+
+/// Changes an account, and returns once this node has applied the change.
+/// # Errors
+/// The caller may not do this, or no longer may.
+pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountChange) -> Result<(), Problem> {
+    let leaves = match &change {
+        AccountChange::Role(role) => *role < AgentRole::Owner,
+        AccountChange::Suspended(suspended) => *suspended,
+        AccountChange::Removed => true,
+        _ => false,
+    };
+    // Without an owner, nobody of the site could ever make one.
+    if leaves && read_meta(app, |state| is_last_owner(state, agent))? {
+        return Err(Problem::refused("the site must have an owner: make someone else an owner first"));
+    }
+    if read_meta(app, |state| state.demotes_peer(agent, by, &change))? {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "you can demote only someone with a lower role than yours"));
+    }
+    password_links::revoke_before(app, agent, &change).await?;
+    propose(app, MetaCommand::ChangeAccount { agent, by, change }).await.map(drop)
+}
+
+fn is_last_owner(state: &MetaState, agent: AgentId) -> bool {
+    let owner = |agent| state.active_agent(agent).filter(|row| row.role == AgentRole::Owner);
+    let Some(site) = owner(agent).map(|row| row.site) else { return false };
+    !state.agents_of(site).any(|other| other != agent && owner(other).is_some())
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PasswordBody {
+    /// Your current password.
+    #[schema(max_length = 1024, format = "password", write_only)]
+    pub old: String,
+    /// Your new password: at least 8 characters, and not a common one.
+    #[schema(max_length = 1024, format = "password", write_only)]
+    pub new: String,
+}
+
+/// A new login.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoggedIn {
+    #[schema(example = "a17")]
+    pub agent: String,
+    /// The token for the `Authorization` header and the WebSocket `hello` frame. It is returned only once.
+    pub token: String,
+}
+
+/// Sets the caller's own password. This ends all earlier logins, including the one that was used, so the answer holds a new one.
+pub async fn set_password(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Json<PasswordBody>,
+) -> Answer<LoggedIn> {
+    let agent = me(&caller)?;
+    check_passwords_allowed(&app, agent)?;
+    let PasswordBody { old, new } = body.into_inner();
+    if !check_password(&app, agent, &request, old).await? {
+        return Err(Problem::refused("old: the current password is incorrect"));
+    }
+    let name = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.name.clone()))?.unwrap_or_default();
+    let new = passwords::hash_new(&app, Queue::Site(caller.site), &name, new).await?;
+    change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
+    log_in(&app, agent, &request).await
+}
+
+/// Whether this is the current password of an agent who is signed in.
+/// # Errors
+/// Too many attempts have failed, or too many checks are waiting.
+pub async fn check_password(
+    app: &App,
+    agent: AgentId,
+    request: &HttpRequest,
+    password: String,
+) -> Result<bool, Problem> {
+    let address = node_base::util::client_address::of(request, &app.trusted_proxies);
+    let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(wait_for)?;
+    let Some(turn) = app.logins.turn(attempt.queue()).await else {
+        app.logins.undo(&attempt);
+        return Err(busy());
+    };
+    let stored = read_meta(app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
+    let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
+    let is_right = matches!(checked, Some(Ok(true)));
+    if is_right {
+        app.logins.passed(&attempt, Instant::now());
+    }
+    Ok(is_right)
+}
+
+fn wait_for(wait: Duration) -> Problem {
+    too_many("too many incorrect passwords", wait)
+}
+
+/// The answer to somebody who has to wait because of earlier failures.
+pub fn too_many(detail: &str, wait: Duration) -> Problem {
+    let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
+    Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
+}
+
+/// Signs in an agent who has just set a password without a login.
+/// # Errors
+/// A second factor is required, or the cluster does not answer now. The password is set all the same.
+pub async fn log_in_after_password(
+    app: &App,
+    agent: AgentId,
+    request: &HttpRequest,
+    path: &'static str,
+) -> Result<Json<LoggedIn>, Denied> {
+    let generation = read_meta(app, |state| state.generation(agent))?;
+    match admit(app, request, (agent, generation), Proof::Password, path).await {
+        Err(Denied::Error(_)) => Err(sign_in_later_error().into()),
+        admitted => admitted.map(Json),
+    }
+}
+
+/// Creates a token for an agent whose account was just changed.
+async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answer<LoggedIn> {
+    let known = read_meta(app, |state| {
+        state.active_agent(agent).map(|row| (row.site, row.name.clone(), state.generation(agent)))
+    })?;
+    let (site, name, generation) = known.ok_or_else(|| Problem::not_found("no such agent"))?;
+    let login = NewLogin { agent, site, name, generation, device: device_of(request) };
+    let cluster = app.cluster.clone();
+    let made = app.on_raft(async move { new_token(&cluster, login).await }).await;
+    made.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
+}
+
+fn sign_in_later_error() -> Problem {
+    Problem::unavailable("the password was set: wait a moment, then sign in with it")
+}
+
+pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
+    logins_of(&app, &caller).await.map(Json)
+}
+
+pub async fn logins_of(app: &Data<App>, caller: &Caller) -> Result<Logins, Problem> {
+    let agent = me(caller)?;
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
+    let mut found: Logins = ask(app, leader, &LoginsRequest { agent }).await?;
+    let current = name_of(&caller.hash);
+    found.logins.iter_mut().for_each(|login| login.current = login.login == current);
+    Ok(found)
+}
+
+#[derive(Debug, Deserialize)]
+pub struct LoginPath {
+    login: String,
+}
+
+/// Ends one of the caller's own logins; `current` is the one that sends the request. Succeeds also when it had already ended.
+pub async fn end_login(app: Data<App>, caller: ReqData<Caller>, of: Path<LoginPath>) -> Result<HttpResponse, Problem> {
+    let agent = me(&caller)?;
+    let login = match of.login.as_str() {
+        "current" => login_name(&caller.hash),
+        name => u64::from_str_radix(name, 16).map_err(|_| Problem::not_found("no such login"))?,
+    };
+    let command = Command::Agent { agent, change: Box::new(AgentChange::LogOut { login }) };
+    call_agent(&app, agent, command).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Ends all of the caller's own logins, including the one that sends the request.
+pub async fn end_own_logins(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
+    let agent = me(&caller)?;
+    change(&app, agent, ChangedBy::Agent(agent), AccountChange::EndLogins).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Ends all logins of another agent.
+pub async fn end_logins(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+    let agent = of_site(&app, &caller, &of)?;
+    change(&app, agent, changed_by(&caller), AccountChange::EndLogins).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SuspendBody {
+    /// Set to true to suspend the agent. They are signed out everywhere and cannot sign in, and their open
+    /// conversations return to the queue.
+    pub suspended: bool,
+}
+
+pub async fn suspend(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<OfAgent>,
+    body: Json<SuspendBody>,
+) -> Answer<SuspendBody> {
+    let agent = of_site(&app, &caller, &of)?;
+    change(&app, agent, changed_by(&caller), AccountChange::Suspended(body.suspended)).await?;
+    Ok(body)
+}
+
+/// Removes an agent for good. Conversations keep the agent's name.
+pub async fn remove(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+    let agent = of_site(&app, &caller, &of)?;
+    remove_agent(&app, agent, changed_by(&caller)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Removes an agent, with their display name, picture, email address, and personal canned replies and views.
+/// # Errors
+/// The caller may not do this.
+pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<(), Problem> {
+    change(app, agent, by, AccountChange::Removed).await?;
+    let site = read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))?.ok_or_else(unexpected)?;
+    let deleted = async {
+        remove_profile(app, site, agent).await?;
+        password_links::addresses::remove(app, site, agent).await?;
+        resources::remove_of_agent(app, site, agent).await
+    };
+    // The removal must not depend on the shard of the desk. Leftovers are never shown, and the next write of a canned reply or view deletes those of its kind.
+    if let Err(problem) = deleted.await {
+        tracing::warn!(%agent, reason = problem.detail, "failed to delete the data of a removed agent");
+    }
+    Ok(())
+}
+
+/// Deletes an agent's display name and the address of their picture.
+/// # Errors
+/// The meta group has no leader.
+pub async fn remove_profile(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    let profile = read_meta(app, |state| state.profiles.get(&agent).cloned())?.unwrap_or_default();
+    let name = profile.name.map(|_| SiteChange::AgentName { agent, name: None });
+    let picture = profile.picture.map(|_| SiteChange::AgentPicture { agent, picture: None });
+    for change in name.into_iter().chain(picture) {
+        propose(app, MetaCommand::ConfigureSite { site, change }).await?;
+    }
+    Ok(())
+}
+
+/// Adds an agent to the caller's site. Without a password, the agent must first set one by a link.
+/// # Errors
+/// The name is taken, or the role is above the caller's.
+pub async fn add(
+    app: &App,
+    caller: &Caller,
+    name: String,
+    password: Option<String>,
+    role: AgentRole,
+) -> Answer<MadeAgent> {
+    let password = match password {
+        Some(password) => passwords::hash_new(app, Queue::Site(caller.site), &name, password).await?,
+        None => String::new(),
+    };
+    let by = changed_by(caller);
+    match propose(app, MetaCommand::NewAgent { site: caller.site, name, password, role, by }).await? {
+        MetaReply::Agent { agent } => Ok(Json(MadeAgent { agent })),
+        _ => Err(unexpected()),
+    }
+}

@@ -1,0 +1,109 @@
+//! Lists and creates the accounts of agents, for both APIs.
+
+use actix_web::web::Json;
+use cluster::meta::MetaState;
+use node_base::http::paging::{cut, id_of, limit};
+use node_base::roles::Role;
+use node_services::app::App;
+use node_services::appearance::widget_view::ProfileView;
+use node_services::auth::login_limit::Queue;
+use node_services::http::extractors::Answer;
+use node_services::passwords;
+use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
+use proto::peer::MetaReply;
+use serde::{Deserialize, Serialize};
+use std::ops::Bound;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AgentView {
+    #[schema(value_type = String, example = "a1")]
+    pub agent: AgentId,
+    #[schema(value_type = String, example = "site1")]
+    pub site: SiteId,
+    /// The username.
+    pub name: String,
+    /// The display name shown to visitors, or null if none is set.
+    #[schema(example = "Fern")]
+    pub display_name: Option<String>,
+    /// The public URL of the profile picture, or null if none is set.
+    #[schema(example = "/v1/pictures/a17/9f86d081884c7d65")]
+    pub picture: Option<String>,
+    pub role: Role,
+    /// Whether the agent is suspended. Suspended agents cannot sign in and are not assigned conversations.
+    pub suspended: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Agents {
+    pub agents: Vec<AgentView>,
+    /// Pass this as `after` to get the next page. Null on the last page.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<AgentId>,
+}
+
+impl AgentView {
+    /// `None` when there is no such agent, or when they were removed.
+    pub fn of(state: &MetaState, agent: AgentId) -> Option<AgentView> {
+        let row = state.agents.get(&agent)?;
+        let account = state.accounts.get(&agent).copied().unwrap_or_default();
+        let ProfileView { name: display_name, picture, .. } = ProfileView::of(agent, state.profile(agent));
+        let (site, name, role) = (row.site, row.name.clone(), row.role.into());
+        let suspended = account.suspended;
+        (!account.removed).then_some(AgentView { agent, site, name, display_name, picture, role, suspended })
+    }
+}
+
+/// A page of the agents of one site, or of all sites.
+/// # Errors
+/// `after` or the number of entries is malformed, or this node has no replica of the meta group.
+pub fn agents_of(app: &App, site: Option<SiteId>, after: Option<&str>, asked: Option<u32>) -> Answer<Agents> {
+    let limit = limit(asked)?;
+    let after = id_of::<AgentId>("after", after)?;
+    let mut agents: Vec<AgentView> = read_meta(app, |state| {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let rows = state.agents.range((from, Bound::Unbounded));
+        let rows = rows.filter(|(_, row)| site.is_none_or(|site| row.site == site));
+        rows.filter_map(|(agent, _)| AgentView::of(state, *agent)).take(limit + 1).collect()
+    })?;
+    let next = cut(&mut agents, limit).then(|| agents.last().map(|agent| agent.agent)).flatten();
+    Ok(Json(Agents { agents, next }))
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeAgent {
+    #[schema(value_type = String, example = "a1")]
+    pub agent: AgentId,
+}
+
+/// Adds an agent. An agent who exists gets the new password.
+/// # Errors
+/// The name or the password is not allowed.
+pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, password: String) -> Answer<MadeAgent> {
+    let password = passwords::hash_for_site(app, queue, (&site, &name), password).await?;
+    catch_up(app).await;
+    // `Ann` means the agent who exists as `ann`. The command `AddAgent` knows exact names only.
+    let known = read_meta(app, |state| {
+        let (id, row) = state.site_by_name(&site)?;
+        Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))
+    })?;
+    let command = match known.unwrap_or((site, None)) {
+        // Unlike `AddAgent`, this also ends the agent's password link.
+        (_, Some((agent, _))) if app.cluster.version() >= 2 => {
+            MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change: AccountChange::Password(password) }
+        }
+        (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },
+    };
+    match propose(app, command).await? {
+        MetaReply::Agent { agent } => Ok(Json(MadeAgent { agent })),
+        _ => Err(unexpected()),
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RoleBody {
+    pub role: Role,
+}

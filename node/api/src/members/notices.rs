@@ -1,0 +1,129 @@
+//! Lets agents get notices in a browser while no page of the console is open there (Web Push).
+//! Invariant: a browser belongs to the login that allowed the notices, and gets none after it.
+
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, ReqData};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::auth::credentials::Credential;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::ask_responsive;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::shards::done;
+use node_sockets::notices::{self, Browser, BrowserKeys};
+use proto::ids::{AgentId, NodeId};
+use proto::model::resources::ItemKind;
+use proto::peer::ShardReply;
+use reqwest::Url;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// Longest address at a push service, in bytes.
+const ENDPOINT_BYTES_MAX: usize = 2_048;
+/// Longest wait until the other nodes know that an agent allows notices. Those that do not answer learn it later.
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The push notification settings of a login.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct PushView {
+    /// The site's public key. Pass it as `applicationServerKey` to the browser's `PushManager.subscribe`.
+    pub key: String,
+    /// Whether push notifications are enabled for this login's browser.
+    pub on: bool,
+}
+
+/// A `PushSubscription`, as returned by the browser.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PushBody {
+    /// The browser's endpoint URL at its push service.
+    #[schema(max_length = 2048, format = "uri")]
+    endpoint: String,
+    /// Ignored. It is accepted because the browser's `toJSON()` includes it.
+    #[serde(rename = "expirationTime", default)]
+    _expiration_time: Option<f64>,
+    #[schema(inline)]
+    keys: PushKeys,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PushKeys {
+    /// The browser's public key, in URL-safe base64.
+    #[schema(pattern = "^[A-Za-z0-9_-]{87}=?$")]
+    p256dh: String,
+    /// The secret that the browser shares with this site, in URL-safe base64.
+    #[schema(pattern = "^[A-Za-z0-9_-]{22}={0,2}$")]
+    auth: String,
+}
+
+/// The agent, the generation of their account, and the name of the login.
+fn login_of(app: &App, caller: &Caller) -> Result<(AgentId, u32, String), Problem> {
+    if ItemKind::PushSubscription.version() > app.cluster.version() {
+        return Err(Problem::unavailable(UPGRADE_PENDING_TEXT));
+    }
+    match caller.credential {
+        Credential::Login { agent, generation, token } => Ok((agent, generation, notices::login_text(&token))),
+        _ => Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot receive push notifications")),
+    }
+}
+
+fn no_leader() -> Problem {
+    Problem::unavailable("the site's routing shard has no leader right now: try again in a moment")
+}
+
+pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
+    let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let found = app.on_raft(async move {
+        let key = notices::site_key(&node, site).await?.public();
+        Some(PushView { key, on: notices::has(&node, site, agent, &login).await? })
+    });
+    found.await.flatten().map(Json).ok_or_else(no_leader)
+}
+
+/// Keeps the browser, and tells every node that the agent wants notices.
+pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
+    let (agent, generation, login) = login_of(&app, &caller)?;
+    let (site, node) = (caller.site, app.cluster.clone());
+    let PushBody { endpoint, keys: PushKeys { p256dh, auth }, .. } = body.into_inner();
+    let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
+    let url = url.ok_or_else(|| Problem::refused("endpoint: must be the URL provided by the browser"))?;
+    let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
+    app.outbound.allowed_for(&name).check_secure(&url).map_err(|why| Problem::refused(format!("endpoint: {why}")))?;
+    if BrowserKeys::parse(&p256dh, &auth).is_none() {
+        return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
+    }
+    let browser = Browser { agent, login, generation, since_ms: now_ms(), endpoint, p256dh, auth };
+    let kept = app.on_raft(async move {
+        let key = notices::site_key(&node, site).await?.public();
+        Some((key, notices::allow(&node, site, &browser).await))
+    });
+    let (key, reply) = kept.await.flatten().ok_or_else(no_leader)?;
+    done(reply)?;
+    let _told: Vec<(NodeId, ())> = ask_responsive(&app, &EnableNoticesRequest { agent }, PROPAGATION_TIMEOUT).await;
+    Ok(Json(PushView { key, on: true }))
+}
+
+pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
+    let ((agent, _, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let removed = app.on_raft(async move { notices::forbid(&node, site, agent, &login).await });
+    done(removed.await.unwrap_or(ShardReply::Unknown))?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// Requests that a node starts to send notifications to an agent.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct EnableNoticesRequest {
+    pub agent: AgentId,
+}
+
+impl PeerRequest for EnableNoticesRequest {
+    const NAME: &str = "want_notices";
+    type Response = ();
+}

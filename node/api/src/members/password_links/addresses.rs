@@ -1,0 +1,207 @@
+//! Stores the email addresses to which agents' password links are sent.
+//! Invariant: nobody gains access to an account by setting its address or the site's public URL, unless they could create a link for it.
+
+use super::{Creator, STAMP_BYTES, creators};
+use crate::members::accounts::{check_password, me, of_site};
+use crate::members::people::OfAgent;
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use cluster::meta::MetaState;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_base::util::secrets;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
+use node_services::email::{address, site_of};
+use node_services::http::extractors::Answer;
+use node_services::resources;
+use node_sockets::calls::meta::{catch_up, read_meta};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::AgentRole;
+use proto::model::resources::ItemKind;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+const KIND: ItemKind = ItemKind::AgentEmail;
+/// The name of the item with the last public URL that an owner saved. All other items are named by an agent's ID.
+const APPROVED_URL_ITEM: &str = "url";
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct StoredAddress {
+    pub email: String,
+    /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the admin may own the mailbox.
+    entered_by: Option<AgentId>,
+}
+
+impl StoredAddress {
+    /// The part of a link that ties it to this address. Links outlive upgrades, so the hashed text must not change.
+    pub fn stamp(&self) -> String {
+        hex::encode(&secrets::hash_token(&self.email)[..STAMP_BYTES])
+    }
+}
+
+/// The addresses of a site's agents.
+pub(super) struct AddressBook {
+    pub addresses: BTreeMap<AgentId, StoredAddress>,
+    /// `None` if this node cannot email links for the site.
+    base_url: Option<String>,
+    is_url_approved: bool,
+}
+
+impl AddressBook {
+    pub async fn read(app: &App, site: SiteId) -> Result<AddressBook, Problem> {
+        let is_stored = app.cluster.version() >= KIND.version();
+        let items = if is_stored { resources::items(app, site, KIND).await? } else { Vec::new() };
+        let approved = items.iter().find(|item| item.name == APPROVED_URL_ITEM);
+        let approved: Option<String> = approved.and_then(|item| serde_json::from_str(&item.text).ok());
+        let addresses =
+            items.iter().filter_map(|item| Some((item.name.parse().ok()?, serde_json::from_str(&item.text).ok()?)));
+        let base_url = base_url(app, site)?;
+        Ok(AddressBook { addresses: addresses.collect(), is_url_approved: approved == base_url, base_url })
+    }
+
+    /// The URL on which links for this role are built. An admin can point it to their own server, so links for admins and owners need an owner's approval.
+    pub fn base_url_for(&self, role: AgentRole) -> Option<&str> {
+        self.base_url.as_deref().filter(|_| role < AgentRole::Admin || self.is_url_approved)
+    }
+
+    /// The credential on which a password reset link would depend. `None`: no such link may be sent.
+    pub fn reset_creator(&self, state: &MetaState, agent: AgentId) -> Option<Creator> {
+        let row = state.active_agent(agent)?;
+        self.base_url_for(row.role)?;
+        let Some(admin) = self.addresses.get(&agent)?.entered_by else { return Some(Creator::Node) };
+        creators(state, now_ms(), row).find(|creator| matches!(creator, Creator::Agent(id, _) if *id == admin))
+    }
+
+    fn view(&self, state: &MetaState, agent: AgentId) -> AgentEmail {
+        let email = self.addresses.get(&agent).map(|stored| stored.email.clone());
+        AgentEmail { agent, email, can_reset: self.reset_creator(state, agent).is_some() }
+    }
+}
+
+/// The site's public URL, if this node can email links for the site.
+pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Problem> {
+    let (_, rules) = site_of(app, site)?;
+    let can_send = app.mailer.is_some() && rules.on && app.cluster.version() >= KIND.version();
+    Ok(Some(rules.base_url).filter(|url| can_send && !url.is_empty()))
+}
+
+/// Records the site's current public URL as approved, if the caller is an owner.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem> {
+    if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) && app.cluster.version() >= KIND.version() {
+        let (_, rules) = site_of(app, caller.site)?;
+        resources::put(app, caller.site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&rules.base_url)).await?;
+    }
+    Ok(())
+}
+
+/// Deletes the address of an agent who was removed.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    if app.cluster.version() >= KIND.version() {
+        resources::put::<StoredAddress>(app, site, KIND, agent.to_string(), None).await?;
+    }
+    Ok(())
+}
+
+/// The email address of an agent's account.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AgentEmail {
+    #[schema(value_type = String, example = "a17")]
+    pub agent: AgentId,
+    /// The address, or null if none is set.
+    #[schema(example = "ann@shop.example")]
+    pub email: Option<String>,
+    /// Whether a password reset request would send a link to this address.
+    pub can_reset: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct AgentEmails {
+    /// Whether this node can email password links for the site.
+    pub can_send: bool,
+    /// The agents who have an address.
+    pub emails: Vec<AgentEmail>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AgentEmailBody {
+    /// The address, or null to remove it.
+    #[schema(max_length = 254, example = "ann@shop.example")]
+    email: Option<String>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OwnEmailBody {
+    /// The address, or null to remove it.
+    #[schema(max_length = 254, example = "ann@shop.example")]
+    email: Option<String>,
+    /// Your current password.
+    #[schema(max_length = 1024, format = "password", write_only)]
+    password: String,
+}
+
+pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails> {
+    let book = AddressBook::read(&app, caller.site).await?;
+    let emails = read_meta(&app, |state| {
+        let agents = book.addresses.keys().filter(|agent| !state.is_removed(**agent));
+        agents.map(|agent| book.view(state, *agent)).collect()
+    })?;
+    Ok(Json(AgentEmails { can_send: book.base_url.is_some(), emails }))
+}
+
+pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {
+    show(&app, caller.site, me(&caller)?).await
+}
+
+pub async fn set_mine(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Json<OwnEmailBody>,
+) -> Answer<AgentEmail> {
+    let (agent, OwnEmailBody { email, password }) = (me(&caller)?, body.into_inner());
+    let stored = parse(email, None)?;
+    if !check_password(&app, agent, &request, password).await? {
+        return Err(Problem::refused("password: the current password is incorrect").of_kind("wrong-password"));
+    }
+    resources::put(&app, caller.site, KIND, agent.to_string(), stored.as_ref()).await?;
+    show(&app, caller.site, agent).await
+}
+
+pub async fn set(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<OfAgent>,
+    body: Json<AgentEmailBody>,
+) -> Answer<AgentEmail> {
+    catch_up(&app).await;
+    let (agent, admin) = (of_site(&app, &caller, &of)?, me(&caller)?);
+    let role =
+        read_meta(&app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.role))?;
+    if role.ok_or_else(|| Problem::not_found("no such agent"))? >= caller.role() {
+        let detail = "you can set the address only for someone with a lower role: for your own, use PUT /v1/me/email";
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    }
+    let stored = parse(body.into_inner().email, Some(admin))?;
+    resources::put(&app, caller.site, KIND, agent.to_string(), stored.as_ref()).await?;
+    show(&app, caller.site, agent).await
+}
+
+async fn show(app: &App, site: SiteId, agent: AgentId) -> Answer<AgentEmail> {
+    let book = AddressBook::read(app, site).await?;
+    read_meta(app, |state| Json(book.view(state, agent)))
+}
+
+fn parse(email: Option<String>, entered_by: Option<AgentId>) -> Result<Option<StoredAddress>, Problem> {
+    let Some(email) = email else { return Ok(None) };
+    let invalid = || Problem::refused("email: must be a valid email address").of_kind("invalid-email");
+    Ok(Some(StoredAddress { email: address(&email).ok_or_else(invalid)?.to_string(), entered_by }))
+}

@@ -1,0 +1,245 @@
+//! Emails password links: invitations from admins, and password resets that anyone can request.
+//! Invariant: neither the response to a reset request nor its timing depends on the account. Links use only the site's configured URL.
+
+use super::addresses::{AddressBook, base_url};
+use super::{LINK_MS, MadeLink, creator_of, store_link};
+use crate::members::accounts::{of_site, too_many};
+use crate::members::people::OfAgent;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
+use lru::LruCache;
+use node_base::http::problem::Problem;
+use node_base::util::client_address;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_services::email::{LinkEmail, LinkPurpose, address, site_of};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::read_meta;
+use parking_lot::Mutex;
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::ChangedBy;
+use serde::{Deserialize, Serialize};
+use std::hash::Hash;
+use std::net::IpAddr;
+use std::num::NonZeroUsize;
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
+use utoipa::ToSchema;
+
+/// How long a reset link is valid, in milliseconds.
+const RESET_LINK_MS: u64 = 3_600_000;
+/// Longest wait for the SMTP server.
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
+/// Most accounts with one address that get a link from one request.
+const ACCOUNTS_PER_ADDRESS_MAX: usize = 5;
+const COUNTERS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("not zero");
+
+static REQUESTS_PER_NETWORK: LazyLock<Quota<Option<IpAddr>>> =
+    LazyLock::new(|| Quota::new(10, Duration::from_secs(15 * 60)));
+static RESETS_PER_ACCOUNT: LazyLock<Quota<AgentId>> = LazyLock::new(|| Quota::new(3, Duration::from_secs(3_600)));
+/// Reset requests that a node processes at the same time.
+static RESET_SLOTS: Semaphore = Semaphore::const_new(64);
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MailLinkBody {
+    /// The language of the email: `en` or `zh-CN`. Default: the site's email language.
+    #[serde(default)]
+    language: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MailedLink {
+    /// The address that the link was sent to.
+    pub to: String,
+    /// When the link expires, in milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+/// Creates a link like `make_link`, and emails it to the agent.
+pub async fn mail_link(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<OfAgent>,
+    body: Json<MailLinkBody>,
+) -> Answer<MailedLink> {
+    let agent = of_site(&app, &caller, &of)?;
+    let creator = creator_of(&app, agent, caller.credential).await?;
+    let book = AddressBook::read(&app, caller.site).await?;
+    let recipient = Recipient::of(&app, &book, caller.site, agent)?;
+    let made = store_link(&app, agent, creator, LINK_MS, Some(&recipient.stamp)).await?;
+    let purpose = if recipient.has_password { LinkPurpose::NewPassword } else { LinkPurpose::Invitation };
+    recipient.send(&app, &made, purpose, body.language.as_deref()).await?;
+    Ok(Json(MailedLink { to: recipient.email, until_ms: made.until_ms }))
+}
+
+/// Whether a site's agents can reset their passwords by email.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ResetStatus {
+    available: bool,
+}
+
+/// `GET /v1/sites/{site}/password-reset`
+pub async fn reset_status(app: Data<App>, site: Path<String>) -> Answer<ResetStatus> {
+    Ok(Json(ResetStatus { available: site_with_reset(&app, &site)?.is_some() }))
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResetBody {
+    site: String,
+    /// The agent's username or email address.
+    name: String,
+    /// The language of the email: `en` or `zh-CN`. Default: the site's email language.
+    #[serde(default)]
+    language: Option<String>,
+}
+
+/// `POST /v1/agents/password-reset`: responds first, and looks for the account afterward.
+pub async fn request_reset(
+    app: Data<App>,
+    request: HttpRequest,
+    body: Json<ResetBody>,
+) -> Result<HttpResponse, Problem> {
+    let network = client_address::of(&request, &app.trusted_proxies).map(client_address::network_of);
+    REQUESTS_PER_NETWORK.take(network, Instant::now()).map_err(|wait| too_many("too many reset requests", wait))?;
+    let slot = RESET_SLOTS.try_acquire().map_err(|_| Problem::unavailable("too many reset requests: try again"))?;
+    let (hub, body) = (app.hub.clone(), body.into_inner());
+    hub.spawn(async move {
+        if let Err(problem) = Box::pin(reset(&app, &body)).await {
+            tracing::warn!(reason = problem.detail, "failed to send a password reset email");
+        }
+        drop(slot);
+    });
+    Ok(HttpResponse::Accepted().finish())
+}
+
+fn site_with_reset(app: &App, name: &str) -> Result<Option<SiteId>, Problem> {
+    let site = read_meta(app, |state| {
+        state.site_by_name(name.trim()).map(|(site, _)| site).filter(|site| !state.is_closed(*site))
+    })?;
+    let Some(site) = site else { return Ok(None) };
+    Ok(base_url(app, site)?.map(|_| site))
+}
+
+async fn reset(app: &App, body: &ResetBody) -> Result<(), Problem> {
+    let Some(site) = site_with_reset(app, &body.site)? else { return Ok(()) };
+    let (book, name) = (AddressBook::read(app, site).await?, body.name.trim());
+    let accounts: Vec<_> = read_meta(app, |state| {
+        let named = state.agent_by_name(site, name).map(|(agent, _)| agent);
+        let matches = book
+            .addresses
+            .iter()
+            .filter(|(agent, stored)| Some(**agent) == named || stored.email.eq_ignore_ascii_case(name));
+        let allowed = matches.filter_map(|(agent, _)| Some((*agent, book.reset_creator(state, *agent)?)));
+        allowed.take(ACCOUNTS_PER_ADDRESS_MAX).collect()
+    })?;
+    for (agent, creator) in accounts {
+        if RESETS_PER_ACCOUNT.take(agent, Instant::now()).is_err() {
+            continue;
+        }
+        let recipient = Recipient::of(app, &book, site, agent)?;
+        let creator = (creator, ChangedBy::Agent(agent));
+        let made = store_link(app, agent, creator, RESET_LINK_MS, Some(&recipient.stamp)).await?;
+        recipient.send(app, &made, LinkPurpose::Reset, body.language.as_deref()).await?;
+        tracing::info!(%site, %agent, "sent a password reset email");
+    }
+    Ok(())
+}
+
+/// An agent to whom a link can be emailed.
+struct Recipient {
+    site: SiteId,
+    username: String,
+    has_password: bool,
+    email: String,
+    stamp: String,
+    base_url: String,
+}
+
+impl Recipient {
+    /// Also counts one email against the site's hourly limit, so that no link is replaced by one that cannot be sent.
+    fn of(app: &App, book: &AddressBook, site: SiteId, agent: AgentId) -> Result<Recipient, Problem> {
+        let row = read_meta(app, |state| state.active_agent(agent).cloned())?;
+        let row = row.ok_or_else(|| Problem::not_found("no such agent"))?;
+        let no_email = || Problem::conflict("the agent has no email address: set one first").of_kind("no-email");
+        let stored = book.addresses.get(&agent).ok_or_else(no_email)?;
+        let base_url = book.base_url_for(row.role).ok_or_else(email_unavailable)?.trim_end_matches('/').to_owned();
+        if !app.mailer.as_ref().is_some_and(|mailer| mailer.has_room(site)) {
+            return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
+        }
+        let (email, stamp, has_password) = (stored.email.clone(), stored.stamp(), !row.password.is_empty());
+        Ok(Recipient { site, username: row.name, has_password, email, stamp, base_url })
+    }
+
+    /// Sends the email directly. The queue is not used, because it would store the link.
+    async fn send(
+        &self,
+        app: &App,
+        made: &MadeLink,
+        purpose: LinkPurpose,
+        language: Option<&str>,
+    ) -> Result<(), Problem> {
+        let (mailer, to) = app.mailer.clone().zip(address(&self.email)).ok_or_else(email_unavailable)?;
+        let (site_name, rules) = site_of(app, self.site)?;
+        // With the site's name, the page can offer its single sign-on provider.
+        let site: String = url::form_urlencoded::byte_serialize(site_name.as_bytes()).collect();
+        let url = format!("{}/console/?site={site}#{}", self.base_url, made.link);
+        let email = LinkEmail { purpose, to, site: &site_name, username: &self.username, url: &url, language };
+        let message = email.write(mailer.from(), &rules).map_err(Problem::fault)?;
+        let reason = match tokio::time::timeout(SEND_TIMEOUT, mailer.send(message, None, false)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => error.why,
+            Err(_) => "the SMTP server has not responded yet; the email may still be delivered".to_owned(),
+        };
+        Err(Problem::refused(format!("the email was not sent: {reason}")).of_kind("email-not-sent"))
+    }
+}
+
+fn email_unavailable() -> Problem {
+    let detail = "links cannot be emailed: connect an SMTP server, then have an owner turn on email and save base_url";
+    Problem::conflict(detail).of_kind("email-unavailable")
+}
+
+/// Allows each key a number of uses in a time window, which starts with its first use.
+struct Quota<K> {
+    uses_max: u32,
+    window: Duration,
+    counters: Mutex<LruCache<K, (Instant, u32)>>,
+}
+
+impl<K: Hash + Eq> Quota<K> {
+    fn new(uses_max: u32, window: Duration) -> Quota<K> {
+        Quota { uses_max, window, counters: Mutex::new(LruCache::sparse(COUNTERS_MAX)) }
+    }
+
+    /// # Errors
+    /// The quota is used up: the time until the window ends.
+    fn take(&self, key: K, now: Instant) -> Result<(), Duration> {
+        let mut counters = self.counters.lock();
+        let (start, uses) = counters.get_or_insert_mut(key, || (now, 0));
+        if now.duration_since(*start) >= self.window {
+            (*start, *uses) = (now, 0);
+        }
+        if *uses >= self.uses_max {
+            return Err(self.window - now.duration_since(*start));
+        }
+        *uses += 1;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quota_counts_each_key_and_resets_after_its_window() {
+        let (quota, start) = (Quota::new(2, Duration::from_secs(60)), Instant::now());
+        let take = |key: u8, after_s| quota.take(key, start + Duration::from_secs(after_s));
+        assert_eq!([take(1, 0), take(1, 10), take(1, 20)], [Ok(()), Ok(()), Err(Duration::from_secs(40))]);
+        assert_eq!([take(2, 20), take(1, 60)], [Ok(()), Ok(())]);
+    }
+}

@@ -1,0 +1,157 @@
+//! Shows and sets the names and pictures under which visitors see agents. Agents set their own; administrators also set those of others.
+//! Invariant: a picture is stored before its address is published, and each picture has an address of its own.
+
+use crate::names::agent_of;
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, Payload, ReqData};
+use base64ct::{Base64, Encoding};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::appearance::widget_view::ProfileView;
+use node_services::attachments::{Sender, portrait, read_picture};
+use node_services::auth::access::{Caller, Who};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use node_sockets::calls::shards::call_shard;
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange, Target};
+use proto::model::resources::ItemKind;
+use proto::peer::{ShardCall, ShardReply};
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
+use utoipa::ToSchema;
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProfileBody {
+    /// The display name shown to visitors, up to 128 bytes. Set to null to show no name.
+    #[schema(min_length = 1, max_length = 128, example = "Fern")]
+    pub name: Option<String>,
+}
+
+/// The part of a path that names an agent.
+#[derive(Debug, Deserialize)]
+pub struct OfAgent {
+    agent: String,
+}
+
+fn own(caller: &Caller) -> Result<AgentId, Problem> {
+    match caller.who {
+        Who::Agent { agent, .. } => Ok(agent),
+        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "API keys do not have a profile")),
+    }
+}
+
+/// The agent that a path names, if they belong to the site. With `to_change`, their role must not be above the caller's.
+async fn named(app: &App, caller: &Caller, of: &OfAgent, to_change: bool) -> Result<AgentId, Problem> {
+    let no_agent = || Problem::not_found("no such agent");
+    catch_up(app).await;
+    let agent = agent_of(app, Some(caller.site), &of.agent)?;
+    let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
+    let (_, role) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
+    // A key may change the same agents as an administrator.
+    let may = if let Who::Agent { role, .. } = caller.who { role } else { AgentRole::Admin };
+    if to_change && role > may {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "that agent has a higher role than yours"));
+    }
+    Ok(agent)
+}
+
+fn profile_view(app: &App, agent: AgentId) -> Answer<ProfileView> {
+    read_meta(app, |state| Json(ProfileView::of(agent, state.profiles.get(&agent))))
+}
+
+async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> Answer<ProfileView> {
+    let change = SiteChange::AgentName { agent, name: body.name };
+    propose(app, MetaCommand::ConfigureSite { site, change }).await?;
+    profile_view(app, agent)
+}
+
+pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
+    profile_view(&app, own(&caller)?)
+}
+
+pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<ProfileBody>) -> Answer<ProfileView> {
+    rename(&app, caller.site, own(&caller)?, body.into_inner()).await
+}
+
+pub async fn show(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Answer<ProfileView> {
+    profile_view(&app, named(&app, &caller, &of, false).await?)
+}
+
+pub async fn set(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<OfAgent>,
+    body: Json<ProfileBody>,
+) -> Answer<ProfileView> {
+    let agent = named(&app, &caller, &of, true).await?;
+    rename(&app, caller.site, agent, body.into_inner()).await
+}
+
+pub async fn set_my_picture(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    request: HttpRequest,
+    body: Payload,
+) -> Answer<ProfileView> {
+    let agent = own(&caller)?;
+    store_picture(&app, &caller, agent, &request, body).await
+}
+
+pub async fn set_picture(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    of: Path<OfAgent>,
+    request: HttpRequest,
+    body: Payload,
+) -> Answer<ProfileView> {
+    let agent = named(&app, &caller, &of, true).await?;
+    store_picture(&app, &caller, agent, &request, body).await
+}
+
+/// Stores the body as the agent's picture. An empty body removes the picture.
+async fn store_picture(
+    app: &Data<App>,
+    caller: &Caller,
+    agent: AgentId,
+    request: &HttpRequest,
+    body: Payload,
+) -> Answer<ProfileView> {
+    if ItemKind::Picture.version() > app.cluster.version() {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let site = caller.site;
+    let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
+    let bytes = read_picture(request, body).await?;
+    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes).await?) };
+    let number = picture.as_deref().map(number_of);
+    let text = picture.map(|bytes| Base64::encode_string(&bytes));
+    // A new picture is stored before its address is published. An old one is deleted after its address was removed.
+    if text.is_some() {
+        keep(app, site, agent, text.clone()).await?;
+    }
+    let change = SiteChange::AgentPicture { agent, picture: number };
+    propose(app, MetaCommand::ConfigureSite { site, change }).await?;
+    if text.is_none() {
+        keep(app, site, agent, None).await?;
+    }
+    profile_view(app, agent)
+}
+
+/// The part of the picture's hash that is used in its address.
+pub fn number_of(bytes: &[u8]) -> u64 {
+    Sha256::digest(bytes).first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
+}
+
+async fn keep(app: &App, site: SiteId, agent: AgentId, text: Option<String>) -> Result<(), Problem> {
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    let command = Command::PutResource { site, kind: ItemKind::Picture, name: agent.to_string(), text };
+    match call_shard(app, shard, ShardCall::Propose(command)).await {
+        ShardReply::Done => Ok(()),
+        ShardReply::Refused(_) => Err(Problem::refused("the site has reached its limit of pictures")),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}

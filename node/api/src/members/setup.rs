@@ -1,0 +1,161 @@
+//! `POST /v1/setup`: creates the first site and its owner with the link of the first start, and logs the owner in.
+//! Invariant: one link creates one owner, however many nodes are asked at the same time. Nobody can keep the right link out with wrong ones.
+
+use super::accounts::{LoggedIn, log_in_after_password, too_many};
+use crate::sign_in::Denied;
+use actix_web::HttpRequest;
+use actix_web::web::{Data, Json};
+use cluster::meta::is_valid_name;
+use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
+use node_base::setup_link;
+use node_services::app::App;
+use node_services::auth::login_limit::{Account, Queue};
+use node_services::{audit, passwords};
+use node_sockets::calls::meta::{propose, read_meta, unexpected};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{AgentRole, ChangedBy, MetaCommand, OnceAnswer, OnceState, TokenHash};
+use proto::peer::MetaReply;
+use serde::Deserialize;
+use std::time::{Duration, Instant};
+use utoipa::ToSchema;
+
+pub const SETUP_PATH: &str = "/v1/setup";
+/// Longest wait until this node knows a link that another node created.
+const LINK_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetupBody {
+    /// The setup link printed at first startup, or the part of it after `#start=`.
+    link: String,
+    /// Your site's name: 1 to 64 letters, digits or -_.@. If the site already exists, such as `demo`, you become its
+    /// owner.
+    site: String,
+    /// Your username: 1 to 64 letters, digits or -_.@
+    name: String,
+    /// Your password: at least 8 characters, and not a common one.
+    #[schema(max_length = 1024, format = "password", write_only)]
+    password: String,
+}
+
+/// `POST /v1/setup`
+pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>) -> Result<Json<LoggedIn>, Denied> {
+    let SetupBody { link, site, name, password } = body.into_inner();
+    let link = setup_link::hash_of(&link);
+    check_link(&app, &request, &link).await?;
+    // Keyboards of phones put a blank behind a word, and no name has one.
+    let (site, name) = (checked("site", &site)?, checked("name", &name)?);
+    let password = passwords::hash_for_site(&app, Queue::Operators, (&site, &name), password).await?;
+    let claim = Claim::of(&app, link).await?;
+    let created = create_owner(&app, &link, site, name, password).await;
+    claim.end(&app, created.is_ok()).await;
+    let (agent, site) = created?;
+    tracing::info!(%agent, %site, "the first owner was created using the setup link");
+    log_in_after_password(&app, agent, &request, SETUP_PATH).await
+}
+
+fn checked(field: &str, name: &str) -> Result<String, Problem> {
+    let name = name.trim();
+    let is_good = is_valid_name(name);
+    is_good
+        .then(|| name.to_owned())
+        .ok_or_else(|| Problem::refused(format!("{field}: use 1 to 64 letters, digits or -_.@")))
+}
+
+/// Refuses a link that cannot be used. Only wrong links count as attempts.
+async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Result<(), Problem> {
+    let is_valid = || read_meta(app, |state| setup_link::is_valid(state, now_ms(), link));
+    if is_valid()? {
+        return Ok(());
+    }
+    let address = node_base::util::client_address::of(request, &app.trusted_proxies);
+    let attempt = app.logins.admit(Account::Setup, address, Instant::now());
+    let attempt = attempt.map_err(|wait| too_many("too many invalid links", wait))?;
+    let node = app.cluster.clone();
+    let is_current = app.on_raft(async move { node.meta_catch_up(LINK_LOOKUP_TIMEOUT).await }).await;
+    if is_current != Some(true) {
+        app.logins.undo(&attempt);
+        return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
+    }
+    if is_valid()? {
+        app.logins.undo(&attempt);
+        return Ok(());
+    }
+    tracing::warn!(address = %audit::address_text(address), "received an invalid setup link");
+    Err(unusable(app))
+}
+
+/// Says why the link cannot be used, and what to do instead.
+fn unusable(app: &App) -> Problem {
+    Problem::refused(match read_meta(app, setup_link::has_owner) {
+        Ok(true) => "this cluster already has an owner: sign in at /console/, or ask the owner for an account",
+        _ => {
+            "this link has already been used or has expired: create a new one with `everdesk \
+                admin setup-links create` on a node"
+        }
+    })
+}
+
+/// The right to use a link, which one request has at a time. A node that dies in mid-request loses it after a minute.
+struct Claim {
+    key: TokenHash,
+    holder: u128,
+}
+
+impl Claim {
+    /// # Errors
+    /// Another request uses the link, or has used it.
+    async fn of(app: &App, link: TokenHash) -> Result<Claim, Problem> {
+        let mut holder = [0; 16];
+        getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+        let holder = u128::from_le_bytes(holder);
+        // The keys of operators begin with the site 0.
+        let mut key = link;
+        key[..4].fill(0);
+        match propose(app, MetaCommand::BeginOnce { key, request: link, holder }).await? {
+            MetaReply::Once(OnceState::Go) => Ok(Claim { key, holder }),
+            MetaReply::Once(OnceState::Held) => {
+                Err(Problem::conflict("this link is being used by another request: try again in a minute"))
+            }
+            MetaReply::Once(OnceState::Answered(_) | OnceState::Other) => Err(unusable(app)),
+            _ => Err(unexpected()),
+        }
+    }
+
+    /// Uses the link up, or makes it free for another try.
+    async fn end(self, app: &App, is_used: bool) {
+        let Claim { key, holder } = self;
+        let answer = is_used.then_some(OnceAnswer { status: 200, body: None });
+        // If this fails, the owner who exists by now ends the link, or the claim ends after a minute.
+        let _ = propose(app, MetaCommand::EndOnce { key, holder, answer }).await;
+    }
+}
+
+/// Creates the site, unless it exists, and its owner.
+async fn create_owner(
+    app: &App,
+    link: &TokenHash,
+    site: String,
+    name: String,
+    password: String,
+) -> Result<(AgentId, SiteId), Problem> {
+    // The link may have ended since it was checked.
+    if !read_meta(app, |state| setup_link::is_valid(state, now_ms(), link))? {
+        return Err(unusable(app));
+    }
+    let known = read_meta(app, |state| state.site_by_name(&site).map(|(site, _)| (site, state.is_closed(site))))?;
+    let site = match known {
+        Some((_, true)) => return Err(Problem::refused("site: this site is closed: choose another name")),
+        Some((site, false)) => site,
+        None => match propose(app, MetaCommand::AddSite { name: site }).await? {
+            MetaReply::Site { site } => site,
+            _ => return Err(unexpected()),
+        },
+    };
+    let command = MetaCommand::NewAgent { site, name, password, role: AgentRole::Owner, by: ChangedBy::Operator };
+    match propose(app, command).await? {
+        MetaReply::Agent { agent } => Ok((agent, site)),
+        _ => Err(unexpected()),
+    }
+}

@@ -1,0 +1,291 @@
+//! Answers reports: asks all shards, and adds up their figures. The shards count when they apply events.
+//! Invariant: only figures of the credential's site are read. The answer says when a shard's figures are missing.
+
+pub(crate) mod conversations;
+pub(crate) mod export;
+pub(crate) mod query;
+pub(crate) mod rows;
+mod sheet;
+mod time;
+
+use crate::content::labels;
+use crate::routing::desk::desk_of;
+use crate::tenant::Tenant;
+use actix_web::http::header;
+use actix_web::web::{Data, Query};
+use actix_web::{HttpRequest, HttpResponse};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::shards::call_shard;
+use node_sockets::reads::reports::STRETCHES_MAX;
+use node_sockets::site::business_hours;
+use node_sockets::site::desk::ChannelName;
+use proto::ids::{AgentId, ShardId, SiteId, TeamId};
+use proto::model::desk::Channel;
+use proto::model::sla::SLA_SINCE;
+use proto::peer::report::{Figures, ReportKind, ReportRequest, ReportSum};
+use proto::peer::{ShardCall, ShardReply};
+pub(super) use query::ReportQuery;
+use query::{By, CheckedQuery, Format};
+use rows::{ReportView, RowView};
+use std::collections::BTreeMap;
+use time::{Unit, date_of, starts};
+
+/// Most rows of a report.
+const ROWS_MAX: usize = 10_000;
+/// The version that counts by quarters of an hour.
+const QUARTERS_SINCE: u16 = 3;
+
+pub async fn summary(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    request: HttpRequest,
+    query: Query<ReportQuery>,
+) -> Result<HttpResponse, Problem> {
+    let is_csv = wants_csv(&query, &request);
+    let view = Plan::new(&app, site, query.into_inner()).await?.run(&app).await?;
+    if !is_csv {
+        return Ok(HttpResponse::Ok().json(view));
+    }
+    require_all(&view.missing)?;
+    Ok(sheet::download("report.csv").body(rows::csv_of(&view, is_browser(&request))?))
+}
+
+/// A report whose query was checked, and whose periods are known.
+#[derive(Clone)]
+pub(super) struct Plan {
+    site: SiteId,
+    pub asked: CheckedQuery,
+    zone: String,
+    tz: TimeZone,
+    /// The units of time at which the periods begin, and the one after the last period.
+    starts: Vec<u32>,
+    end: u32,
+    now_ms: u64,
+}
+
+impl Plan {
+    pub(super) async fn new(app: &Data<App>, site: SiteId, query: ReportQuery) -> Result<Plan, Problem> {
+        let query = query.with_ids(app, site).await?;
+        let (mut asked, now_ms) = (query.read()?, cluster::shard::now_ms());
+        if asked.kind == ReportKind::Channel && app.cluster.version() < SLA_SINCE {
+            return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
+        }
+        if let Some(label) = asked.label.take() {
+            asked.label = Some(labels::canonical_label(app, site, label).await);
+        }
+        let has_days = asked.by == By::Day || query.has_dates();
+        let zone = query.zone.clone().or_else(|| (!has_days).then(|| "UTC".to_owned()));
+        let (zone, tz) = time_zone(app, site, zone).await?;
+        if has_days && app.cluster.version() >= QUARTERS_SINCE {
+            asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
+        }
+        let (first, end) = query.range(&asked, now_ms, &tz)?;
+        let starts = starts(asked.by, asked.unit, (first, end), &tz);
+        if starts.len() > STRETCHES_MAX {
+            return Err(Problem::bad_request(format!(
+                "an hourly report can cover at most {STRETCHES_MAX} hours: group by day instead"
+            )));
+        }
+        Ok(Plan { site, asked, zone, tz, starts, end, now_ms })
+    }
+
+    /// The same report without grouping.
+    pub(super) fn total(&self) -> Plan {
+        let kind = if self.asked.is_apart { ReportKind::Site } else { self.asked.kind };
+        let asked = CheckedQuery { by: By::All, kind, is_apart: false, ..self.asked.clone() };
+        Plan { asked, starts: self.starts[..1].to_vec(), ..self.clone() }
+    }
+
+    pub(super) async fn run(&self, app: &Data<App>) -> Result<ReportView, Problem> {
+        let sla = async {
+            match self.asked.kind.sla().filter(|_| app.cluster.version() >= SLA_SINCE) {
+                Some(kind) => self.gather(app, kind).await,
+                None => Ok(Default::default()),
+            }
+        };
+        let ((sums, mut missing), (sla, also_missing)) =
+            futures_util::future::try_join(self.gather(app, self.asked.kind), sla).await?;
+        missing.extend(also_missing);
+        missing.sort_unstable();
+        missing.dedup();
+        let (from, to) = (self.asked.unit.begins_ms(self.starts[0]), self.asked.unit.begins_ms(self.end));
+        let rows = self.rows(app, sums, sla)?;
+        Ok(ReportView { from, to, zone: self.zone.clone(), partial: !missing.is_empty(), missing, rows })
+    }
+
+    /// The sums over all shards, and the shards that did not answer.
+    async fn gather(&self, app: &Data<App>, kind: ReportKind) -> Result<(Sums, Vec<ShardId>), Problem> {
+        let Plan { site, end, now_ms, .. } = *self;
+        let (id, label, starts) = (self.asked.id, self.asked.label.clone(), self.starts.clone());
+        let ask = ReportRequest { site, kind, id, label, starts, end, from: self.starts[0], now_ms };
+        let asks = app.cluster.router.shards().into_iter().map(|shard| {
+            let ask = ask.clone();
+            async move { (shard, of_shard(app, shard, ask, self.asked.unit).await) }
+        });
+        let (mut sums, mut missing) = (Sums::new(), Vec::new());
+        for (shard, of_shard) in futures_util::future::join_all(asks).await {
+            let Some(of_shard) = of_shard? else {
+                missing.push(shard);
+                continue;
+            };
+            for ((stretch, id), (label, figures)) in of_shard {
+                add(&mut sums, ReportSum { stretch, id, label, figures })?;
+            }
+        }
+        Ok((sums, missing))
+    }
+
+    /// The rows of the answer. A report about one thing has a row for each period, even if nothing happened.
+    fn rows(&self, app: &App, mut sums: Sums, mut sla: Sums) -> Result<Vec<RowView>, Problem> {
+        let Plan { asked, starts, .. } = self;
+        if !asked.is_apart {
+            let label = asked.label.clone().unwrap_or_default();
+            let id = sums.keys().next().map_or(u128::from(asked.id.unwrap_or(0)), |(_, id)| *id);
+            for stretch in 0..starts.len() as u32 {
+                sums.entry((stretch, id)).or_insert_with(|| (label.clone(), Figures::default()));
+            }
+        }
+        for key in sla.keys() {
+            sums.entry(*key).or_default();
+        }
+        let begins_ms = |stretch: usize| asked.unit.begins_ms(starts.get(stretch).copied().unwrap_or(self.end));
+        let time = |at_ms: u64| match asked.by {
+            By::All => None,
+            By::Day => date_of(at_ms, &self.tz).map(|date| date.to_string()),
+            By::Hour => {
+                i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).map(|at| at.to_string())
+            }
+        };
+        read_meta(app, |state| {
+            let row = |((stretch, id), (label, figures)): ((u32, u128), (String, Figures))| {
+                let (from, to) = (begins_ms(stretch as usize), begins_ms(stretch as usize + 1));
+                let mut row = RowView::new(from, to, time(from), asked.kind, &figures);
+                match asked.kind {
+                    ReportKind::Team => row.team = u32::try_from(id).ok().map(TeamId),
+                    ReportKind::Agent => {
+                        row.agent = u64::try_from(id).ok().map(AgentId);
+                        row.name = row.agent.and_then(|agent| state.agents.get(&agent)).map(|agent| agent.name.clone());
+                    }
+                    ReportKind::Label => row.label = Some(label),
+                    ReportKind::Channel => row.channel = u8::try_from(id).ok().map(Channel).map(ChannelName::of),
+                    _ => {}
+                }
+                if asked.kind.sla().is_some() {
+                    row.set_sla(asked.kind, sla.remove(&(stretch, id)).unwrap_or_default().1);
+                }
+                row
+            };
+            sums.into_iter().map(row).collect()
+        })
+    }
+}
+
+/// Refuses to go on without some shards, for answers that cannot say that figures are missing.
+pub(super) fn require_all(missing: &[ShardId]) -> Result<(), Problem> {
+    let refusal = |shard| Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"));
+    missing.first().map(refusal).map_or(Ok(()), Err)
+}
+
+/// The time zone of this name, or else that of the site's business hours, or else UTC.
+pub(super) async fn time_zone(app: &App, site: SiteId, name: Option<String>) -> Result<(String, TimeZone), Problem> {
+    let name = match name {
+        Some(name) => name,
+        None => {
+            let zone = desk_of(app, site).await?.rules.hours.map(|hours| hours.zone);
+            // A time zone that this build does not know must not prevent the report.
+            zone.filter(|zone| business_hours::is_zone(zone)).unwrap_or_else(|| "UTC".to_owned())
+        }
+    };
+    let zone = business_hours::zone(&name);
+    Ok((name, zone.ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?))
+}
+
+/// Whether a browser asks, whose user opens the file in a spreadsheet. Programs get the table as they always did. All browsers call themselves Mozilla.
+fn is_browser(request: &HttpRequest) -> bool {
+    let agent = request.headers().get(header::USER_AGENT).and_then(|value| value.to_str().ok());
+    agent.is_some_and(|agent| agent.starts_with("Mozilla/"))
+}
+
+fn wants_csv(query: &ReportQuery, request: &HttpRequest) -> bool {
+    let accepts = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let named = accepts
+        .split(',')
+        .any(|range| range.split(';').next().is_some_and(|kind| kind.trim().eq_ignore_ascii_case("text/csv")));
+    query.format.map_or(named, |format| format == Format::Csv)
+}
+
+/// The figures of each bot or entry over the query's whole period, and whether those of a shard are missing.
+pub(super) async fn totals(
+    app: &Data<App>,
+    site: SiteId,
+    kind: ReportKind,
+    query: ReportQuery,
+) -> Result<(BTreeMap<u128, Figures>, bool), Problem> {
+    let plan = Plan::new(app, site, query).await?;
+    if app.cluster.version() < proto::model::bot::BOTS_SINCE {
+        return Ok(Default::default());
+    }
+    let (sums, missing) = plan.gather(app, kind).await?;
+    Ok((sums.into_iter().map(|((_, id), (_, figures))| (id, figures)).collect(), !missing.is_empty()))
+}
+
+/// The site's median time to a first answer in the last seven days; `None` when nothing was answered.
+/// # Errors
+/// A shard has no leader just now.
+pub async fn median_response_ms(app: &Data<App>, site: SiteId) -> Result<Option<u64>, Problem> {
+    let (sums, missing) = Plan::new(app, site, ReportQuery::default()).await?.gather(app, ReportKind::Site).await?;
+    require_all(&missing)?;
+    Ok(sums.into_values().next().and_then(|(_, figures)| figures.first_response.percentile_ms(50)))
+}
+
+/// Sums by period and by the id of the team, agent, label or channel.
+type Sums = BTreeMap<(u32, u128), (String, Figures)>;
+
+/// Adds a sum to the others.
+/// # Errors
+/// There are too many rows.
+fn add(sums: &mut Sums, told: ReportSum) -> Result<(), Problem> {
+    let ReportSum { stretch, id, label, figures } = told;
+    let (known, sum) = sums.entry((stretch, id)).or_default();
+    if known.is_empty() {
+        *known = label;
+    }
+    sum.merge(&figures);
+    if sums.len() > ROWS_MAX {
+        return Err(Problem::bad_request(format!(
+            "the report has more than {ROWS_MAX} rows: use a shorter period or a filter"
+        )));
+    }
+    Ok(())
+}
+
+/// Reads all pages of a shard; `None` when it does not answer.
+async fn of_shard(
+    app: &Data<App>,
+    shard: ShardId,
+    mut ask: ReportRequest,
+    unit: Unit,
+) -> Result<Option<Sums>, Problem> {
+    let mut all = Sums::new();
+    loop {
+        let asked = Box::new(ask.clone());
+        let call = match unit {
+            Unit::Hour => ShardCall::Report(asked),
+            Unit::Quarter => ShardCall::ReportByQuarters(asked),
+        };
+        let ShardReply::Report(page) = call_shard(app, shard, call).await else {
+            return Ok(None);
+        };
+        // Two pages of a shard may hold parts of the same row.
+        page.sums.into_iter().try_for_each(|sum| add(&mut all, sum))?;
+        match page.next.filter(|next| *next > ask.from) {
+            Some(next) => ask.from = next,
+            None => return Ok(Some(all)),
+        }
+    }
+}

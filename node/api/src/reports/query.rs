@@ -1,0 +1,238 @@
+//! Checks the parameters of a report: its period, grouping and filter.
+
+use super::sheet::SheetLanguage;
+use super::time::Unit;
+use crate::names::{agent_filter, team_filter};
+use jiff::civil::Time;
+use jiff::tz::TimeZone;
+use node_base::http::paging::id_of;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::query::QueryTime;
+use node_sockets::site::desk::ChannelName;
+use proto::ids::{AgentId, SiteId, TeamId};
+use proto::peer::report::{HOUR_MS, ReportKind};
+use serde::Deserialize;
+use utoipa::{IntoParams, ToSchema};
+
+/// Most hours of a report: as many as are stored.
+const HOURS_MAX: u32 = chat::limits::ROLLUP_HOURS_KEPT;
+/// Most hours of a report by team, agent or label, which may have thousands of rows for each hour.
+const HOURS_APART_MAX: u32 = 100 * 24;
+/// Hours up to now that a report covers when no start is given.
+const HOURS_DEFAULT: u64 = 7 * 24;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Format {
+    Json,
+    Csv,
+}
+
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct ReportQuery {
+    /// The start of the report: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`, or a date in `zone`.
+    /// It is rounded down to the hour (UTC), or to the quarter hour if days in `zone` do not start on a UTC hour.
+    /// Default: one week before `to`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    from: Option<QueryTime>,
+    /// The end of the report, in the same formats as `from`, rounded up. A date means the start of that day, or its
+    /// end if `from` is the same date. Default: now.
+    #[param(value_type = Option<u64>, nullable = false)]
+    to: Option<QueryTime>,
+    /// How to group the rows: by `hour` or `day`, by `team`, `agent`, `label` or `channel`, or by one of each,
+    /// separated by a comma. If omitted, one row is returned.
+    #[param(max_length = 32, nullable = false, example = "day,agent")]
+    group_by: Option<String>,
+    /// The IANA time zone used for day boundaries. Default: the time zone of the site's business hours, or UTC if it
+    /// has none.
+    #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
+    pub zone: Option<String>,
+    /// Count only this team's activity.
+    #[param(min_length = 1, max_length = 256, nullable = false)]
+    team: Option<String>,
+    /// Count only this agent's activity.
+    #[param(min_length = 1, max_length = 64, nullable = false)]
+    agent: Option<String>,
+    /// Count only conversations with this label.
+    #[param(max_length = 64, nullable = false)]
+    label: Option<String>,
+    /// Count only conversations on this channel.
+    #[param(inline, nullable = false)]
+    channel: Option<ChannelName>,
+    /// The format of `/v1/reports/summary`: `json` or `csv`. If omitted, the `Accept` header is used. Default: `json`.
+    #[param(inline, nullable = false)]
+    pub format: Option<Format>,
+    /// The language of the headers in `/v1/reports/export`. Default: `en`.
+    #[param(inline, nullable = false)]
+    pub language: Option<SheetLanguage>,
+}
+
+/// The length of a row's period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum By {
+    Hour,
+    Day,
+    All,
+}
+
+/// The query after it was checked.
+#[derive(Clone)]
+pub struct CheckedQuery {
+    pub by: By,
+    pub unit: Unit,
+    pub kind: ReportKind,
+    /// The number of the team, agent or channel.
+    pub id: Option<u64>,
+    pub label: Option<String>,
+    /// There may be several rows for the same period.
+    pub is_apart: bool,
+}
+
+impl ReportQuery {
+    pub fn of_period(from: Option<QueryTime>, to: Option<QueryTime>, zone: Option<String>) -> ReportQuery {
+        ReportQuery { from, to, zone, ..ReportQuery::default() }
+    }
+
+    /// Replaces the names of team and agent by their ids.
+    pub(super) async fn with_ids(self, app: &App, site: SiteId) -> Result<ReportQuery, Problem> {
+        let team = team_filter(app, site, self.team.as_deref()).await?.map(|team| team.to_string());
+        let agent = agent_filter(app, Some(site), self.agent.as_deref())?.map(|agent| agent.to_string());
+        Ok(ReportQuery { team, agent, ..self })
+    }
+
+    pub(super) fn read(&self) -> Result<CheckedQuery, Problem> {
+        let (mut by, mut apart) = (None, None);
+        for word in self.group_by.iter().flat_map(|words| words.split(',')) {
+            let was_named = match word {
+                "hour" => by.replace(By::Hour).is_some(),
+                "day" => by.replace(By::Day).is_some(),
+                "team" => apart.replace(ReportKind::Team).is_some(),
+                "agent" => apart.replace(ReportKind::Agent).is_some(),
+                "label" => apart.replace(ReportKind::Label).is_some(),
+                "channel" => apart.replace(ReportKind::Channel).is_some(),
+                _ => true,
+            };
+            if was_named {
+                return Err(Problem::bad_request(
+                    "group_by accepts at most one of hour and day, and at most one of team, agent, label and channel",
+                ));
+            }
+        }
+        if self.label.as_ref().is_some_and(|label| label.len() > chat::limits::LABEL_BYTES_MAX) {
+            return Err(Problem::bad_request("label is too long"));
+        }
+        let team: Option<TeamId> = id_of("team", self.team.as_deref())?;
+        let agent: Option<AgentId> = id_of("agent", self.agent.as_deref())?;
+        let of_label = self.label.as_ref().map(|_| (ReportKind::Label, None));
+        let of_team = team.map(|team| (ReportKind::Team, Some(u64::from(team.0))));
+        let of_agent = agent.map(|agent| (ReportKind::Agent, Some(agent.0)));
+        let of_channel = self.channel.map(|name| (ReportKind::Channel, Some(u64::from(name.channel().0))));
+        let mut only = [of_team, of_agent, of_label, of_channel].into_iter().flatten();
+        let (kind, id) = match (only.next(), only.next(), apart) {
+            (None, _, apart) => (apart.unwrap_or(ReportKind::Site), None),
+            (Some((kind, id)), None, apart) if apart.is_none_or(|apart| apart == kind) => (kind, id),
+            // No figures are stored for both together.
+            _ => {
+                return Err(Problem::bad_request(
+                    "a report can filter or group by only one of team, agent, label and channel",
+                ));
+            }
+        };
+        let is_apart = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
+        let (by, unit) = (by.unwrap_or(By::All), Unit::Hour);
+        Ok(CheckedQuery { by, unit, kind, id, label: self.label.clone(), is_apart })
+    }
+
+    /// True if a time of the query is a date or time of the zone.
+    pub(super) fn has_dates(&self) -> bool {
+        [self.from, self.to].iter().flatten().any(|time| matches!(time, QueryTime::Local(_)))
+    }
+
+    /// Start and end, in milliseconds since 1970.
+    pub(super) fn times(&self, now_ms: u64, zone: &TimeZone) -> (u64, u64) {
+        let to = match self.to {
+            Some(QueryTime::Local(day)) if self.from == self.to && day.time() == Time::midnight() => {
+                QueryTime::Local(day.tomorrow().unwrap_or(day)).ms(zone)
+            }
+            to => to.map_or(now_ms, |to| to.ms(zone)),
+        };
+        (self.from.map_or(to.saturating_sub(HOURS_DEFAULT * HOUR_MS), |from| from.ms(zone)), to)
+    }
+
+    /// The first unit of time, and the one after the last.
+    pub(super) fn range(&self, asked: &CheckedQuery, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
+        let (from, to) = self.times(now_ms, zone);
+        let end = u32::try_from(to.div_ceil(asked.unit.ms())).unwrap_or(u32::MAX);
+        let first = u32::try_from(from / asked.unit.ms()).unwrap_or(u32::MAX);
+        let max =
+            if matches!(asked.kind, ReportKind::Site | ReportKind::Channel) { HOURS_MAX } else { HOURS_APART_MAX };
+        match () {
+            () if from >= to || end <= first => Err(Problem::bad_request("from must be before to")),
+            () if end - first > max * asked.unit.per_hour() => {
+                Err(Problem::bad_request(format!("this type of report can cover at most {} days", max / 24)))
+            }
+            () => Ok((first, end)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use jiff::Timestamp;
+
+    fn hour(text: &str) -> u32 {
+        (text.parse::<Timestamp>().unwrap().as_millisecond() as u64 / HOUR_MS) as u32
+    }
+
+    fn query(group_by: &str) -> ReportQuery {
+        ReportQuery { group_by: Some(group_by.into()), ..ReportQuery::default() }
+    }
+
+    #[test]
+    fn two_divisions_at_once_are_refused_and_time_goes_with_any() {
+        for wrong in ["", "hour,day", "team,agent", "label,channel", "week", "agent,agent", "day,"] {
+            assert!(query(wrong).read().is_err(), "{wrong}");
+        }
+        let both = ReportQuery { team: Some("t1".into()), ..query("agent") };
+        assert!(both.read().is_err());
+        let asked = ReportQuery { agent: Some("a7".into()), ..query("day") }.read().ok().unwrap();
+        assert_eq!((asked.by, asked.kind, asked.id, asked.is_apart), (By::Day, ReportKind::Agent, Some(7), false));
+        let asked = query("hour,label").read().ok().unwrap();
+        assert_eq!((asked.by, asked.kind, asked.id, asked.is_apart), (By::Hour, ReportKind::Label, None, true));
+    }
+
+    #[test]
+    fn dates_mean_the_beginning_of_a_day_in_the_zone() {
+        let (from, to) = (Some("2026-12-17".parse().unwrap()), Some("2026-12-18".parse().unwrap()));
+        let query = ReportQuery { from, to, ..query("day") };
+        let asked = query.read().ok().unwrap();
+        let hours = query.range(&asked, 0, &TimeZone::get("Asia/Shanghai").unwrap()).ok();
+        assert_eq!(hours, Some((hour("2026-12-16T16:00:00Z"), hour("2026-12-17T16:00:00Z"))));
+    }
+
+    #[test]
+    fn same_date_in_from_and_to_means_that_day() {
+        let day = Some("2026-10-25".parse().unwrap());
+        let query = ReportQuery { from: day, to: day, ..query("hour") };
+        let hours = query.range(&query.read().ok().unwrap(), 0, &TimeZone::get("Europe/Berlin").unwrap()).ok();
+        assert_eq!(hours, Some((hour("2026-10-24T22:00:00Z"), hour("2026-10-25T23:00:00Z"))));
+    }
+
+    #[test]
+    fn a_range_is_of_whole_hours_and_not_longer_than_figures_are_kept() {
+        let of = |from: u64, to: u64, group_by: &str| {
+            let (from, to) = (Some(QueryTime::At(from)), Some(QueryTime::At(to)));
+            let query = ReportQuery { from, to, ..query(group_by) };
+            query.read().and_then(|asked| query.range(&asked, 0, &TimeZone::UTC)).ok()
+        };
+        assert_eq!(of(HOUR_MS - 1, HOUR_MS + 1, "day"), Some((0, 2)));
+        assert_eq!(of(HOUR_MS, HOUR_MS, "day"), None);
+        assert_eq!(of(0, 400 * 24 * HOUR_MS, "day"), Some((0, 9_600)));
+        assert_eq!(of(0, 400 * 24 * HOUR_MS + 1, "day"), None);
+        assert_eq!(of(0, 101 * 24 * HOUR_MS, "day,agent"), None);
+        assert_eq!(of(u64::MAX - 1, u64::MAX, "day"), None);
+    }
+}

@@ -1,0 +1,58 @@
+//! The routes for messaging channels.
+
+use crate::integrations::channel_accounts::{ChannelAccount, ChannelAccountBody, ChannelTestBody};
+use crate::integrations::{channel_accounts as accounts, channel_outreach as outreach};
+use actix_web::web;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::route::Route;
+use proto::log::command::AgentRole::{Admin, Agent};
+
+pub fn channel_routes() -> Vec<Route<Access>> {
+    let (read, write) = (Access::new(Admin, Scope::ReadWebhooks), Access::new(Admin, Scope::WriteWebhooks));
+    let (all, one, test) = ("/v1/channel-accounts", "/v1/channel-accounts/{name}", "/v1/channel-accounts/{name}/test");
+    let reply = Access::new(Agent, Scope::WriteConversations);
+    vec![
+        Route::get(all, read, "channels list", "List channel accounts", || web::get().to(accounts::list))
+            .answers::<accounts::ChannelAccounts>(200),
+        Route::put(one, write, "channels set", "Create or update a channel account", || web::put().to(accounts::set))
+            .audited()
+            .takes::<ChannelAccountBody>()
+            .answers::<ChannelAccount>(200),
+        Route::delete(one, write, "channels remove", "Delete a channel account", || web::delete().to(accounts::remove))
+            .audited(),
+        Route::post(test, write, "channels test", "Test a channel account's connection", || {
+            web::post().to(accounts::test)
+        })
+        .audited()
+        .once()
+        .takes::<ChannelTestBody>()
+        .answers::<accounts::ChannelTest>(200),
+        Route::post(
+            "/v1/conversations/{session}/resend",
+            reply,
+            "conversations resend",
+            "Resend a message that a channel did not deliver",
+            || web::post().to(accounts::resend),
+        )
+        .daily()
+        .takes::<accounts::ResendBody>(),
+        Route::post(
+            "/v1/conversations/{session}/template",
+            reply,
+            "conversations send-template",
+            "Send the channel's message template, at most once a day",
+            || web::post().to(outreach::send_template),
+        )
+        .daily(),
+        Route::get("/v1/mailboxes", reply, "mailboxes list", "List the mailboxes of email channels", || {
+            web::get().to(outreach::mailboxes)
+        })
+        .answers::<outreach::Mailboxes>(200),
+        Route::post("/v1/mailboxes/{name}/sessions", reply, "mailboxes open", "Open a session for a new email", || {
+            web::post().to(outreach::new_email)
+        })
+        .daily()
+        .takes::<outreach::NewEmailBody>()
+        .answers::<outreach::NewEmail>(200),
+    ]
+}

@@ -1,0 +1,463 @@
+//! The table of all routes of a site's API. The guard, the OpenAPI document, the tests of roles and sites, and the table in docs/reference/routes.md are made
+//! from it.
+//! Invariant: a route that is not in the table does not exist.
+
+pub(crate) mod accounts;
+pub(crate) mod appearance;
+pub(crate) mod bots;
+pub(crate) mod channels;
+mod customers;
+mod experiments;
+pub(crate) mod labels;
+mod plugins;
+pub(crate) mod reports;
+pub(crate) mod seats;
+pub(crate) mod visitors;
+pub(crate) mod webhooks;
+
+use crate::content::{canned, macros};
+use crate::conversations::transcript::{self, TranscriptQuery};
+use crate::conversations::{events, inbox, reads, search, views, writes};
+use crate::integrations::keys;
+use crate::members::people;
+use crate::routing::{desk, desk_changes, dry_run, rules};
+use crate::settings::audit;
+use actix_web::web;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::route::Route;
+use node_sockets::site::desk::{DeskView, Seat, TeamView};
+use node_sockets::site::routing::Rules;
+use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
+
+/// Every route. Of two paths that match, the one with fixed words must come first.
+pub fn table() -> Vec<Route<Access>> {
+    let mut table = list_routes();
+    table.extend(conversation_routes());
+    table.extend(seats::own_seat_routes());
+    table.extend(seats::notification_routes());
+    table.extend(file_routes());
+    table.extend(search_routes());
+    table.extend(desk_routes());
+    table.extend(people_routes());
+    table.extend(accounts::account_routes());
+    table.extend(crate::sign_in::site_routes());
+    table.extend(resource_routes());
+    table.extend(labels::label_routes());
+    table.extend(visitors::visitor_routes());
+    table.extend(customers::customer_routes());
+    table.extend(visitors::outreach_routes());
+    table.extend(visitors::site_routes());
+    table.extend(visitors::settings_routes());
+    table.extend(visitors::mail_routes());
+    table.extend(visitors::mail_reply_routes());
+    table.extend(webhooks::webhook_routes());
+    table.extend(reports::report_routes());
+    table.extend(appearance::appearance_routes());
+    table.extend(bots::bot_routes());
+    table.extend(bots::knowledge_routes());
+    table.extend(bots::connector_routes());
+    table.extend(bots::assist_routes());
+    table.extend(channels::channel_routes());
+    table.extend(plugins::plugin_routes());
+    table.extend(experiments::experiment_routes());
+    table.extend(crate::conversations::end_to_end::routes());
+    table
+}
+
+fn list_routes() -> Vec<Route<Access>> {
+    let read = Access::new(Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/conversations", read, "conversations list", "List conversations", || {
+            web::get().to(reads::list)
+        })
+        .query::<reads::ConversationsQuery>()
+        .answers::<reads::Conversations>(200),
+        Route::get("/v1/inbox", read, "inbox list", "List inbox entries, sorted and filtered", || {
+            web::get().to(inbox::list)
+        })
+        .query::<inbox::InboxQuery>()
+        .answers::<inbox::InboxView>(200),
+        Route::get("/v1/inbox/counts", read, "inbox counts", "Count waiting, open and snoozed conversations", || {
+            web::get().to(inbox::counts)
+        })
+        .answers::<inbox::InboxCounts>(200),
+        Route::get(
+            "/v1/inbox/lines",
+            read,
+            "inbox lines",
+            "Get inbox entries by session, including visitors with no messages",
+            || web::get().to(inbox::lines),
+        )
+        .query::<inbox::LinesQuery>()
+        .answers::<inbox::LinesView>(200),
+    ]
+}
+
+fn conversation_routes() -> Vec<Route<Access>> {
+    let read = Access::new(Viewer, Scope::ReadConversations);
+    let write = Access::new(Agent, Scope::WriteConversations);
+    vec![
+        Route::get(
+            "/v1/conversations/{session}",
+            read,
+            "conversations show",
+            "Get a session and its conversation",
+            || web::get().to(reads::one),
+        )
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+        Route::get(
+            "/v1/conversations/{session}/events",
+            read,
+            "conversations history",
+            "List a session's events",
+            || web::get().to(reads::events),
+        )
+        .query::<reads::HistoryQuery>()
+        .answers::<reads::HistoryView>(200),
+        Route::post(
+            "/v1/conversations/{session}/events",
+            write,
+            "conversations send",
+            "Send a message, note or other action",
+            || web::post().to(writes::send),
+        )
+        .daily()
+        .takes::<writes::SendBody>()
+        .answers::<writes::SentView>(200)
+        .once(),
+        Route::get(
+            "/v1/conversations/{session}/transcript",
+            read,
+            "conversations transcript",
+            "Get a transcript",
+            || web::get().to(transcript::transcript),
+        )
+        .query::<TranscriptQuery>()
+        .sends(&["text/html", "application/json"]),
+        Route::post(
+            "/v1/conversations/{session}/close",
+            write,
+            "conversations close",
+            "Close the open conversation",
+            || web::post().to(writes::close),
+        )
+        .daily()
+        .takes::<writes::CloseBody>()
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+        Route::post(
+            "/v1/conversations/{session}/transfer",
+            write,
+            "conversations transfer",
+            "Transfer the open conversation",
+            || web::post().to(writes::transfer),
+        )
+        .daily()
+        .takes::<writes::TransferBody>()
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+    ]
+}
+
+fn file_routes() -> Vec<Route<Access>> {
+    let write = Access::new(Agent, Scope::WriteConversations);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/attachments",
+            write,
+            "conversations upload",
+            "Upload an attachment (send the file as the body)",
+            || web::post().to(node_services::attachments::from_agent),
+        )
+        .query::<node_services::attachments::UploadQuery>()
+        .takes_file()
+        .daily()
+        .answers::<node_services::attachments::Uploaded>(200)
+        .once(),
+    ]
+}
+
+fn search_routes() -> Vec<Route<Access>> {
+    let read = Access::new(Viewer, Scope::ReadConversations);
+    let write = Access::new(Agent, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/search", read, "search", "Search messages and notes, newest first", || {
+            web::get().to(search::search)
+        })
+        .query::<search::SearchQuery>()
+        .answers::<search::SearchView>(200),
+        Route::get("/v1/views", read, "views list", "List personal and shared views", || web::get().to(views::list))
+            .answers::<views::Views>(200),
+        Route::put(
+            "/v1/views/{name}",
+            write,
+            "views set",
+            "Create or update a saved view (shared views require the supervisor role)",
+            || web::put().to(views::set),
+        )
+        .audited()
+        .takes::<views::ViewBody>()
+        .answers::<views::ViewView>(200),
+        Route::delete("/v1/views/{name}", write, "views remove", "Remove a saved view", || {
+            web::delete().to(views::remove)
+        })
+        .audited()
+        .query::<views::OwnerQuery>(),
+    ]
+}
+
+fn desk_routes() -> Vec<Route<Access>> {
+    let read = Access::new(Viewer, Scope::ReadDesk);
+    let write = Access::new(Admin, Scope::WriteDesk);
+    vec![
+        Route::get(
+            "/v1/events",
+            Access::new(Supervisor, Scope::ReadEvents),
+            "events list",
+            "List the site's events from a cursor",
+            || web::get().to(events::list),
+        )
+        .query::<events::EventsQuery>()
+        .answers::<events::Events>(200)
+        .also(&[410]),
+        Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", || {
+            web::get().to(desk::show)
+        })
+        .answers::<DeskView>(200),
+        Route::get("/v1/queue", read, "desk queue", "List queued conversations", || web::get().to(desk::queue))
+            .query::<desk::QueueQuery>()
+            .answers::<desk::QueueView>(200),
+        Route::get("/v1/rules", read, "desk rules", "Get the routing rules", || web::get().to(rules::show))
+            .answers::<Rules>(200),
+        Route::put("/v1/rules", write, "desk set-rules", "Update the routing rules", || {
+            web::put().to(rules::set_rules)
+        })
+        .audited()
+        .takes::<rules::RulesBody>()
+        .answers::<Rules>(200)
+        .also(&[412]),
+        Route::post(
+            "/v1/rules/dry-run",
+            Access::new(Agent, Scope::ReadDesk),
+            "desk dry-run",
+            "Preview how a conversation would be routed",
+            || web::post().to(dry_run::dry_run),
+        )
+        .daily()
+        .takes::<dry_run::DryRunBody>()
+        .answers::<dry_run::DryRunView>(200),
+        Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", || {
+            web::put().to(desk_changes::set_team)
+        })
+        .audited()
+        .takes::<desk_changes::TeamChange>()
+        .answers::<TeamView>(200),
+        Route::delete("/v1/teams/{team}", write, "teams remove", "Remove a team", || {
+            web::delete().to(desk::remove_team)
+        })
+        .audited(),
+        Route::put("/v1/seats/{agent}", write, "seats set", "Update an agent's capacity, teams and skills", || {
+            web::put().to(desk_changes::set_seat)
+        })
+        .audited()
+        .takes::<desk_changes::SeatChange>()
+        .answers::<Seat>(200),
+    ]
+}
+
+fn resource_routes() -> Vec<Route<Access>> {
+    let read = Access::new(Agent, Scope::ReadDesk);
+    let write = Access::new(Agent, Scope::WriteDesk);
+    let shared = Access::new(Supervisor, Scope::WriteDesk);
+    let run = Access::new(Agent, Scope::WriteConversations);
+    vec![
+        Route::get("/v1/canned", read, "canned list", "List personal, team and shared canned replies", || {
+            web::get().to(canned::list)
+        })
+        .answers::<canned::CannedReplies>(200),
+        Route::put(
+            "/v1/canned/{shortcut}",
+            write,
+            "canned set",
+            "Create or update a canned reply (shared replies require the supervisor role)",
+            || web::put().to(canned::set),
+        )
+        .audited()
+        .takes::<canned::CannedBody>()
+        .answers::<canned::CannedView>(200),
+        Route::delete("/v1/canned/{shortcut}", write, "canned remove", "Remove a canned reply", || {
+            web::delete().to(canned::remove)
+        })
+        .audited()
+        .query::<canned::OwnerQuery>(),
+        Route::get(
+            "/v1/conversations/{session}/canned/{shortcut}",
+            Access::new(Agent, Scope::ReadConversations),
+            "canned fill",
+            "Get a canned reply with its variables filled in",
+            || web::get().to(canned::filled),
+        )
+        .query::<canned::TeamQuery>()
+        .answers::<canned::Filled>(200),
+        Route::get("/v1/macros", read, "macros list", "List macros", || web::get().to(macros::list))
+            .answers::<macros::Macros>(200),
+        Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", || {
+            web::put().to(macros::set)
+        })
+        .audited()
+        .takes::<macros::MacroBody>()
+        .answers::<macros::MacroView>(200),
+        Route::delete("/v1/macros/{name}", shared, "macros remove", "Remove a macro", || {
+            web::delete().to(macros::remove)
+        })
+        .audited(),
+        Route::post("/v1/conversations/{session}/macros/{name}", run, "macros run", "Run a macro in a session", || {
+            web::post().to(macros::run)
+        })
+        .daily()
+        .answers::<macros::MacroDone>(200),
+    ]
+}
+
+fn people_routes() -> Vec<Route<Access>> {
+    let me = Access::new(Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/me", me, "me show", "Get the authenticated agent or API key", || web::get().to(people::me))
+            .answers::<people::Me>(200),
+        Route::get("/v1/agents", Access::new(Viewer, Scope::ReadPeople), "agents list", "List agents", || {
+            web::get().to(people::agents)
+        })
+        .query::<people::PeopleQuery>()
+        .answers::<crate::members::agents::Agents>(200),
+        Route::post("/v1/agents", Access::new(Admin, Scope::WritePeople), "agents add", "Add an agent", || {
+            web::post().to(people::add_agent)
+        })
+        .audited()
+        .takes::<people::NewPerson>()
+        .answers::<crate::members::agents::MadeAgent>(200),
+        Route::put(
+            "/v1/agents/{agent}/role",
+            Access::new(Admin, Scope::Nothing),
+            "agents set-role",
+            "Change an agent's role",
+            || web::put().to(people::set_role),
+        )
+        .audited()
+        .takes::<crate::members::agents::RoleBody>()
+        .answers::<crate::members::agents::RoleBody>(200),
+        Route::get("/v1/keys", Access::new(Admin, Scope::Nothing), "keys list", "List API keys", || {
+            web::get().to(keys::list)
+        })
+        .answers::<keys::Keys>(200),
+        Route::get("/v1/audit", Access::new(Admin, Scope::ReadAudit), "audit list", "List audit log entries", || {
+            web::get().to(audit::of_site)
+        })
+        .query::<audit::AuditQuery>()
+        .answers::<audit::AuditView>(200),
+        Route::post("/v1/keys", Access::new(Admin, Scope::Nothing), "keys create", "Create an API key", || {
+            web::post().to(keys::create)
+        })
+        .audited()
+        .takes::<keys::NewKey>()
+        .answers::<keys::MadeKey>(201)
+        .secret(),
+        Route::delete(
+            "/v1/keys/{name}",
+            Access::new(Admin, Scope::Nothing),
+            "keys revoke",
+            "Revoke an API key",
+            || web::delete().to(keys::revoke),
+        )
+        .audited(),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use node_services::http::route::{assert_routes_documented, assert_unique_schema_names};
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn every_route_has_a_name_and_a_method_of_its_own_and_names_no_site() {
+        let table = table();
+        let words: BTreeSet<&str> = table.iter().map(|route| route.words).collect();
+        let places: BTreeSet<(&str, &str)> = table.iter().map(|route| (route.path, route.method.name())).collect();
+        assert_eq!((words.len(), places.len()), (table.len(), table.len()));
+        assert!(table.iter().all(|route| route.path.starts_with("/v1/") && !route.path.contains("{site}")));
+    }
+
+    #[test]
+    fn no_two_forms_of_the_document_have_one_name() {
+        assert_unique_schema_names(&table());
+    }
+
+    #[test]
+    fn the_guide_holds_the_table_of_routes() {
+        assert_routes_documented("reference/routes.md", &table(), |route| {
+            let scope = route.access.scope.name().map_or("-".to_owned(), |name| format!("`{name}`"));
+            format!("{} | {} | {scope}", route.about, route.access.role_text())
+        });
+    }
+
+    #[test]
+    fn somebody_has_decided_of_every_write_whether_the_audit_log_tells_of_it() {
+        for route in table() {
+            assert!(route.audit.is_some() || !route.method.is_write(), "{} {}", route.method.name(), route.path);
+            let is_for_admins = route.access.role.map_or(!route.writes_conversation(), |role| role >= Admin);
+            assert!(!route.method.is_write() || route.is_audited() || !is_for_admins, "{}", route.path);
+        }
+        let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
+        assert_eq!(
+            passwords,
+            [
+                "/v1/agents",
+                "/v1/me/password",
+                "/v1/me/email",
+                "/v1/me/sign-in/confirm",
+                "/v1/sign-in",
+                "/v1/connectors/{name}",
+                "/v1/channel-accounts/{name}",
+                "/v1/plugins/{name}"
+            ],
+            "their bodies are not hashed"
+        );
+    }
+
+    #[test]
+    fn viewers_change_nothing_and_roles_and_keys_are_for_administrators() {
+        for route in table() {
+            let Some(least) = route.access.role else {
+                assert!(route.access.scope.name().is_some(), "{} is for nobody", route.path);
+                continue;
+            };
+            let is_own = route.path.starts_with("/v1/me/") || route.path.starts_with("/v1/end-to-end/devices");
+            assert!(!route.method.is_write() || least > Viewer || is_own, "{}", route.path);
+            let is_of_people = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");
+            assert!(!is_of_people || (least >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);
+        }
+    }
+
+    #[test]
+    fn the_document_holds_every_route_with_every_status() {
+        let document = serde_json::to_value(super::super::document()).unwrap();
+        for route in table() {
+            let operation = &document["paths"][route.path][route.method.name().to_lowercase()];
+            let mut statuses: BTreeSet<u16> = route.refusals();
+            statuses.insert(route.success.0);
+            let told = operation["responses"].as_object().unwrap_or_else(|| panic!("{} {operation}", route.path));
+            assert_eq!(told.keys().map(|status| status.parse().unwrap()).collect::<BTreeSet<u16>>(), statuses);
+        }
+    }
+
+    #[test]
+    fn no_form_of_the_document_forbids_what_another_one_adds_to_it() {
+        let document = serde_json::to_value(super::super::document()).unwrap();
+        let forms = document["components"]["schemas"].as_object().unwrap();
+        let all = forms.values().filter_map(|form| form["allOf"].as_array());
+        let parts: Vec<&serde_json::Value> = all.flatten().collect();
+        assert!(parts.len() > 4, "{parts:?}");
+        for part in parts {
+            let named = part["$ref"].as_str().and_then(|path| document.pointer(path.trim_start_matches('#')));
+            assert_ne!(named.unwrap_or(part)["additionalProperties"], false, "{part}");
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The routes for an agent's own seat. Invariant: no key can use them, because agents do this in their own name.
+
+use crate::members::notices;
+use crate::routing::seat;
+use actix_web::web;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::route::Route;
+use proto::log::command::AgentRole::Agent;
+
+pub fn own_seat_routes() -> Vec<Route<Access>> {
+    let own = Access::new(Agent, Scope::Nothing);
+    vec![
+        Route::get("/v1/me/seat", own, "me seat", "Get your status, conversations, offers and mentions", || {
+            web::get().to(seat::show)
+        })
+        .answers::<seat::SeatOfMine>(200),
+        Route::put("/v1/me/seat", own, "me set-seat", "Set your status to online, busy or away", || {
+            web::put().to(seat::set)
+        })
+        .daily()
+        .takes::<seat::SeatBody>()
+        .answers::<seat::SeatOfMine>(200),
+        Route::delete("/v1/me/mentions/{session}/{seq}", own, "me dismiss", "Dismiss a mention", || {
+            web::delete().to(seat::dismiss)
+        })
+        .daily(),
+        Route::post(
+            "/v1/conversations/{session}/accept",
+            own,
+            "conversations accept",
+            "Accept an offered conversation",
+            || web::post().to(seat::accept),
+        )
+        .daily()
+        .takes::<seat::OfferBody>()
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+        Route::post(
+            "/v1/conversations/{session}/decline",
+            own,
+            "conversations decline",
+            "Decline an offered conversation",
+            || web::post().to(seat::decline),
+        )
+        .daily()
+        .takes::<seat::OfferBody>()
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+        Route::post(
+            "/v1/conversations/{session}/take",
+            own,
+            "conversations take",
+            "Assign a queued conversation to yourself",
+            || web::post().to(seat::take),
+        )
+        .daily()
+        .takes::<seat::TakeBody>()
+        .answers::<node_sockets::calls::sessions::Conversation>(200),
+        Route::put("/v1/conversations/{session}/cursor", own, "conversations read", "Set your read position", || {
+            web::put().to(seat::cursor)
+        })
+        .daily()
+        .takes::<seat::CursorBody>()
+        .answers::<seat::CursorBody>(200),
+        Route::put(
+            "/v1/conversations/{session}/typing",
+            own,
+            "conversations typing",
+            "Set the typing indicator",
+            || web::put().to(seat::typing),
+        )
+        .daily()
+        .takes::<seat::TypingBody>(),
+    ]
+}
+
+/// The notices that an agent gets in a browser without an open page.
+pub fn notification_routes() -> Vec<Route<Access>> {
+    let own = Access::new(Agent, Scope::Nothing);
+    vec![
+        Route::get("/v1/me/push", own, "me push", "Get the public key for push notifications", || {
+            web::get().to(notices::show)
+        })
+        .answers::<notices::PushView>(200),
+        Route::put("/v1/me/push", own, "me set-push", "Enable push notifications for this login", || {
+            web::put().to(notices::set)
+        })
+        .daily()
+        .takes::<notices::PushBody>()
+        .answers::<notices::PushView>(200),
+        Route::delete("/v1/me/push", own, "me remove-push", "Disable push notifications for this login", || {
+            web::delete().to(notices::remove)
+        })
+        .daily(),
+    ]
+}

@@ -1,0 +1,185 @@
+//! The routes for a site's desk: its teams, its seats and its queue. The rules are stored by the desk itself, in its shard.
+//! Invariant: a refusal says which part of the request is wrong.
+
+use crate::names::{Named, agent_of, team_of};
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query};
+use chat::{invalid_seat_field, invalid_team_field};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::shards::call_shard;
+use node_sockets::site::desk::{DeskRequest, DeskView, Seat, Team, TeamView};
+use proto::client::limits::QUEUE_LIMIT_MAX;
+use proto::ids::{AgentId, SessionId, SiteId, TeamId};
+use proto::log::command::{Command, Target};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct QueueQuery {
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct QueueView {
+    /// The conversations at the front of the queue, in assignment order.
+    pub waiting: Vec<WaitingView>,
+    /// The total length of the queue.
+    pub total: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct WaitingView {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// Number of the conversation within its session.
+    pub conversation: u64,
+    /// The team that the conversation is waiting for, or null if any agent can take it.
+    #[schema(value_type = Option<String>)]
+    pub team: Option<TeamId>,
+    pub priority: u8,
+    /// When it joined the queue, in milliseconds since 1970.
+    pub since_ms: u64,
+}
+
+pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
+    let site = read_meta(app, |state| state.site_by_name(name).map(|(site, _)| site))?;
+    site.ok_or_else(|| Problem::not_found("no such site"))
+}
+
+/// Reads a site's desk, wherever its leader is.
+/// # Errors
+/// Its shard has no leader just now.
+pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    ask(app, leader, &DeskRequest { site, only_seat: None }).await
+}
+
+/// Reads one seat, without sending the others between nodes.
+pub(super) async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    let desk: DeskView = ask(app, leader, &DeskRequest { site, only_seat: Some(agent) }).await?;
+    Ok(desk.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules))
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<DeskView> {
+    Ok(Json(desk_of(&app, site).await?))
+}
+
+pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery>) -> Answer<QueueView> {
+    let limit = query.limit.unwrap_or(50);
+    if !(1..=QUEUE_LIMIT_MAX as u32).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match call_shard(&app, shard, ShardCall::Queue { site, limit }).await {
+        ShardReply::Queue { waiting, total } => {
+            let view = |one: proto::peer::Waiting| WaitingView {
+                session: one.session,
+                conversation: one.conversation,
+                team: (one.team != TeamId(0)).then_some(one.team),
+                priority: one.priority,
+                since_ms: one.since_ms,
+            };
+            Ok(Json(QueueView { waiting: waiting.into_iter().map(view).collect(), total }))
+        }
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}
+
+/// Stores a change of a desk. `fault` names what is wrong with it, if anything is.
+pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'static str>) -> Result<(), Problem> {
+    if let Some(what) = fault {
+        return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match call_shard(app, shard, ShardCall::Propose(command)).await {
+        ShardReply::Done => Ok(()),
+        ShardReply::Refused(Refused::LimitReached) => {
+            Err(Problem::refused("the site has reached the limit: remove one first"))
+        }
+        ShardReply::Refused(_) => Err(Problem::refused("this change is not allowed")),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}
+
+/// The team's part of a path.
+#[derive(Debug, Deserialize)]
+pub struct TeamPath {
+    team: String,
+}
+
+/// Finds the team to set by its id or name. A new team needs an id.
+/// # Errors
+/// As `team_of`.
+pub async fn team_to_set(app: &App, site: SiteId, of: &TeamPath) -> Result<TeamId, Problem> {
+    let new = |problem: Problem| match problem.status {
+        404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
+        _ => problem,
+    };
+    team_of(app, site, &of.team).await.map_err(new)
+}
+
+/// # Errors
+/// A rule is out of range, or the site has too many teams.
+pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Answer<TeamView> {
+    let rules = rules.rules();
+    let fault = invalid_team_field(team, Some(&rules));
+    set(app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
+    Ok(Json(TeamView { team, rules: Team::of(rules) }))
+}
+
+pub async fn set_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>, body: Json<Team>) -> Answer<TeamView> {
+    let team = team_to_set(&app, site, &of).await?;
+    put_team(&app, site, team, body.into_inner()).await
+}
+
+/// Succeeds also when there is no such team.
+pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>) -> Result<HttpResponse, Problem> {
+    let team = team_of(&app, site, &of.team).await?;
+    set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The agent's part of a path.
+#[derive(Debug, Deserialize)]
+pub struct OfAgent {
+    agent: String,
+}
+
+/// Finds the agent whose seat is to be set.
+/// # Errors
+/// The site has no such agent.
+pub fn agent_to_set(app: &App, site: SiteId, of: &OfAgent) -> Result<AgentId, Problem> {
+    let agent = agent_of(app, Some(site), &of.agent)?;
+    if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
+        return Err(Problem::not_found("no such agent"));
+    }
+    Ok(agent)
+}
+
+/// # Errors
+/// A rule is out of range.
+pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> Answer<Seat> {
+    let rules = rules.rules();
+    let fault = invalid_seat_field(&rules);
+    set(app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
+    Ok(Json(Seat::of(rules)))
+}
+
+pub async fn set_seat(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<OfAgent>,
+    Named(body): Named<Seat>,
+) -> Answer<Seat> {
+    let agent = agent_to_set(&app, site, &of)?;
+    put_seat(&app, site, agent, body).await
+}

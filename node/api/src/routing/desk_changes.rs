@@ -1,0 +1,98 @@
+//! The routes by which a site changes its teams and the seats of its agents.
+//! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
+
+use super::desk::{OfAgent, TeamPath, agent_to_set, desk_of, put_seat, put_team, seat_of, team_to_set};
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Path};
+use chat::limits::OPEN_MAX_PER_AGENT;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::site::desk::{ChannelLimit, Seat, Team, TeamView};
+use proto::ids::TeamId;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+/// The team settings to update. Omitted fields are unchanged. A new team requires a name.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TeamChange {
+    #[schema(min_length = 1, max_length = 256, example = "sales", nullable = false)]
+    name: Option<String>,
+    /// How many seconds an agent has to accept an offered conversation. 0 assigns conversations without an offer.
+    #[schema(maximum = 3600, nullable = false)]
+    accept_s: Option<u32>,
+    /// Whether the team takes overflow from teams that have no available agent.
+    #[schema(nullable = false)]
+    helps: Option<bool>,
+    /// Whether the team gets a share of the conversations that no routing rule sends to a team.
+    #[schema(nullable = false)]
+    shares: Option<bool>,
+}
+
+impl TeamChange {
+    fn apply_to(self, now: Team) -> Team {
+        Team {
+            name: self.name.unwrap_or(now.name),
+            accept_s: self.accept_s.unwrap_or(now.accept_s),
+            helps: self.helps.unwrap_or(now.helps),
+            shares: self.shares.unwrap_or(now.shares),
+        }
+    }
+}
+
+/// Changes to an agent's capacity, teams and skills. Omitted fields are unchanged.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeatChange {
+    /// The maximum number of concurrent conversations.
+    #[schema(maximum = 10000, nullable = false)]
+    capacity: Option<u32>,
+    /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
+    #[schema(nullable = false)]
+    channels: Option<Vec<ChannelLimit>>,
+    /// The teams of the agent, by ID or name.
+    #[schema(value_type = Option<Vec<String>>, max_items = 64, nullable = false)]
+    teams: Option<Vec<TeamId>>,
+    #[schema(max_items = 32, nullable = false)]
+    skills: Option<Vec<String>>,
+}
+
+impl SeatChange {
+    fn apply_to(self, now: Seat) -> Seat {
+        Seat {
+            capacity: self.capacity.unwrap_or(now.capacity),
+            channels: self.channels.unwrap_or(now.channels),
+            teams: self.teams.unwrap_or(now.teams),
+            skills: self.skills.unwrap_or(now.skills),
+        }
+    }
+}
+
+pub async fn set_team(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<TeamPath>,
+    body: Json<TeamChange>,
+) -> Answer<TeamView> {
+    let team = team_to_set(&app, site, &of).await?;
+    let now = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
+    if now.is_none() && body.name.is_none() {
+        return Err(Problem::refused("name is required for a new team"));
+    }
+    let now = now.unwrap_or(Team { name: String::new(), accept_s: 0, helps: false, shares: false });
+    put_team(&app, site, team, body.into_inner().apply_to(now)).await
+}
+
+pub async fn set_seat(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<OfAgent>,
+    Named(body): Named<SeatChange>,
+) -> Answer<Seat> {
+    let agent = agent_to_set(&app, site, &of)?;
+    let seat = seat_of(&app, site, agent).await?;
+    let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
+    put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await
+}

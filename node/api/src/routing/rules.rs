@@ -1,0 +1,156 @@
+//! The routes for how a site assigns conversations. The desk stores these rules in its shard.
+//! Invariant: of two changes at the same time, neither undoes the other.
+
+use super::desk::{desk_of, set};
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::http::StatusCode;
+use actix_web::http::header::{ETAG, IF_MATCH};
+use actix_web::web::Data;
+use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use chat::{invalid_site_field, rules_hash};
+use node_base::http::problem::Problem;
+use node_base::util::secrets::hash_token;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use node_sockets::calls::shards::call_shard;
+use node_sockets::site::hours::HoursView;
+use node_sockets::site::routing::{ConditionView, RouteView, Rules};
+use proto::ids::SiteId;
+use proto::log::command::{Command, Target};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+/// How often a change is tried when others change the rules at the same time.
+const TRIES: usize = 5;
+
+/// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RulesBody {
+    /// The routing rules. The first rule whose conditions all match is used. Send `[]` to remove all rules.
+    #[serde(default)]
+    #[schema(max_items = 256)]
+    pub routes: Option<Vec<RouteView>>,
+    /// For this many seconds after a conversation, a returning visitor is routed to the same agent first. 0 disables
+    /// this.
+    #[serde(default)]
+    pub sticky_s: Option<u32>,
+    /// Seconds before a disconnected agent's open conversations return to the queue. 0 disables this.
+    #[serde(default)]
+    pub requeue_s: Option<u32>,
+    /// The business hours. Conversations are not assigned automatically outside them. If null, the site is always open.
+    #[serde(default, deserialize_with = "told")]
+    #[schema(value_type = Option<HoursView>)]
+    pub hours: Option<Option<HoursView>>,
+}
+
+/// Distinguishes null from a field that was left out.
+fn told<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Option<HoursView>>, D::Error> {
+    Option::deserialize(from).map(Some)
+}
+
+impl RulesBody {
+    /// Gives the addresses in conditions the form in which browsers say them. Only in new routes: those that are stored are compared letter by letter.
+    fn with_normalized_hosts(mut self) -> RulesBody {
+        for route in self.routes.iter_mut().flatten() {
+            route.when = route.when.drain(..).map(ConditionView::with_normalized_host).collect();
+        }
+        self
+    }
+
+    fn apply_to(self, now: Rules) -> Rules {
+        Rules {
+            routes: self.routes.unwrap_or(now.routes),
+            sticky_s: self.sticky_s.unwrap_or(now.sticky_s),
+            requeue_s: self.requeue_s.unwrap_or(now.requeue_s),
+            hours: self.hours.unwrap_or(now.hours),
+        }
+    }
+}
+
+async fn rules_of(app: &App, site: SiteId) -> Result<Rules, Problem> {
+    Ok(desk_of(app, site).await?.rules)
+}
+
+/// The `ETag` of these rules.
+fn tag_of(rules: &Rules) -> String {
+    let text = serde_json::to_string(rules).unwrap_or_default();
+    format!("\"{}\"", &hex::encode(hash_token(&text))[..16])
+}
+
+fn answer(rules: &Rules) -> HttpResponse {
+    HttpResponse::Ok().insert_header((ETAG, tag_of(rules))).json(rules)
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+    Ok(answer(&rules_of(&app, site).await?))
+}
+
+/// With `If-Match`, sets the rules only if they still have that `ETag`. In the API of a site, what is left out stays as it is. Operators replace
+/// all rules, as in the first release.
+pub async fn set_rules(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    request: HttpRequest,
+    Named(body): Named<RulesBody>,
+) -> Result<HttpResponse, Problem> {
+    let (is_of_site, body) = (request.extensions().contains::<Caller>(), body.with_normalized_hosts());
+    let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
+    for _ in 0..TRIES {
+        let now = rules_of(&app, site).await?;
+        if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&now)) {
+            let changed = "someone else has changed the rules: reload, then make your change again";
+            return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
+        }
+        let before = rules_hash(&now.clone().rules()?);
+        let rules = body.clone().apply_to(if is_of_site { now } else { Rules::unset() }).rules()?;
+        if app.cluster.version() < 2 {
+            let fault = invalid_site_field(&rules);
+            set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
+            return Ok(answer(&Rules::of(rules)));
+        }
+        if let Some(what) = invalid_site_field(&rules) {
+            return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
+        }
+        let shard = app.cluster.router.shard_of(Target::Desk(site));
+        let command = Command::ChangeSite { site, rules: Box::new(rules.clone()), before };
+        match call_shard(&app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Done => return Ok(answer(&Rules::of(rules))),
+            ShardReply::Refused(Refused::Changed) => {}
+            ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),
+            _ => return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+        }
+    }
+    Err(Problem::conflict("the rules are being changed by another request: try again"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::model::desk::{Condition, Route, SiteRules, Test};
+
+    #[test]
+    fn hosts_in_new_routes_are_written_as_browsers_say_them() {
+        let body = r#"{"routes":[{"when":[{"fact":"page","is":["https://Shop.example","/cart"]},
+            {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
+            {"fact":"page","starts_with":"https://Shop"}]}]}"#;
+        let body: RulesBody = serde_json::from_str(body).unwrap();
+        let when = &body.with_normalized_hosts().routes.unwrap()[0].when;
+        assert_eq!(when[0].is.as_deref(), Some(&["https://shop.example/".to_owned(), "/cart".to_owned()][..]));
+        assert_eq!(when[1].starts_with.as_deref(), Some("https://shop.example/Cart"));
+        assert_eq!(when[2].contains.as_deref(), Some("Shop"));
+        assert_eq!(when[3].starts_with.as_deref(), Some("https://shop"));
+    }
+
+    #[test]
+    fn rules_are_read_as_they_are_stored_or_no_change_would_be_taken() {
+        for text in ["https://shop.example/鞋", "https://Shop.example/%e9%9e%8b?to=%2F", "50%25 off"] {
+            let when = vec![Condition { fact: "page".into(), test: Test::StartsWith(text.into()) }];
+            let rules = SiteRules { routes: vec![Route { when, ..Route::default() }], ..SiteRules::default() };
+            let read = Rules::of(rules.clone()).rules().unwrap();
+            assert_eq!(rules_hash(&read), rules_hash(&rules), "{text}");
+        }
+    }
+}

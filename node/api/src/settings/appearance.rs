@@ -1,0 +1,39 @@
+//! The routes for a site's appearance.
+
+use crate::names::Named;
+use crate::tenant::Tenant;
+use actix_web::http::header;
+use actix_web::web::Data;
+use actix_web::{HttpRequest, HttpResponse};
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::appearance::{Appearance, EXTENDED_SINCE, ITEM, check_unchanged, of_site};
+use node_services::resources;
+use proto::model::resources::ItemKind;
+
+pub fn respond(appearance: &Appearance) -> HttpResponse {
+    HttpResponse::Ok().insert_header((header::ETAG, appearance.tag())).json(appearance)
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+    Ok(respond(&of_site(&app, site).await?))
+}
+
+/// Sets the appearance. With `If-Match`, only if it still has that `ETag`.
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    request: HttpRequest,
+    Named(body): Named<Appearance>,
+) -> Result<HttpResponse, Problem> {
+    let appearance = Appearance { logo: None, ..body }.checked()?;
+    if appearance.is_extended() && app.cluster.version() < EXTENDED_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let before = of_site(&app, site).await?;
+    check_unchanged(&request, &before.tag(), "the appearance")?;
+    resources::put(&app, site, ItemKind::Appearance, ITEM.to_owned(), Some(&appearance)).await?;
+    app.public_sites.forget(site);
+    Ok(respond(&Appearance { logo: before.logo, ..appearance }))
+}

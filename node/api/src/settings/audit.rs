@@ -1,0 +1,108 @@
+//! Reads the audit logs: operators read their own and those of sites, a site reads its own. Readers check the hashes themselves, because the node
+//! that answers could be the one that lies.
+//! Invariant: a page holds every text from which its hashes are computed.
+
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use node_base::http::paging;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::audit::verify::{EntryView, PointView};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::unexpected;
+use node_sockets::calls::shards::call_shard;
+use proto::ids::SiteId;
+use proto::log::command::Target;
+use proto::model::audit::{AuditPage, ChainPoint, OPERATORS, chain_name};
+use proto::peer::{ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct AuditQuery {
+    /// The pagination cursor: the last `seq` of the previous page.
+    #[param(nullable = false)]
+    after: Option<u64>,
+    #[param(minimum = 1, maximum = 1000, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AuditView {
+    /// Name of the log. It is part of every hash.
+    #[schema(example = "site1")]
+    pub chain: String,
+    /// The last deleted entry and its hash. Its `seq` is 0 if no entries have been deleted.
+    pub cut: PointView,
+    /// The newest entry.
+    pub head: PointView,
+    /// The entries, oldest first. A page shorter than `limit` is not necessarily the last: continue until you reach
+    /// `head`.
+    pub entries: Vec<EntryView>,
+}
+
+fn point(point: ChainPoint) -> PointView {
+    PointView { seq: point.seq, hash: hex::encode(point.hash) }
+}
+
+async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) -> Answer<AuditView> {
+    let limit = paging::limit(limit)? as u32;
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match call_shard(app, shard, ShardCall::Audit { site, after: after.unwrap_or(0), limit }).await {
+        ShardReply::Audit(AuditPage { lines, head, cut }) => Ok(Json(AuditView {
+            chain: chain_name(site),
+            cut: point(cut),
+            head: point(head),
+            entries: lines.into_iter().map(EntryView::from).collect(),
+        })),
+        ShardReply::Refused(_) => Err(unexpected()),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}
+
+/// What operators did, and requests to this API that were refused.
+pub async fn of_operators(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
+    page(&app, OPERATORS, query.into_inner()).await
+}
+
+/// What a site's administrators did there.
+pub async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQuery>) -> Answer<AuditView> {
+    page(&app, site, query.into_inner()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use chat::audit_hash;
+    use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPhase};
+
+    #[test]
+    fn a_shown_entry_has_the_hash_of_the_stored_one() {
+        for phase in [
+            AuditPhase::Begun,
+            AuditPhase::Done { begun: 6, status: 204 },
+            AuditPhase::Refused { status: 403 },
+            AuditPhase::Told { status: 200 },
+        ] {
+            let act = AuditAct {
+                act: 9,
+                phase,
+                who: "agent:a17".into(),
+                role: "owner".into(),
+                address: "2001:db8::1".into(),
+                node: "n2".into(),
+                method: "PUT".into(),
+                route: "/v1/canned/{shortcut}".into(),
+                target: "/v1/canned/ü,7:".into(),
+                body: (phase != AuditPhase::Begun).then_some([7; 32]),
+            };
+            let entry = AuditEntry { seq: 7, ts_ms: 1_763_700_000_000, act };
+            let before = hex::encode([3; 32]);
+            let hash = audit_hash(&before, entry.texts(SiteId(3)).iter().map(String::as_str));
+            let shown = EntryView::from(AuditLine { entry, hash });
+            assert_eq!(shown.hash_after(&before, "site3"), shown.hash);
+            assert_ne!(shown.hash_after(&before, "site4"), shown.hash);
+        }
+    }
+}

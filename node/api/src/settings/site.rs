@@ -1,0 +1,211 @@
+//! The routes for the settings of a whole site, such as retention and how visitors prove who they are. The meta group stores them.
+//! Invariant: a secret is shown once.
+
+use crate::tenant::Tenant;
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
+use cluster::meta::MetaState;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::{Caller, Scope, Who};
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use node_sockets::identity::tokens;
+use proto::ids::SiteId;
+use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
+use serde::{Deserialize, Deserializer, Serialize};
+use utoipa::ToSchema;
+
+/// Length of a new identity key, in bytes.
+const KEY_BYTES: usize = 32;
+
+/// Whether identity verification is required for visitors.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Identity {
+    /// Identity verification is optional.
+    Optional,
+    /// Unverified visitors are rejected.
+    Required,
+}
+
+impl From<IdentityMode> for Identity {
+    fn from(mode: IdentityMode) -> Identity {
+        match mode {
+            IdentityMode::Optional => Identity::Optional,
+            IdentityMode::Required => Identity::Required,
+        }
+    }
+}
+
+impl From<Identity> for IdentityMode {
+    fn from(identity: Identity) -> IdentityMode {
+        match identity {
+            Identity::Optional => IdentityMode::Optional,
+            Identity::Required => IdentityMode::Required,
+        }
+    }
+}
+
+/// The settings to update. Omitted fields are unchanged.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SettingsBody {
+    /// Days before the events of closed conversations are erased. 0 keeps them forever.
+    #[serde(default)]
+    #[schema(maximum = 36500)]
+    pub retention_days: Option<u32>,
+    #[serde(default)]
+    pub identity: Option<Identity>,
+    /// Days before the events of closed conversations are archived. 0 disables archiving.
+    #[serde(default)]
+    #[schema(maximum = 36500)]
+    pub archive_after_days: Option<u32>,
+    /// Hours before an attachment is archived. 0 archives it immediately, and null disables archiving.
+    #[serde(default, deserialize_with = "told")]
+    #[schema(value_type = Option<u32>, maximum = 876000)]
+    pub archive_files_after_hours: Option<Option<u32>>,
+    /// Days of inactivity before an agent's login expires. 0 disables this limit.
+    #[serde(default)]
+    #[schema(maximum = 36500)]
+    pub login_idle_days: Option<u32>,
+    /// Days before an agent's login expires, regardless of activity. 0 disables this limit.
+    #[serde(default)]
+    #[schema(maximum = 36500)]
+    pub login_max_days: Option<u32>,
+    /// Whether visitors stay signed in after you remove the identity key that verified them.
+    #[serde(default)]
+    pub keep_logins_of_removed_keys: Option<bool>,
+}
+
+/// Distinguishes null from a field that was left out.
+fn told<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<u32>>, D::Error> {
+    Option::deserialize(from).map(Some)
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SettingsView {
+    pub retention_days: u32,
+    pub archive_after_days: u32,
+    /// Hours after which files are moved to the archive, or null if they stay on the nodes.
+    pub archive_files_after_hours: Option<u32>,
+    pub login_idle_days: u32,
+    pub login_max_days: u32,
+    pub keep_logins_of_removed_keys: bool,
+    pub identity: Identity,
+    /// The names of the site's identity verification keys.
+    pub identity_keys: Vec<String>,
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> {
+    read_meta(&app, |state| view(state, site)).map(Json)
+}
+
+pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
+    let config = state.site_configs.get(&site).copied().unwrap_or_default();
+    let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
+    SettingsView {
+        retention_days: config.retention_days,
+        archive_after_days: config.archive_days,
+        archive_files_after_hours: config.archive_files_hours,
+        login_idle_days: state.login_rules(site).idle_days,
+        login_max_days: state.login_rules(site).age_days,
+        keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
+        identity: config.identity.into(),
+        identity_keys: keys.unwrap_or_default(),
+    }
+}
+
+/// A shorter retention erases events, so a key needs the right to erase for it.
+fn may_shorten(caller: &Caller) -> Result<(), Problem> {
+    let erase = Scope::ErasePeople.name().unwrap_or_default();
+    match &caller.who {
+        Who::Key { scopes, .. } if !scopes.iter().any(|scope| scope == erase) => Err(Problem::new(
+            StatusCode::FORBIDDEN,
+            format!("shortening retention_days erases data, so it also requires {erase}"),
+        )),
+        _ => Ok(()),
+    }
+}
+
+pub async fn set(
+    app: Data<App>,
+    tenant: Tenant,
+    caller: ReqData<Caller>,
+    body: Json<SettingsBody>,
+) -> Answer<SettingsView> {
+    for change in changes(&app, &caller, body.into_inner())? {
+        propose(&app, MetaCommand::ConfigureSite { site: tenant.0, change }).await?;
+    }
+    catch_up(&app).await;
+    show(app, tenant).await
+}
+
+/// The changes that a request makes to the caller's site.
+pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<SiteChange>, Problem> {
+    let site = caller.site;
+    let SettingsBody {
+        retention_days,
+        identity,
+        archive_after_days,
+        archive_files_after_hours,
+        login_idle_days,
+        login_max_days,
+        keep_logins_of_removed_keys,
+    } = body;
+    let (kept, logins) = read_meta(app, |state| {
+        (state.site_configs.get(&site).map_or(0, |config| config.retention_days), state.login_rules(site))
+    })?;
+    if retention_days.is_some_and(|days| days > 0 && (kept == 0 || days < kept)) {
+        may_shorten(caller)?;
+    }
+    let logins = (login_idle_days.is_some() || login_max_days.is_some()).then(|| SiteChange::Logins {
+        idle_days: login_idle_days.unwrap_or(logins.idle_days),
+        age_days: login_max_days.unwrap_or(logins.age_days),
+    });
+    let retention = retention_days.map(|days| SiteChange::Retention { days });
+    let identity = identity.map(|identity| SiteChange::Identity { mode: identity.into() });
+    let archive = archive_after_days.map(|days| SiteChange::Archive { days });
+    let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
+    let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
+    Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().collect())
+}
+
+/// The part of a path that names a key.
+#[derive(Debug, Deserialize)]
+pub struct IdentityKeyPath {
+    name: String,
+}
+
+/// A new identity key.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeIdentityKey {
+    pub name: String,
+    /// The secret for HS256 and HMAC-SHA256. Use the string as is, without decoding it. It is returned only once, so
+    /// store it now.
+    pub secret: String,
+}
+
+pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<IdentityKeyPath>) -> Answer<MadeIdentityKey> {
+    let mut key = [0; KEY_BYTES];
+    getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let name = of.name.clone();
+    let key = SecretBytes(key.to_vec());
+    let secret = tokens::shown(&key);
+    let change = SiteChange::IdentityKey { name: name.clone(), secret: Some(key) };
+    propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
+    catch_up(&app).await;
+    Ok(Json(MadeIdentityKey { name, secret }))
+}
+
+/// Succeeds also when there is no such key. Visitors whom the key proved are logged out, unless the site keeps such logins.
+pub async fn remove_key(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<IdentityKeyPath>,
+) -> Result<HttpResponse, Problem> {
+    let change = SiteChange::IdentityKey { name: of.name.clone(), secret: None };
+    propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
+    Ok(HttpResponse::NoContent().finish())
+}

@@ -1,0 +1,31 @@
+//! Finds the site that a request is about. Operators name it in the path; for everybody else it is the site of the credential.
+//! Invariant: no path can lead a credential to another site.
+
+use crate::routing::desk::site_of;
+use actix_web::dev::Payload;
+use actix_web::web::Data;
+use actix_web::{FromRequest, HttpMessage, HttpRequest};
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::auth::access::Caller;
+use proto::ids::SiteId;
+use std::future::{Ready, ready};
+
+/// The site that a handler works on.
+#[derive(Debug, Clone, Copy)]
+pub struct Tenant(pub SiteId);
+
+impl FromRequest for Tenant {
+    type Error = Problem;
+    type Future = Ready<Result<Tenant, Problem>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        if let Some(caller) = request.extensions().get::<Caller>() {
+            return ready(Ok(Tenant(caller.site)));
+        }
+        let no_site = || Problem::not_found("no such site");
+        let app = request.app_data::<Data<App>>();
+        let found = request.match_info().get("site").zip(app).ok_or_else(no_site);
+        ready(found.and_then(|(name, app)| site_of(app, name)).map(Tenant))
+    }
+}

@@ -1,0 +1,250 @@
+//! Stores old events and files in the archive: a directory or an S3-compatible store.
+//! Invariant: no reader waits for it longer than `FETCH_WITHIN`, and an object is used only if its checksum is right.
+
+mod cleanup;
+mod encrypted;
+mod files;
+mod marker;
+mod mover;
+mod pack;
+pub mod retention;
+#[cfg(test)]
+mod tests;
+
+use crate::backup::{BackupError, Place};
+use actix_web::web::Bytes;
+use chat::Archived;
+use cluster::shard::ObjectEvents;
+use node_base::util::byte_cache::Cache;
+use node_base::util::circuit_breaker::{Breaker, State};
+use parking_lot::Mutex;
+use proto::model::archive::{ArchivedObject, FileObject};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
+
+pub use files::watch as watch_files;
+pub use mover::watch;
+
+/// Time limit for fetching an object.
+const FETCH_WITHIN: Duration = Duration::from_secs(5);
+/// Time limit for writing or deleting an object.
+const WRITE_WITHIN: Duration = Duration::from_secs(60);
+/// Objects that are fetched at the same time. Further fetches wait, within the same time limit.
+const FETCHES_MAX: usize = 16;
+/// Limit of each of the two caches, for events and for parts of files. Events count with their plain bytes and take about twice as much.
+const CACHE_BYTES_MAX: usize = 16 << 20;
+/// Lost objects that are logged one by one.
+const LOST_MAX: usize = 1_000;
+/// The object that marks a place as the archive. It is missing in the empty directory below a disk that is not mounted.
+pub const MARKER: &str = "everdesk-archive";
+
+/// A node's access to the archive.
+pub struct Archive {
+    /// `None`: no archive is configured, and nothing is moved.
+    place: Option<Place>,
+    /// True for an S3-compatible store, false for a directory.
+    is_store: bool,
+    events: Mutex<Cache<String, ObjectEvents>>,
+    /// By object name and number of the part.
+    files: Mutex<Cache<(String, usize), Bytes>>,
+    breaker: Mutex<Breaker>,
+    /// Objects that were already reported as lost.
+    lost: Mutex<BTreeSet<String>>,
+    fetches: Semaphore,
+    keys: encrypted::Keys,
+    /// Held while an object is deleted or rewritten.
+    deleting: tokio::sync::Mutex<()>,
+}
+
+/// Why the archive could not do what was asked.
+#[derive(Debug, thiserror::Error)]
+pub enum ArchiveError {
+    /// Start the node with `--archive`.
+    #[error("no archive is configured on this node")]
+    None,
+    /// Check the directory or the store.
+    #[error("{0}")]
+    Place(#[from] BackupError),
+    #[error("the archive request timed out")]
+    Timeout,
+    #[error("archive requests are paused after repeated failures")]
+    CircuitOpen,
+    /// The object differs from what was stored: restore it from a copy of the archive.
+    #[error("an object is damaged: {0}")]
+    Damaged(String),
+    #[error("the object is encrypted, and no master key of this node opens its data key {0}")]
+    NoKey(at_rest::KeyId),
+    #[error("cannot read the archive's data key {0}")]
+    Key(String),
+    /// The archive works, but does not have this object.
+    #[error("the object was not found")]
+    Missing,
+    /// Check the directory or the store: objects were written before, but the marker is missing.
+    #[error("the marker {MARKER} is missing: check that --archive points to the right location")]
+    WrongLocation,
+    /// Create the marker file; see docs/operate/archive.md.
+    #[error("the directory has no {MARKER} file: if it is the right archive directory, create that file in it")]
+    Unmarked,
+}
+
+impl Archive {
+    /// `place`: a directory or an `s3://` address, as [`Place::open`] takes it.
+    /// # Errors
+    /// The place is not written in a known form.
+    pub fn open(place: Option<&str>) -> Result<Arc<Archive>, BackupError> {
+        let is_store = place.is_some_and(|text| text.starts_with("s3://"));
+        let place = place.map(|text| Place::open(text, true)).transpose()?;
+        Ok(Arc::new(Archive {
+            place,
+            is_store,
+            events: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
+            files: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
+            breaker: Mutex::new(Breaker::default().named("the archive")),
+            lost: Mutex::default(),
+            fetches: Semaphore::new(FETCHES_MAX),
+            keys: Default::default(),
+            deleting: Default::default(),
+        }))
+    }
+
+    fn place(&self) -> Result<&Place, ArchiveError> {
+        self.place.as_ref().ok_or(ArchiveError::None)
+    }
+
+    /// The events of an object.
+    /// # Errors
+    /// Why the events cannot be read. The error was logged, except for `Missing`: see [`Archive::report_lost`].
+    pub async fn fetch(&self, object: ArchivedObject) -> Result<ObjectEvents, ArchiveError> {
+        if let Some(known) = self.events.lock().get(&object.name) {
+            return Ok(known);
+        }
+        let events = self.fetch_within(&object.name, self.read(&object)).await?;
+        self.events.lock().put(object.name, object.plain_bytes as usize, events.clone());
+        Ok(events)
+    }
+
+    /// The same in the form that the cluster needs. `None`: try again later.
+    pub async fn fetched(&self, object: ArchivedObject) -> Option<Archived> {
+        match self.fetch(object).await {
+            Ok(events) => Some(Archived::Events(events)),
+            Err(ArchiveError::Missing) => Some(Archived::Lost),
+            Err(_) => None,
+        }
+    }
+
+    /// A part of a file. It has `proto::model::archive::FILE_PART_BYTES` bytes, the last one may be shorter.
+    /// # Errors
+    /// As [`Archive::fetch`].
+    pub async fn fetch_part(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
+        let key = (object.name.clone(), part);
+        if let Some(known) = self.files.lock().get(&key) {
+            return Ok(known);
+        }
+        let bytes = self.fetch_within(&object.name, self.read_part(object, part)).await?;
+        self.files.lock().put(key, bytes.len(), bytes.clone());
+        Ok(bytes)
+    }
+
+    /// Reads an object within the time limit, unless the archive is left alone after failures.
+    async fn fetch_within<T>(
+        &self,
+        name: &str,
+        read: impl Future<Output = Result<T, ArchiveError>>,
+    ) -> Result<T, ArchiveError> {
+        let started = Instant::now();
+        let fetched = match tokio::time::timeout(FETCH_WITHIN, self.fetch_guarded(Box::pin(read))).await {
+            Ok(fetched) => fetched,
+            Err(_) => {
+                self.breaker.lock().record_result(Instant::now(), false, false);
+                Err(ArchiveError::Timeout)
+            }
+        };
+        let result = if fetched.is_ok() { "ok" } else { "failed" };
+        metrics::counter!("chat_archive_fetched_total", "result" => result).increment(1);
+        match &fetched {
+            Ok(_) => metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64()),
+            // The object may just have been erased: the caller looks at the shard again.
+            Err(ArchiveError::CircuitOpen | ArchiveError::Missing) => {}
+            Err(error) => tracing::warn!(object = name, %error, "failed to read an archive object"),
+        }
+        fetched
+    }
+
+    /// Logs once that an object is lost: it is missing although the log still refers to it. Readers go on asking for it.
+    pub fn report_lost(&self, name: &str) {
+        let mut lost = self.lost.lock();
+        if lost.len() < LOST_MAX && lost.insert(name.to_owned()) {
+            metrics::counter!("chat_archive_lost_total").increment(1);
+            tracing::error!(object = name, "an object is missing from the archive");
+        }
+    }
+
+    async fn fetch_guarded<T>(&self, read: impl Future<Output = Result<T, ArchiveError>>) -> Result<T, ArchiveError> {
+        self.place()?;
+        let _turn = self.fetches.acquire().await.map_err(|_| ArchiveError::CircuitOpen)?;
+        let is_trial = match self.breaker.lock().state(Instant::now()) {
+            State::Open(_) => return Err(ArchiveError::CircuitOpen),
+            State::Trial => true,
+            State::Closed => false,
+        };
+        if is_trial && !self.breaker.lock().try_once(Instant::now(), FETCH_WITHIN) {
+            return Err(ArchiveError::CircuitOpen);
+        }
+        let mut read = read.await;
+        if matches!(read, Err(ArchiveError::Missing)) && !self.has_marker().await.unwrap_or(false) {
+            read = Err(ArchiveError::WrongLocation);
+        }
+        // One damaged or missing object does not mean that the others cannot be read.
+        let is_well =
+            matches!(read, Ok(_) | Err(ArchiveError::Damaged(_) | ArchiveError::Missing | ArchiveError::NoKey(_)));
+        self.breaker.lock().record_result(Instant::now(), is_well, is_trial);
+        read
+    }
+
+    /// Writes an object and reads it back.
+    async fn store(&self, object: &ArchivedObject, bytes: Vec<u8>) -> Result<(), ArchiveError> {
+        let write = async {
+            self.put(&object.name, bytes).await?;
+            self.read(object).await.map(drop)
+        };
+        tokio::time::timeout(WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
+    }
+
+    /// Deletes an object. It may be deleted already.
+    async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
+        let place = self.place()?;
+        self.events.lock().remove(&name.to_owned());
+        // Parts of files may stay in the cache: nobody reads them, because the log no longer refers to the object.
+        let delete = async {
+            // A missing object counts as deleted only if the place is really the archive.
+            if !self.has_marker().await? {
+                return Err(ArchiveError::WrongLocation);
+            }
+            let _deleting = self.deleting.lock().await;
+            Ok(place.delete(std::iter::once(name.to_owned())).await?)
+        };
+        tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Timeout)?
+    }
+
+    /// Whether the place has the archive's marker.
+    async fn has_marker(&self) -> Result<bool, ArchiveError> {
+        const MARKER_BYTES_MAX: u64 = 1 << 10;
+        Ok(self.place()?.get(MARKER, MARKER_BYTES_MAX).await?.is_some())
+    }
+
+    /// Writes the marker to a store. For a directory the operator must do it, because an empty one may be below a disk that is not mounted.
+    async fn create_marker(&self) -> Result<(), ArchiveError> {
+        if !self.is_store {
+            return Err(ArchiveError::Unmarked);
+        }
+        let text = b"Events of conversations. See docs/operate/archive.md of Everdesk.\n".to_vec();
+        Ok(self.place()?.put(MARKER, text).await?)
+    }
+
+    async fn read(&self, object: &ArchivedObject) -> Result<ObjectEvents, ArchiveError> {
+        let bytes = self.get(&object.name, pack::PACKED_BYTES_MAX).await?;
+        pack::unpack(object, &bytes).map(Arc::new).map_err(ArchiveError::Damaged)
+    }
+}

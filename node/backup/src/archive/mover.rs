@@ -1,0 +1,301 @@
+//! Moves old events from the shards that this node leads to archive objects, and deletes archived events after the retention time.
+//! Invariant: an object is in the log before it is written, and events refer to it only after it was read back. If the leader dies in between,
+//! the next one finds everything that is left over.
+
+use super::pack::{self, Packed};
+use super::{Archive, ArchiveError};
+use crate::archive::cleanup;
+use crate::archive::marker::MarkerCheck;
+use chat::{ApplyError, Movable, SessionBrief};
+use cluster::node::ClusterNode;
+use cluster::shard::{Shard, now_ms};
+use futures_util::StreamExt;
+use node_base::node_handle::NodeHandle;
+use proto::ids::{SessionId, ShardId, SiteId};
+use proto::log::command::{Command, Event};
+use proto::model::archive::{ArchiveChange, ArchivedRange};
+use proto::peer::ShardReply;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+/// Time between two slices of a shard.
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the archive's marker is checked when there is nothing to move.
+const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// Sessions in one slice.
+const SLICE: usize = 200;
+/// Sessions that are moved at the same time.
+const MOVES_MAX: usize = 8;
+/// After all its sessions were checked, a shard rests for a day divided by this.
+const ROUNDS_PER_DAY: u32 = 96;
+/// Events of one session that are moved at a time. A session with more stays in the shard, compressed by RocksDB.
+const EVENTS_MAX: usize = 16_000;
+/// Bytes of those events.
+const BYTES_MAX: usize = 12 << 20;
+/// Bytes of events that are read at a time while the shard is locked.
+const STEP_BYTES: usize = 256 << 10;
+
+/// A site's settings for old conversations and files.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Rules {
+    archive: Option<Duration>,
+    retention: Option<Duration>,
+    pub files: Option<Duration>,
+}
+
+impl Rules {
+    fn is_of_events(&self) -> bool {
+        self.archive.is_some() || self.retention.is_some()
+    }
+}
+
+/// How far the sessions of a shard were checked.
+#[derive(Default)]
+struct Round {
+    after: Option<SessionId>,
+    rests_until: Option<Instant>,
+}
+
+/// Archives what is old enough in the shards that this node leads, until the node stops. `day`: the length of a day, which tests shorten.
+pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duration) {
+    if archive.place.is_none() {
+        return;
+    }
+    let mut rounds: HashMap<ShardId, Round> = HashMap::new();
+    let mut asked_at = Instant::now();
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
+        let rules = rules(&node, day);
+        let led: Vec<_> = node.router.led().collect();
+        rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
+        let turn = Turn::new(&archive, &node, day);
+        for shard in &led {
+            turn.clear(shard).await;
+            let round = rounds.entry(shard.id).or_default();
+            let rests = round.rests_until.is_some_and(|until| Instant::now() < until);
+            if rests || !rules.values().any(Rules::is_of_events) {
+                continue;
+            }
+            match turn.process_slice(shard, &rules, round.after).await {
+                Ok(next) => {
+                    let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
+                    *round = Round { after: next, rests_until: rests };
+                }
+                Err(error) => tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
+            }
+        }
+        // This logs early that the archive is not available, before something must be moved.
+        if !rules.is_empty() && !led.is_empty() && asked_at.elapsed() >= MARKER_CHECK_INTERVAL {
+            asked_at = Instant::now();
+            if let Err(error) = turn.gate.pass().await {
+                tracing::warn!(%error, "the archive is unavailable");
+            }
+        }
+    }
+}
+
+/// The settings of the sites that archive or delete old events or files.
+pub(super) fn rules(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Rules> {
+    let days = |days: u32| (days > 0).then(|| day * days);
+    let read = |state: &cluster::meta::MetaState| {
+        let of = |config: &cluster::meta::SiteConfigRow| Rules {
+            archive: days(config.archive_days),
+            retention: days(config.retention_days),
+            files: config.archive_files_hours.map(|hours| day * hours / 24),
+        };
+        let all = state.site_configs.iter().map(|(site, config)| (*site, of(config)));
+        all.filter(|(_, rules)| rules.is_of_events() || rules.files.is_some()).collect()
+    };
+    node.with_meta(read).unwrap_or_default()
+}
+
+/// One round over all shards.
+pub(super) struct Turn<'a> {
+    pub archive: &'a Archive,
+    pub gate: MarkerCheck<'a>,
+    /// The folders of this cluster's objects. New objects go into the first.
+    pub folders: Vec<String>,
+    /// An object whose writing began longer ago than this was given up by its writer.
+    pub orphan_after: Duration,
+}
+
+impl<'a> Turn<'a> {
+    pub fn new(archive: &'a Archive, node: &'a ClusterNode, day: Duration) -> Turn<'a> {
+        Turn {
+            archive,
+            gate: MarkerCheck::new(archive, node),
+            folders: cleanup::folders(node),
+            orphan_after: day / ROUNDS_PER_DAY,
+        }
+    }
+
+    /// The folder for new objects of a shard.
+    pub fn folder(&self, shard: &Shard) -> Option<String> {
+        self.folders.first().map(|folder| format!("{folder}{}/", shard.id.0))
+    }
+}
+
+impl Turn<'_> {
+    /// Handles one slice of a shard. Returns where the next one begins.
+    async fn process_slice(
+        &self,
+        shard: &Arc<Shard>,
+        rules: &BTreeMap<SiteId, Rules>,
+        after: Option<SessionId>,
+    ) -> Result<Option<SessionId>, ApplyError> {
+        let has_rules = |site: &SiteId| rules.get(site).is_some_and(Rules::is_of_events);
+        let wanted = |brief: &SessionBrief| !brief.is_open() && brief.head > 0 && has_rules(&brief.site);
+        let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
+        let Some(folder) = self.folder(shard) else { return Ok(after) };
+        let moved = page.sessions.into_iter().map(|brief| self.one(shard, &folder, brief.session, rules[&brief.site]));
+        let mut moved = futures_util::stream::iter(moved).buffer_unordered(MOVES_MAX);
+        while let Some(moved) = moved.next().await {
+            match moved {
+                Ok(()) => {}
+                Err(MoveError::Rows(error)) => return Err(error),
+                Err(MoveError::Archive(error)) => {
+                    // The same slice is tried again.
+                    tracing::warn!(shard = %shard.id, %error, "failed to move events to the archive");
+                    return Ok(after);
+                }
+            }
+        }
+        Ok(page.next)
+    }
+
+    async fn one(&self, shard: &Arc<Shard>, folder: &str, id: SessionId, rules: Rules) -> Result<(), MoveError> {
+        let before = |age: Duration| now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+        if let Some(before_ms) = rules.retention.map(before)
+            && let Some((range, upto)) = shard.peek(|state, rows| state.cuttable(rows, id, before_ms))?
+        {
+            self.cut(shard, folder, id, &range, upto).await?;
+        }
+        if let Some(before_ms) = rules.archive.map(before) {
+            let movable = shard.peek(|state, rows| state.movable(rows, id, before_ms, EVENTS_MAX))?;
+            if let Some(of) = movable
+                && let Some(events) = events_of(shard, id, of).await?
+            {
+                self.write(shard, folder, id, &events, |ranges| ArchiveChange::Moved { ranges }).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Rewrites the remaining events of a range after `upto` as new objects, and removes the older ones.
+    async fn cut(
+        &self,
+        shard: &Arc<Shard>,
+        folder: &str,
+        id: SessionId,
+        range: &ArchivedRange,
+        upto: u64,
+    ) -> Result<(), MoveError> {
+        let Some(object) = range.object.clone() else { return Ok(()) };
+        let held = match self.archive.fetch(object.clone()).await {
+            Ok(held) => held,
+            Err(error) => {
+                let ranges = shard.peek(|state, rows| state.archived(rows, id))?;
+                if matches!(error, ArchiveError::Missing) && ranges.contains(range) {
+                    self.archive.report_lost(&object.name);
+                }
+                // This session is tried again in the next round; the others go on.
+                return Ok(());
+            }
+        };
+        let rest: Vec<Arc<Event>> = held.iter().filter(|event| event.seq > upto).cloned().collect();
+        let change = |mut ranges: Vec<ArchivedRange>| ArchiveChange::Cut { range: ranges.remove(0) };
+        self.write(shard, folder, id, &rest, change).await
+    }
+
+    /// Writes events to objects, and then proposes the change that refers to them.
+    async fn write(
+        &self,
+        shard: &Arc<Shard>,
+        folder: &str,
+        id: SessionId,
+        events: &[Arc<Event>],
+        change: impl FnOnce(Vec<ArchivedRange>) -> ArchiveChange,
+    ) -> Result<(), MoveError> {
+        let (folder, owned) = (folder.to_owned(), events.to_vec());
+        let Some(attempt) = attempt() else { return Ok(()) };
+        let packed = cluster::blocking(move || pack::pack(&folder, id, attempt, &owned)).await;
+        let Ok(packed) = packed else { return Ok(()) };
+        let names: Vec<String> = packed.iter().map(|packed| packed.object.name.clone()).collect();
+        self.gate.pass().await?;
+        if names.is_empty() || !log(shard, id, ArchiveChange::Begin { objects: names.clone() }).await {
+            return Ok(());
+        }
+        let (mut ranges, mut bytes) = (Vec::new(), [0_u64; 2]);
+        for Packed { range, object, bytes: object_bytes } in packed {
+            if let Err(error) = self.archive.store(&object, object_bytes).await {
+                discard_objects(shard, id, names).await;
+                return Err(error.into());
+            }
+            bytes = [bytes[0] + u64::from(object.plain_bytes), bytes[1] + u64::from(object.bytes)];
+            ranges.push(range);
+        }
+        if log(shard, id, change(ranges)).await {
+            metrics::counter!("chat_archive_moved_total").increment(1);
+            metrics::counter!("chat_archive_plain_bytes_total").increment(bytes[0]);
+            metrics::counter!("chat_archive_object_bytes_total").increment(bytes[1]);
+        } else {
+            // The session changed in the meantime. If the change was logged after all, dropping the objects is refused.
+            tracing::debug!(session = %id, "a session changed while it was being archived");
+            discard_objects(shard, id, names).await;
+        }
+        Ok(())
+    }
+}
+
+/// Reads the events to be moved step by step, so that the shard can go on in between.
+/// `None`: there are too few or too many, or the session has changed.
+async fn events_of(shard: &Arc<Shard>, id: SessionId, of: Movable) -> Result<Option<Vec<Arc<Event>>>, ApplyError> {
+    let (mut events, mut bytes) = (Vec::new(), 0);
+    loop {
+        let seq = events.last().map_or(of.after, |event: &Arc<Event>| event.seq);
+        if seq == of.upto {
+            break;
+        }
+        let page = shard.peek(|state, rows| state.movable_page(rows, id, of, seq, STEP_BYTES))?;
+        let Some((page, page_bytes)) = page else { return Ok(None) };
+        bytes += page_bytes;
+        if bytes > BYTES_MAX {
+            return Ok(None);
+        }
+        events.extend(page);
+        tokio::task::yield_now().await;
+    }
+    Ok(chat::is_worth_archiving(&events).then_some(events))
+}
+
+/// Why a session was not moved.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum MoveError {
+    #[error(transparent)]
+    Rows(#[from] ApplyError),
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+}
+
+/// A random number for names of objects. `None`: the system gives no random bytes.
+pub(super) fn attempt() -> Option<u64> {
+    let mut drawn = [0; 8];
+    getrandom::fill(&mut drawn).ok()?;
+    Some(u64::from_le_bytes(drawn))
+}
+
+/// Marks objects in the log that nothing refers to, so that they will be deleted.
+pub(super) async fn discard_objects(shard: &Arc<Shard>, session: SessionId, objects: Vec<String>) {
+    for object in objects {
+        log(shard, session, ArchiveChange::Dropped { object }).await;
+    }
+}
+
+/// Proposes a change. Returns whether it was applied.
+pub(super) async fn log(shard: &Arc<Shard>, session: SessionId, change: ArchiveChange) -> bool {
+    let reply = shard.propose_and_wait(&Command::Archive { session, change: Box::new(change) });
+    matches!(reply.await, ShardReply::Done)
+}

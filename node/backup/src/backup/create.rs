@@ -1,0 +1,282 @@
+//! Makes a backup: takes a snapshot of every group, packs its rows into chunks, stores the new ones, and writes a manifest.
+//! Invariant: the manifest is written last.
+
+use super::chunk::{self, Chunk};
+use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
+use super::work::{Job, Progress, Work, mark, unmark};
+use super::{BackupError, Place};
+use crate::encryption::Encryption;
+use at_rest::{Cipher, Key};
+use cluster::meta::SECRET_KINDS;
+use cluster::node::{ClusterNode, CutError, OpenCut};
+use cluster::shard::now_ms;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use parking_lot::Mutex;
+use proto::ids::{META_SHARD, ShardId};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Chunks that are stored at the same time.
+const UPLOADS_MAX: usize = 4;
+/// How often a group is read again from the beginning after its leader went away.
+const ATTEMPTS_MAX: u32 = 5;
+/// Pause before each of these attempts.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// Time limit for a backup. After a day, its mark would no longer keep others from deleting chunks.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
+
+/// The options of a backup.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct BackupOptions {
+    /// Store every chunk, also those that seem to be there. This repairs a damaged place.
+    pub full: bool,
+    /// Limit for reading rows, in bytes per second.
+    pub bytes_per_s_max: Option<u64>,
+}
+
+/// Backs up the whole cluster.
+/// # Errors
+/// `Cut`: a group has no leader. `Place`. `Busy`: chunks are being deleted there, or the backup took too long.
+pub async fn create(
+    node: Arc<ClusterNode>,
+    place: Place,
+    order: BackupOptions,
+    job: Arc<Job>,
+) -> Result<Manifest, BackupError> {
+    let started_ms = now_ms();
+    mark(&place, Work::Backup, &job.id, started_ms).await?;
+    let work = Box::pin(run(&node, &place, order, &job, started_ms));
+    let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
+    let unmarked = unmark(&place, Work::Backup, &job.id).await;
+    let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
+    unmarked.map(|()| manifest)
+}
+
+async fn run(
+    node: &Arc<ClusterNode>,
+    place: &Place,
+    order: BackupOptions,
+    job: &Arc<Job>,
+    started_ms: u64,
+) -> Result<Manifest, BackupError> {
+    let about = node.with_meta(|state| Some((state.name()?, state.cluster.as_ref()?.version))).flatten();
+    let (name, cluster_version) = about.ok_or_else(|| {
+        BackupError::Busy("this node has not loaded the cluster's state yet: try again in a moment".into())
+    })?;
+    let mut known = HashSet::new();
+    if !order.full {
+        known.extend(referenced(place).await?);
+    }
+    let maker = BackupWriter {
+        node: node.clone(),
+        place: place.clone(),
+        known: Arc::new(Mutex::new(known)),
+        job: job.clone(),
+        order,
+        begun: Instant::now(),
+        key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
+    };
+    let mut groups = Vec::new();
+    // The meta group comes last, so that it has every site and account that the shards refer to.
+    for shard in (1..=node.shards).map(ShardId).chain([META_SHARD]) {
+        groups.push(maker.group(shard).await?);
+    }
+    let mut manifest = Manifest {
+        format: FORMAT,
+        id: job.id.clone(),
+        started_ms,
+        finished_ms: now_ms(),
+        everdesk: env!("CARGO_PKG_VERSION").to_owned(),
+        cluster_version,
+        cluster: node.cluster,
+        name,
+        shards: node.shards,
+        groups,
+        encryption: None,
+    };
+    if let Some((master, _)) = &maker.key {
+        manifest.sign(master);
+    }
+    manifest.write(place).await?;
+    Ok(manifest)
+}
+
+/// The stored chunks that other backups use. Unused chunks are not relied upon, because they may be left over from a failed backup.
+async fn referenced(place: &Place) -> Result<HashSet<String>, BackupError> {
+    let names = place.list("chunks/").await?;
+    let there: HashSet<&str> = names.iter().filter_map(|name| chunk::name_of(name)).collect();
+    let mut found = HashSet::new();
+    for id in manifest::ids(place).await? {
+        // A damaged manifest must not prevent new backups.
+        let Ok(manifest) = Manifest::read(place, &id).await else { continue };
+        let names = manifest.chunks().map(|(_, chunk)| chunk.name.as_str());
+        found.extend(names.filter(|name| there.contains(name)).map(str::to_owned));
+    }
+    Ok(found)
+}
+
+struct BackupWriter {
+    node: Arc<ClusterNode>,
+    place: Place,
+    /// The names of chunks that are stored already.
+    known: Arc<Mutex<HashSet<String>>>,
+    job: Arc<Job>,
+    order: BackupOptions,
+    begun: Instant,
+    /// The master key as of the start of the backup.
+    key: Option<(Key, Cipher)>,
+}
+
+type Upload = BoxFuture<'static, Result<(), BackupError>>;
+
+impl BackupWriter {
+    async fn group(&self, shard: ShardId) -> Result<Group, BackupError> {
+        let mut tries = 0;
+        loop {
+            let mut cut = self.node.open_cut(shard).await?;
+            let read = self.read(&mut cut).await;
+            self.node.close_cut(cut).await;
+            tries += 1;
+            match read {
+                Err(BackupError::Cut(error)) if tries < ATTEMPTS_MAX => {
+                    tracing::warn!(%shard, %error, "retrying with a new snapshot of the shard");
+                    tokio::time::sleep(RETRY_AFTER).await;
+                }
+                read => return read,
+            }
+        }
+    }
+
+    async fn read(&self, cut: &mut OpenCut) -> Result<Group, BackupError> {
+        let shard = cut.shard;
+        let gone = |reason: &str| CutError { shard, reason: reason.into() };
+        let at = cut.applied.applied.ok_or_else(|| gone("no log entries have been applied yet"))?;
+        let mut packer = Packer { shard, known: self.known.clone(), key: self.key.clone(), ..Packer::default() };
+        let mut uploads = FuturesUnordered::<Upload>::new();
+        loop {
+            let page = self.node.next_chunk(cut).await?;
+            let is_last = page.is_none();
+            let pack = tokio::task::spawn_blocking(move || {
+                let packed = packer.page(page.as_deref());
+                (packer, packed)
+            });
+            let (back, packed) = pack.await.map_err(|error| gone(&error.to_string()))?;
+            packer = back;
+            for (name, stored) in packed.map_err(|reason| gone(&reason))? {
+                while uploads.len() >= UPLOADS_MAX {
+                    uploads.next().await.transpose()?;
+                }
+                uploads.push(self.upload(name, stored));
+            }
+            self.note(&mut packer);
+            if is_last {
+                break;
+            }
+            self.pace().await;
+        }
+        while uploads.next().await.transpose()?.is_some() {}
+        let Packer { chunks, rows, bytes, state_hash, .. } = packer;
+        let hash = chunk::hash_of(chunks.iter().map(|chunk| chunk.name.as_str()));
+        Ok(Group { shard, node: cut.node, term: at.term, index: at.index, state_hash, rows, bytes, hash, chunks })
+    }
+
+    fn upload(&self, name: String, stored: Vec<u8>) -> Upload {
+        let place = self.place.clone();
+        Progress::add(&self.job.progress.chunks_new, 1);
+        Progress::add(&self.job.progress.bytes_stored, stored.len() as u64);
+        let known = self.known.clone();
+        async move {
+            place.put(&chunk::path(&name), stored).await?;
+            known.lock().insert(name);
+            Ok(())
+        }
+        .boxed()
+    }
+
+    fn note(&self, packer: &mut Packer) {
+        let progress = &self.job.progress;
+        Progress::add(&progress.rows, std::mem::take(&mut packer.rows_new));
+        Progress::add(&progress.bytes, std::mem::take(&mut packer.bytes_new));
+        Progress::add(&progress.chunks, std::mem::take(&mut packer.chunks_new));
+    }
+
+    /// Waits as long as necessary to keep to the limit for reading.
+    async fn pace(&self) {
+        let Some(rate) = self.order.bytes_per_s_max else { return };
+        let read = self.job.progress.bytes.load(std::sync::atomic::Ordering::Relaxed);
+        let due = Duration::from_secs_f64(read as f64 / rate.max(1) as f64);
+        tokio::time::sleep_until(self.begun + due).await;
+    }
+}
+
+/// Packs the rows of one group into chunks.
+#[derive(Default)]
+struct Packer {
+    shard: ShardId,
+    known: Arc<Mutex<HashSet<String>>>,
+    /// Chunks that this attempt stores. If it fails, some may be missing, so the next attempt stores them again.
+    fresh: HashSet<String>,
+    key: Option<(Key, Cipher)>,
+    open: Chunk,
+    chunks: Vec<ChunkRef>,
+    rows: u64,
+    bytes: u64,
+    state_hash: Option<String>,
+    /// Counted since the progress was last updated.
+    rows_new: u64,
+    bytes_new: u64,
+    chunks_new: u64,
+}
+
+impl Packer {
+    /// Takes the next page of rows, or `None` after the last. Returns the chunks to store. This computes for some milliseconds.
+    fn page(&mut self, page: Option<&[u8]>) -> Result<Vec<(String, Vec<u8>)>, String> {
+        let mut out = Vec::new();
+        let Some(page) = page else {
+            if self.open.rows > 0 {
+                self.seal(&mut out);
+            }
+            return Ok(out);
+        };
+        let mut failed = None;
+        let read = storage::decode_chunk(page, &mut |key, value| {
+            if self.shard != META_SHARD && self.state_hash.is_none() {
+                match chat::read_header(key, value) {
+                    Ok(header) => self.state_hash = header.map(|(_, hash)| format!("{hash:016x}")),
+                    Err(error) => failed = Some(error.to_string()),
+                }
+            }
+            let is_secret = self.shard == META_SHARD && key.first().is_some_and(|kind| SECRET_KINDS.contains(kind));
+            if !is_secret && self.open.push(key, value) {
+                self.seal(&mut out);
+            }
+            Ok(())
+        });
+        read.map_err(|error| error.to_string())?;
+        failed.map_or(Ok(out), Err)
+    }
+
+    fn seal(&mut self, out: &mut Vec<(String, Vec<u8>)>) {
+        let chunk = std::mem::take(&mut self.open);
+        let name = chunk.name_under(self.key.as_ref().map(|(master, _)| master));
+        let (rows, bytes) = (chunk.rows, chunk.bytes.len() as u64);
+        self.rows += rows;
+        self.bytes += bytes;
+        self.rows_new += rows;
+        self.bytes_new += bytes;
+        self.chunks_new += 1;
+        let is_stored = self.known.lock().contains(&name);
+        if !is_stored && self.fresh.insert(name.clone()) {
+            let stored = match &self.key {
+                Some((master, cipher)) => at_rest::encrypt(master, *cipher, &chunk::path(&name), &chunk.pack()),
+                None => chunk.pack(),
+            };
+            out.push((name.clone(), stored));
+        }
+        self.chunks.push(ChunkRef { name, rows, bytes });
+    }
+}

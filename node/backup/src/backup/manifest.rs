@@ -1,0 +1,321 @@
+//! The manifest of a backup, with its checksum. Invariant: a manifest that was changed is not accepted.
+
+use super::chunk::{hash_of, is_name};
+use super::{BackupError, Place};
+use at_rest::{Key, KeyId, MasterKeys};
+use proto::ids::{ClusterId, NodeId, ShardId};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+/// The format of a plain backup.
+pub const FORMAT: u16 = 1;
+/// The format of an encrypted backup, and the newest that this build can read.
+const FORMAT_ENCRYPTED: u16 = 2;
+/// Longest manifest, in bytes. This is enough for 2 TiB of rows.
+const BYTES_MAX: u64 = 512 << 20;
+
+/// One backup of a whole cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Manifest {
+    pub format: u16,
+    /// Begins with the time of the backup, so that ids sort by age.
+    pub id: String,
+    pub started_ms: u64,
+    pub finished_ms: u64,
+    /// The version of the program that made the backup.
+    pub everdesk: String,
+    /// The version of commands and rows that was in force in the cluster.
+    pub cluster_version: u16,
+    pub cluster: ClusterId,
+    /// The cluster's name for operators. It stays the same when the cluster is restored.
+    pub name: ClusterId,
+    pub shards: u32,
+    /// The data shards in the order in which they were read, then the meta group, which so has everything that they refer to.
+    pub groups: Vec<Group>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<Encrypted>,
+}
+
+/// Marks a backup whose chunks are encrypted. The manifest stays readable, so that listing and pruning need no key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Encrypted {
+    pub master_key: KeyId,
+    /// Authenticates the other fields of the manifest.
+    hmac: String,
+}
+
+/// The rows of one group at one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Group {
+    pub shard: ShardId,
+    /// The node that led the group.
+    pub node: NodeId,
+    /// Term and index of the last log entry that the rows contain.
+    pub term: u64,
+    pub index: u64,
+    /// The running hash that `everdesk status --json` shows; `None` for the meta group.
+    pub state_hash: Option<String>,
+    pub rows: u64,
+    pub bytes: u64,
+    /// SHA-256 over the names of the chunks.
+    pub hash: String,
+    pub chunks: Vec<ChunkRef>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ChunkRef {
+    pub name: String,
+    pub rows: u64,
+    pub bytes: u64,
+}
+
+/// The stored form of a manifest.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Sealed {
+    manifest: Manifest,
+    /// SHA-256 of the manifest in the form that this program writes.
+    sha256: String,
+}
+
+/// The id of a backup that begins now.
+/// # Errors
+/// `Invalid`: the system gives no random bytes, or the clock is wrong.
+pub fn new_id(now_ms: u64) -> Result<String, BackupError> {
+    let mut random = [0; 4];
+    getrandom::fill(&mut random)
+        .map_err(|error| BackupError::Invalid(format!("cannot generate random numbers: {error}")))?;
+    let now = i64::try_from(now_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    let now = now.ok_or_else(|| BackupError::Invalid("the clock is wrong".into()))?;
+    Ok(format!("{}-{}", now.strftime("%Y%m%dT%H%M%SZ"), hex::encode(random)))
+}
+
+fn path(id: &str) -> String {
+    format!("manifests/{id}.json")
+}
+
+fn seal(manifest: &Manifest) -> String {
+    hex::encode(Sha256::digest(serde_json::to_vec(manifest).expect("plain fields become JSON")))
+}
+
+impl Manifest {
+    /// Records that the chunks are encrypted with `master`.
+    pub fn sign(&mut self, master: &Key) {
+        (self.format, self.encryption) = (FORMAT_ENCRYPTED, None);
+        let hmac = master.mac("everdesk manifest", &serde_json::to_vec(self).expect("plain fields become JSON"));
+        self.encryption = Some(Encrypted { master_key: master.id(), hmac });
+    }
+
+    /// The key of the chunks. `None`: the backup is plain.
+    /// # Errors
+    /// `Key`: it is not among `masters`. `Damaged`: someone without the key has changed the manifest.
+    pub fn key(&self, masters: &MasterKeys) -> Result<Option<Key>, BackupError> {
+        let Some(encrypted) = &self.encryption else { return Ok(None) };
+        let master = masters.find(encrypted.master_key, &format!("backup {}", self.id))?;
+        let mut signed = self.clone();
+        signed.sign(master);
+        if signed != *self {
+            return Err(BackupError::Damaged(format!("the manifest of {} is damaged: its HMAC is wrong", self.id)));
+        }
+        Ok(Some(master.clone()))
+    }
+
+    /// # Errors
+    /// `Place`.
+    pub async fn write(&self, place: &Place) -> Result<(), BackupError> {
+        place.put(&path(&self.id), self.sealed()).await
+    }
+
+    /// The stored form, with its checksum.
+    pub fn sealed(&self) -> Vec<u8> {
+        let sealed = Sealed { manifest: self.clone(), sha256: seal(self) };
+        serde_json::to_vec(&sealed).expect("plain fields become JSON")
+    }
+
+    /// # Errors
+    /// `Damaged`: missing, changed, or written by a newer program. `Place`.
+    pub async fn read(place: &Place, id: &str) -> Result<Manifest, BackupError> {
+        let bytes = place.get(&path(id), BYTES_MAX).await?;
+        let bytes = bytes.ok_or_else(|| BackupError::Damaged(format!("there is no backup {id}")))?;
+        Manifest::parse(id, &bytes)
+    }
+
+    /// Reads the stored form of the manifest `id`.
+    /// # Errors
+    /// `Damaged`: changed, or written by a newer program.
+    pub fn parse(id: &str, bytes: &[u8]) -> Result<Manifest, BackupError> {
+        let damaged = |why: String| BackupError::Damaged(format!("the manifest of {id} is damaged: {why}"));
+        let format = serde_json::from_slice::<serde_json::Value>(bytes).map_err(|error| damaged(error.to_string()))?;
+        let format = format["manifest"]["format"].as_u64().unwrap_or(0);
+        if format > u64::from(FORMAT_ENCRYPTED) {
+            let text = format!(
+                "backup {id} has format {format}, but this build reads up to {FORMAT_ENCRYPTED}: use a newer version of Everdesk"
+            );
+            return Err(BackupError::Damaged(text));
+        }
+        let Sealed { manifest, sha256 } = serde_json::from_slice(bytes).map_err(|error| damaged(error.to_string()))?;
+        if seal(&manifest) != sha256 {
+            return Err(damaged("its checksum is wrong".into()));
+        }
+        manifest.check(id).map_err(damaged)?;
+        Ok(manifest)
+    }
+
+    /// Checks what a correct checksum does not prove.
+    fn check(&self, id: &str) -> Result<(), String> {
+        if self.id != id {
+            return Err(format!("it belongs to backup {}", self.id));
+        }
+        let mut shards: Vec<u32> = self.groups.iter().map(|group| group.shard.0).collect();
+        shards.sort_unstable();
+        if !shards.into_iter().eq(0..=self.shards) {
+            return Err("groups are missing".into());
+        }
+        let sum = |sizes: (u64, u64), group: &Group| {
+            Some((sizes.0.checked_add(group.rows)?, sizes.1.checked_add(group.bytes)?))
+        };
+        if self.groups.iter().try_fold((0, 0), sum).is_none() {
+            return Err("its group sizes are out of range".into());
+        }
+        for group in &self.groups {
+            let rows = group.chunks.iter().try_fold(0_u64, |sum, chunk| sum.checked_add(chunk.rows));
+            let names = group.chunks.iter().map(|chunk| chunk.name.as_str());
+            if rows != Some(group.rows) || hash_of(names) != group.hash {
+                return Err(format!("the chunks of {} do not match the group's hash or totals", group.shard));
+            }
+            if !group.chunks.iter().all(|chunk| is_name(&chunk.name)) {
+                return Err(format!("a chunk of {} has an invalid name", group.shard));
+            }
+        }
+        Ok(())
+    }
+
+    /// Every chunk with the shard that it belongs to.
+    pub fn chunks(&self) -> impl Iterator<Item = (ShardId, &ChunkRef)> {
+        self.groups.iter().flat_map(|group| group.chunks.iter().map(move |chunk| (group.shard, chunk)))
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.groups.iter().map(|group| group.bytes).sum()
+    }
+
+    pub fn rows(&self) -> u64 {
+        self.groups.iter().map(|group| group.rows).sum()
+    }
+}
+
+/// The ids of all backups, oldest first.
+/// # Errors
+/// `Place`.
+pub async fn ids(place: &Place) -> Result<Vec<String>, BackupError> {
+    let names = place.list("manifests/").await?;
+    let mut ids: Vec<String> = names.iter().filter_map(|name| name.strip_suffix(".json")).map(str::to_owned).collect();
+    ids.sort_unstable();
+    Ok(ids)
+}
+
+/// # Errors
+/// `Place`.
+pub async fn delete(place: &Place, ids: &[String]) -> Result<(), BackupError> {
+    place.delete(ids.iter().map(|id| path(id))).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn manifest() -> Manifest {
+        let chunk = ChunkRef { name: "ab".repeat(32), rows: 3, bytes: 70 };
+        let group = |shard| Group {
+            shard: ShardId(shard),
+            node: NodeId(1),
+            term: 2,
+            index: 9,
+            state_hash: None,
+            rows: 3,
+            bytes: 70,
+            hash: hash_of([chunk.name.as_str()].into_iter()),
+            chunks: vec![chunk.clone()],
+        };
+        let (cluster, name) = (ClusterId(7), ClusterId(7));
+        let everdesk = "0.1.0".to_owned();
+        let id = "20251121T000000Z-00000000".to_owned();
+        let groups = vec![group(1), group(0)];
+        Manifest {
+            encryption: None,
+            format: FORMAT,
+            id,
+            started_ms: 1,
+            finished_ms: 2,
+            everdesk,
+            cluster_version: 1,
+            cluster,
+            name,
+            shards: 1,
+            groups,
+        }
+    }
+
+    #[test]
+    fn an_encrypted_manifest_cannot_be_changed_without_its_key() {
+        let (mut signed, masters) = (manifest(), MasterKeys(vec![Key::generate()]));
+        signed.sign(&masters.0[0]);
+        let key =
+            |manifest: &Manifest, masters| Manifest::parse(&manifest.id, &manifest.sealed()).unwrap().key(masters);
+        let none = MasterKeys::default();
+        assert!(matches!(key(&signed, &masters), Ok(Some(_))));
+        assert!(matches!(key(&signed, &none), Err(BackupError::Key(_))));
+        signed.started_ms += 1;
+        assert!(matches!(key(&signed, &masters), Err(BackupError::Damaged(_))));
+    }
+
+    #[tokio::test]
+    async fn a_manifest_comes_back_and_a_changed_one_does_not() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let manifest = manifest();
+        manifest.write(&place).await.unwrap();
+        assert_eq!(Manifest::read(&place, &manifest.id).await.unwrap(), manifest);
+        assert_eq!(ids(&place).await.unwrap(), std::slice::from_ref(&manifest.id));
+        let file = dir.path().join("manifests").join(format!("{}.json", manifest.id));
+        let text = std::fs::read_to_string(&file).unwrap();
+        for (from, to) in [
+            ("\"index\":9", "\"index\":8"),
+            ("\"rows\":3", "\"rows\":4"),
+            ("{", "["),
+            ("\"shard\":\"g1\"", "\"shard\":\"g2\""),
+        ] {
+            std::fs::write(&file, text.replacen(from, to, 1)).unwrap();
+            assert!(matches!(Manifest::read(&place, &manifest.id).await, Err(BackupError::Damaged(_))), "{from}");
+        }
+        std::fs::write(&file, text.replacen("\"format\":1", "\"format\":3", 1)).unwrap();
+        let told = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
+        assert!(told.contains("use a newer version"), "{told}");
+    }
+
+    /// The fuzz target `backup_manifest` found this: `everdesk backup list` added such sizes up.
+    #[test]
+    fn sizes_that_cannot_be_added_are_told_as_damage() {
+        let mut wide = manifest();
+        wide.groups.iter_mut().for_each(|group| group.bytes = u64::MAX);
+        let mut deep = manifest();
+        for group in &mut deep.groups {
+            group.rows = u64::MAX;
+            group.chunks[0].rows = u64::MAX;
+        }
+        for manifest in [wide, deep] {
+            let read = Manifest::parse(&manifest.id, &manifest.sealed());
+            assert!(matches!(read, Err(BackupError::Damaged(_))), "{read:?}");
+        }
+    }
+
+    #[test]
+    fn the_names_of_backups_sort_by_age() {
+        let (a, b) = (new_id(1_763_700_000_000).unwrap(), new_id(1_763_700_001_000).unwrap());
+        assert!(a < b && a.starts_with("20251121T"), "{a} {b}");
+    }
+}

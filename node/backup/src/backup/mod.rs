@@ -1,0 +1,53 @@
+//! Makes, checks, restores and deletes backups in a directory or an S3-compatible store.
+//! `cluster` reads the shards and writes data directories.
+//! Invariant: a manifest is written after every chunk that it refers to, and a chunk is never changed.
+//!
+//! Objects in the place of backups: `chunks/ab/abcd….zst`, `manifests/ID.json`, `erasures/CLUSTER-NODE.json`, and `running/KIND-ID` while
+//! a backup or a deletion is running.
+
+pub mod chunk;
+mod create;
+mod directory;
+mod erasures;
+mod manifest;
+mod place;
+mod prune;
+mod restore;
+mod verify;
+mod work;
+
+pub use create::{BackupOptions, create};
+pub use erasures::{flush, remember, since, watch};
+pub use manifest::{Group, Manifest, ids, new_id};
+pub use place::Place;
+pub use prune::{Pruned, prune};
+pub use restore::{Restored, restore};
+pub use verify::{Verified, verify};
+pub use work::{Job, JobState, Jobs};
+
+use cluster::node::CutError;
+use cluster::offline::OfflineError;
+
+/// Why work on backups failed.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// Name another place.
+    #[error("{0}")]
+    Invalid(String),
+    /// Check the directory or the store.
+    #[error("cannot {what} {path}: {cause}{hint}")]
+    Place { what: &'static str, path: String, cause: Box<opendal::Error>, hint: &'static str },
+    /// Restore another backup, or make a new one.
+    #[error("{0}")]
+    Damaged(String),
+    #[error(transparent)]
+    Key(#[from] at_rest::KeyError),
+    /// Try again later.
+    #[error("{0}")]
+    Busy(String),
+    /// Try again when every group has a leader.
+    #[error("{0}")]
+    Cut(#[from] CutError),
+    #[error("{0}")]
+    Offline(#[from] OfflineError),
+}

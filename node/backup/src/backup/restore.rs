@@ -1,0 +1,125 @@
+//! Restores a backup into a new data directory, which `cluster::offline` writes.
+//! Invariant: every chunk is checked against its name before it is used.
+
+use super::erasures::erasure_of;
+use super::manifest::{self, Group, Manifest};
+use super::verify::{READS_MAX, fetch};
+use super::{BackupError, Place, since};
+use at_rest::{Key, MasterKeys};
+use cluster::meta::{MetaState, NewClusterParams};
+use cluster::offline::{Draft, ErasureOutcome, OfflineError, RestoreSummary};
+use futures_util::StreamExt;
+use node_base::setup_link;
+use proto::ids::{META_SHARD, SessionId};
+use proto::log::command::Target;
+use proto::peer::LogPoint;
+use std::path::Path;
+
+/// The result of a restore.
+pub struct Restored {
+    pub manifest: Manifest,
+    pub drafted: RestoreSummary,
+    /// Sessions in the backup that had been erased after it was made. They were erased again.
+    pub erased: u64,
+    /// Sessions that keep events from after an erasure, although their list has no time: they may have been erased again after the backup.
+    pub maybe_erased: Vec<SessionId>,
+    /// Names of agents who had been removed or suspended after the backup was made. This was applied again.
+    pub agents_out: Vec<String>,
+    /// Names of agents whose role had been lowered after the backup was made. This was applied again.
+    pub agents_demoted: Vec<String>,
+    /// Names of agents whose password link was revoked.
+    pub links_revoked: Vec<String>,
+}
+
+/// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do not run it on a
+/// node's own runtime.
+/// # Errors
+/// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Place`, `Offline`.
+pub async fn restore(
+    place: &Place,
+    id: Option<&str>,
+    masters: &MasterKeys,
+    dir: &Path,
+    fresh: &NewClusterParams,
+) -> Result<Restored, BackupError> {
+    let id = match id {
+        Some(id) => id.to_owned(),
+        None => manifest::ids(place)
+            .await?
+            .pop()
+            .ok_or_else(|| BackupError::Damaged(format!("there is no backup at {}", place.text())))?,
+    };
+    let manifest = Manifest::read(place, &id).await?;
+    let master = manifest.key(masters)?;
+    let of_meta = manifest.groups.iter().find(|group| group.shard == META_SHARD);
+    let of_meta = of_meta.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
+    let mut state = MetaState::default();
+    let load = |key: &[u8], value: &[u8]| {
+        state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
+    };
+    rows(place, master.as_ref(), of_meta, load).await?;
+    let since = since(place, manifest.name, manifest.started_ms).await?;
+    let agents_out = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
+    let agents_demoted =
+        state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
+    // A link works once, and any of them may have been used since. So they end even if other credentials are kept.
+    let links_revoked = state.revoke_links(fresh.at_ms);
+    state.apply(fresh.at_ms, setup_link::revoke());
+    let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
+    let erasures: Vec<_> = erasures.collect();
+    let (mut erased, mut maybe_erased) = (0, Vec::new());
+    let mut draft = Draft::begin(dir, state, at(of_meta), fresh)?;
+    let shards: Vec<_> = draft.data_shards().collect();
+    if shards.len() as u32 != manifest.shards {
+        return Err(OfflineError::Refused(format!("the shards in {id} do not match its meta group")).into());
+    }
+    for shard in shards {
+        let group = manifest.groups.iter().find(|group| group.shard == shard);
+        let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
+        let mut filling = draft.shard(shard)?;
+        rows(place, master.as_ref(), group, |key, value| Ok(filling.put(key, value)?)).await?;
+        for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
+        {
+            match filling.erase(*session, *erasure, fresh.at_ms)? {
+                ErasureOutcome::Erased => erased += 1,
+                ErasureOutcome::Kept if since.erased[session].is_none() => maybe_erased.push(*session),
+                ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
+            }
+        }
+        draft.filled(filling, Some(at(group)))?;
+    }
+    let drafted = draft.finish()?;
+    Ok(Restored { manifest, drafted, erased, maybe_erased, agents_out, agents_demoted, links_revoked })
+}
+
+fn at(group: &Group) -> LogPoint {
+    LogPoint { term: group.term, index: group.index }
+}
+
+/// Calls `row` for every row of a group, in order.
+async fn rows(
+    place: &Place,
+    master: Option<&Key>,
+    group: &Group,
+    mut row: impl FnMut(&[u8], &[u8]) -> Result<(), BackupError>,
+) -> Result<(), BackupError> {
+    let reads = group.chunks.iter().map(|chunk| async move { (chunk, fetch(place, master, &chunk.name).await) });
+    let mut reads = futures_util::stream::iter(reads).buffered(READS_MAX);
+    let mut count = 0;
+    while let Some((known, chunk)) = reads.next().await {
+        let chunk = chunk?;
+        if chunk.rows != known.rows {
+            return Err(BackupError::Damaged(format!(
+                "chunk {} has an unexpected number of rows: {}",
+                known.name, chunk.rows
+            )));
+        }
+        chunk.each::<BackupError>(&mut |key, value| row(key, value))?;
+        count += chunk.rows;
+    }
+    if count == group.rows {
+        Ok(())
+    } else {
+        Err(BackupError::Damaged(format!("{} has {count} rows, expected {}", group.shard, group.rows)))
+    }
+}

@@ -1,0 +1,140 @@
+//! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting (docs/operate/encryption.md).
+//! Invariant: a missing or wrong key stops the start before any file changes.
+
+mod maintenance;
+pub mod requests;
+pub mod source;
+pub mod status;
+
+pub use maintenance::maintain;
+pub use source::{EncryptionSettings, KeySource};
+
+use at_rest::{KEYS_FILE, KeyError, Keyring, MasterKeys, StoredFile};
+use cluster::shard::now_ms;
+use node_base::util::secrets::Secret;
+use parking_lot::Mutex;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+/// The format version that introduced encrypted files.
+const VERSION: u16 = 4;
+/// In a join token, the fingerprint of the cluster's master key follows this.
+const TOKEN_MARK: &str = "+key-";
+
+static ENCRYPTION: OnceLock<Encryption> = OnceLock::new();
+
+/// The keys of this process, and the state of its background work.
+pub struct Encryption {
+    pub keyring: Arc<Keyring>,
+    source: KeySource,
+    masters: Mutex<MasterKeys>,
+    work: Mutex<maintenance::Work>,
+}
+
+impl Encryption {
+    /// `None`: this node has no key.
+    pub fn get() -> Option<&'static Encryption> {
+        ENCRYPTION.get()
+    }
+
+    /// Every master key that this process has loaded, newest first.
+    pub fn masters(&self) -> MasterKeys {
+        self.masters.lock().clone()
+    }
+
+    fn reload(&self) -> anyhow::Result<()> {
+        let MasterKeys(loaded) = self.source.load()?;
+        let known = &mut self.masters.lock().0;
+        known.retain(|old| loaded.iter().all(|new| new.id() != old.id()));
+        known.splice(..0, loaded);
+        Ok(())
+    }
+}
+
+/// Unlocks a data directory without changing it. `None`: it is not encrypted.
+/// # Errors
+/// `KeyError`, or the directory cannot be read.
+pub fn unlock(dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Keyring>>> {
+    let keyring = Keyring::unlock(dir, masters).map_err(|error| match error.downcast::<KeyError>() {
+        Ok(error) => anyhow::Error::new(error),
+        Err(error) => anyhow::Error::new(error).context(format!("data directory {}", dir.display())),
+    })?;
+    // RocksDB would take encrypted logs for damaged ones.
+    if keyring.is_none() && StoredFile::list(&dir.join("db")).iter().flatten().any(|file| file.header.is_some()) {
+        let advice = "restore that file, or rejoin the cluster with an empty directory";
+        let text = format!("{} is encrypted, but its file `{KEYS_FILE}` is missing: {advice}", dir.display());
+        return Err(KeyError(text).into());
+    }
+    Ok(keyring)
+}
+
+/// Loads the master keys, and checks them against the data directory or the join token. Changes no file.
+/// # Errors
+/// `KeyError`, or the key command fails.
+pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secret>) -> anyhow::Result<MasterKeys> {
+    let mut masters = settings.source.load()?;
+    let is_encrypted = unlock(dir, &masters)?.is_some();
+    match cluster::node::check_mark(dir) {
+        Ok(Some(version)) if version < VERSION && !is_encrypted && !masters.0.is_empty() => {
+            let advice = "start without the key, run `everdesk admin upgrade finalize`, and then add the key";
+            let text =
+                format!("encryption requires format version {VERSION}, but the cluster uses {version}: {advice}");
+            return Err(KeyError(text).into());
+        }
+        Ok(None) => {
+            let marked = join_token.and_then(|token| token.expose().split_once(TOKEN_MARK));
+            if let Some(id) = marked.and_then(|(_, rest)| rest.split('.').next()?.to_owned().try_into().ok()) {
+                masters.find(id, "the cluster")?;
+                masters.0.sort_by_key(|key| key.id() != id);
+            }
+        }
+        _ => {}
+    }
+    Ok(masters)
+}
+
+/// Turns encryption on for this process if there is a key. The data directory must be locked.
+/// # Errors
+/// The directory cannot be read or written.
+pub fn start(settings: &EncryptionSettings, dir: &Path, masters: MasterKeys) -> anyhow::Result<()> {
+    if let Some(keyring) = settings.open(dir, &masters)? {
+        tracing::info!(master_key = %keyring.master().id(), "encryption at rest is on");
+        let source = settings.source.clone();
+        if source.is_in(dir) {
+            tracing::warn!(
+                "the key file is in the data directory, so it protects no copy of it: move it to another disk"
+            );
+        }
+        ENCRYPTION.get_or_init(|| Encryption { keyring, source, masters: Mutex::new(masters), work: Mutex::default() });
+    }
+    Ok(())
+}
+
+impl EncryptionSettings {
+    /// Prepares a locked data directory for writing: with a master key, all new files are encrypted.
+    /// # Errors
+    /// `KeyError`, or the directory cannot be read or written.
+    pub fn open(&self, dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Keyring>>> {
+        let cipher = self.encryption_cipher.map(Into::into);
+        let keyring = match (unlock(dir, masters)?, masters.0.first()) {
+            (Some(keyring), _) => keyring,
+            (None, Some(master)) => {
+                Keyring::create(dir, master, cipher.unwrap_or_default(), dir.join("db").exists(), now_ms())?
+            }
+            (None, None) if cipher.is_none() => return Ok(None),
+            (None, None) => {
+                let text = "--encryption-cipher requires --encryption-key-file or --encryption-key-command";
+                return Err(KeyError(text.into()).into());
+            }
+        };
+        if cipher.is_some_and(|cipher| cipher != keyring.current().cipher) {
+            keyring.new_data_key(cipher, now_ms())?;
+        }
+        Ok(Some(keyring))
+    }
+}
+
+/// What to append to the secret of a join token, so that a node without the cluster's master key does not join.
+pub fn join_token_mark() -> String {
+    Encryption::get().map(|on| format!("{TOKEN_MARK}{}", on.keyring.master().id())).unwrap_or_default()
+}

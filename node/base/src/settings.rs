@@ -1,0 +1,178 @@
+//! Defines the cluster's settings with their types and limits, and reads their values from the meta group.
+//! Invariant: a value that this version does not understand counts as not set.
+
+use crate::http::problem::Problem;
+use crate::telemetry::FILTER_BYTES_MAX;
+use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
+use cluster::tls::{PEER_CIPHER, PeerCipher};
+
+pub const DRAIN_OVER: &str = "drain_over_s";
+pub const DRAIN_RETRY: &str = "drain_retry_ms";
+pub const JOIN_TOKEN_LIFE: &str = "join_token_life_s";
+pub const COPY_RATE: &str = "copy_mib_per_s";
+pub const LOG_FILTER: &str = "log_filter";
+/// How long an actor without calls is kept, in seconds.
+/// An idle actor takes 7 KiB, most of it for its four mailboxes.
+pub const SESSION_IDLE: &str = "session_idle_s";
+/// The free space, in percent, below which a disk is almost full.
+pub const FREE_PERCENT_MIN: &str = "disk_free_percent_min";
+/// Whether rate limits are ignored, observed or enforced.
+pub const RATE_LIMITS_MODE: &str = "rate_limits";
+
+/// The type of a setting, and its limits.
+pub enum Kind {
+    Number { least: u64, most: u64 },
+    Filter,
+    Choice(&'static [&'static str]),
+}
+
+/// A setting that exists.
+pub struct Setting {
+    pub name: &'static str,
+    pub kind: Kind,
+    /// `None` when each node's own flag decides.
+    pub default: Option<&'static str>,
+    pub about: &'static str,
+}
+
+const SETTINGS: &[Setting] = &[
+    Setting {
+        name: DEAD_AFTER,
+        kind: Kind::Number { least: 1, most: 86_400 },
+        default: None,
+        about: "Seconds until an unreachable node is considered dead. If unset, each node uses its --dead-after-s flag.",
+    },
+    Setting {
+        name: DRAIN_OVER,
+        kind: Kind::Number { least: 0, most: 600 },
+        default: Some("5"),
+        about: "Seconds over which a draining node disconnects its clients.",
+    },
+    Setting {
+        name: DRAIN_RETRY,
+        kind: Kind::Number { least: 1, most: 60_000 },
+        default: Some("50"),
+        about: "Milliseconds that clients of a draining node wait before they reconnect to another node.",
+    },
+    Setting {
+        name: FINALIZE_AFTER,
+        kind: Kind::Number { least: 0, most: 2_592_000 },
+        default: Some("0"),
+        about: "Seconds until a new format version is activated automatically, once every node supports it. 0 means never.",
+    },
+    Setting {
+        name: JOIN_TOKEN_LIFE,
+        kind: Kind::Number { least: 60, most: 604_800 },
+        default: Some("900"),
+        about: "Lifetime of new join tokens, in seconds.",
+    },
+    Setting {
+        name: LOG_FILTER,
+        kind: Kind::Filter,
+        default: None,
+        about: "Log filter for all nodes. If unset, each node uses its --log flag.",
+    },
+    Setting {
+        name: SESSION_IDLE,
+        kind: Kind::Number { least: 5, most: 86_400 },
+        default: Some("60"),
+        about: "Seconds of inactivity before a session is unloaded from memory.",
+    },
+    Setting {
+        name: FREE_PERCENT_MIN,
+        kind: Kind::Number { least: 0, most: 100 },
+        default: Some("5"),
+        about: "Percentage of free disk space below which a node warns and rejects new visitors and uploads.",
+    },
+    Setting {
+        name: PEER_CIPHER,
+        kind: Kind::Choice(&[PeerCipher::Aes.name(), PeerCipher::Sm4.name()]),
+        default: Some(PeerCipher::Aes.name()),
+        about: "Cipher of the links between nodes: aes or sm4. A change reconnects the links.",
+    },
+    Setting {
+        name: RATE_LIMITS_MODE,
+        kind: Kind::Choice(&["off", "observe", "enforce"]),
+        default: Some("observe"),
+        about: "Whether rate limits are ignored (off), only counted in the metrics (observe), or enforced (enforce).",
+    },
+];
+
+/// Clients may rely on the order of the list, so these follow all others.
+const LAST_SETTINGS: &[Setting] = &[Setting {
+    name: COPY_RATE,
+    kind: Kind::Number { least: 1, most: 10_000 },
+    default: Some("32"),
+    about: "MiB per second that a node may send when it copies shards to other nodes.",
+}];
+
+/// All settings, including those of the rate limits.
+pub fn known() -> impl Iterator<Item = &'static Setting> {
+    SETTINGS.iter().chain(crate::shedding::SETTINGS).chain(crate::rate_limit_rules::SETTINGS).chain(LAST_SETTINGS)
+}
+
+impl Setting {
+    pub fn check(&self, value: &str) -> Result<(), Problem> {
+        match self.kind {
+            Kind::Number { least, most } => match value.parse::<u64>() {
+                Ok(number) if (least..=most).contains(&number) => Ok(()),
+                _ => Err(Problem::refused(format!("{} must be a number from {least} to {most}", self.name))),
+            },
+            Kind::Choice(choices) if choices.contains(&value) => Ok(()),
+            Kind::Choice(choices) => {
+                Err(Problem::refused(format!("{} must be one of {}", self.name, choices.join(", "))))
+            }
+            Kind::Filter if value.len() > FILTER_BYTES_MAX => {
+                Err(Problem::refused("a log filter must be at most 256 bytes"))
+            }
+            Kind::Filter => crate::telemetry::parse(value)
+                .map(drop)
+                .map_err(|error| Problem::refused(format!("{}: {error}", self.name))),
+        }
+    }
+}
+
+/// Checks a value for the setting of that name.
+/// # Errors
+/// There is no such setting, or the value is not allowed.
+pub fn check(name: &str, value: &str) -> Result<(), Problem> {
+    find_setting(name)?.check(value)
+}
+
+pub fn find_setting(name: &str) -> Result<&'static Setting, Problem> {
+    known()
+        .find(|setting| setting.name == name)
+        .ok_or_else(|| Problem::not_found("no such setting: run `everdesk admin settings list` to list the settings"))
+}
+
+/// The current value of a setting that is a number and has a default.
+pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
+    text(node, name).parse().expect("callers name settings that are numbers")
+}
+
+/// The current value of a setting that has a default.
+pub fn text(node: &ClusterNode, name: &'static str) -> String {
+    let setting = find_setting(name).expect("callers name settings of the list");
+    let set = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
+    let set = set.filter(|value| setting.check(value).is_ok());
+    set.unwrap_or_else(|| setting.default.expect("callers name settings with a default").to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_setting_takes_its_default_and_its_bounds_and_nothing_beyond() {
+        for setting in known() {
+            assert!(setting.default.is_none_or(|value| setting.check(value).is_ok()), "{}", setting.name);
+            if let Kind::Number { least, most } = setting.kind {
+                assert!(setting.check(&least.to_string()).is_ok() && setting.check(&most.to_string()).is_ok());
+                for bad in [(most + 1).to_string(), "-1".into(), "x".into(), String::new()] {
+                    assert!(setting.check(&bad).is_err(), "{} {bad}", setting.name);
+                }
+            }
+        }
+        assert!(find_setting(LOG_FILTER).unwrap().check("no=such=thing").is_err());
+    }
+}

@@ -1,0 +1,40 @@
+//! Applies the setting `message_bytes_max` where a message enters the cluster.
+//! Invariant: replicas check only the protocol's limit, so a change of the setting cannot make them diverge.
+
+use proto::client::limits::TEXT_BYTES_MAX;
+use proto::log::command::Command;
+use proto::model::action::Act;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+static BYTES_MAX: AtomicUsize = AtomicUsize::new(TEXT_BYTES_MAX);
+
+pub fn set_limit(bytes: usize) {
+    BYTES_MAX.store(bytes, Ordering::Relaxed);
+}
+
+/// Replaces a message or an edit above the limit with a command that the shard rejects, and returns true in that case.
+/// Unlike an immediate error, this uses up the sender's `n`, and a retry of a stored message still gets its ack.
+pub fn limit(command: Command) -> (Command, bool) {
+    // Texts above the protocol's limit keep their usual error.
+    let too_large = BYTES_MAX.load(Ordering::Relaxed) + 1..=TEXT_BYTES_MAX;
+    match command {
+        Command::Send { session, from, device, n, cid, text, .. } if too_large.contains(&text.len()) => {
+            (Command::Bar { session, from, device, n, cid }, true)
+        }
+        Command::Act { session, from, device, n, cid, act: Act::Edit { text, .. }, .. }
+            if too_large.contains(&text.len()) =>
+        {
+            (Command::Bar { session, from, device, n, cid }, true)
+        }
+        Command::SendEncrypted { session, from, device, n, cid, content, .. }
+            if too_large.contains(&content.envelope.data.0.len().min(TEXT_BYTES_MAX)) =>
+        {
+            (Command::Bar { session, from, device, n, cid }, true)
+        }
+        command => (command, false),
+    }
+}
+
+pub fn error_text() -> String {
+    format!("the text must be at most {} bytes", BYTES_MAX.load(Ordering::Relaxed))
+}

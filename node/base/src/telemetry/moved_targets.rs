@@ -1,0 +1,54 @@
+//! Keeps log filters working that name the modules of released builds, in which `node` was one crate.
+
+/// Each old target, and a target that it stands for now.
+const MOVED: &[(&str, &str)] = &[
+    ("node::admin", "node_admin::api"),
+    ("node::alerts", "node_admin::alerts"),
+    ("node::api", "node_api::integrations"),
+    ("node::api", "node_api::members"),
+    ("node::archive", "node_backup::archive"),
+    ("node::audit", "node_services::audit"),
+    ("node::backup", "node_backup::backup"),
+    ("node::bots", "node_services::bots"),
+    ("node::channels", "node_services::channels"),
+    ("node::email", "node_services::email"),
+    ("node::encryption", "node_backup::encryption"),
+    ("node::gateway", "node_api::gateway"),
+    ("node::grpc", "node_admin::grpc"),
+    ("node::health", "node_services::health"),
+    ("node::http", "node_services::http"),
+    ("node::http::clients_server", "node_listeners::clients"),
+    ("node::https", "node_listeners::https"),
+    ("node::notices", "node_sockets::notices"),
+    ("node::push", "node_sockets::push"),
+    ("node::rate_limits", "node_sockets::rate_limits"),
+    ("node::search", "node_search"),
+    ("node::session", "node_actors::session"),
+    ("node::shedding", "node_base::shedding"),
+    ("node::sign_in", "node_api::sign_in"),
+    ("node::telemetry", "node_base::telemetry"),
+    ("node::util", "node_base::util"),
+    ("node::webhooks", "node_services::webhooks"),
+];
+
+/// Returns the directives that do for the current targets what `directive` did for the old ones.
+pub(super) fn for_current_targets(directive: &str) -> impl Iterator<Item = String> {
+    let (target, rest) = directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
+    // A filter matches every target that starts with it, so `node` needs no mapping.
+    MOVED.iter().filter(move |_| target.starts_with("node::")).filter_map(move |(old, new)| {
+        let below = target.strip_prefix(old).or(old.starts_with(target).then_some(""))?;
+        Some(format!("{new}{below}{rest}"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn old_module_filters_select_the_new_crates() {
+        let filter = crate::telemetry::parse("off,node::search::indexer=debug,node::http=warn").unwrap().to_string();
+        for directive in ["node_search::indexer=debug", "node_services::http=warn", "node_listeners::clients=warn"] {
+            assert!(filter.contains(directive), "{filter}");
+        }
+        assert!(!filter.contains("node_search=") && !filter.contains("node_admin"), "{filter}");
+    }
+}

@@ -1,0 +1,361 @@
+//! Creates, reads and checks tokens and passwords.
+//! Invariant: a secret leaves this file once, to its owner. Only hashes are stored.
+
+use super::saved_text;
+use actix_web::http::header::{AUTHORIZATION, HeaderMap};
+use argon2::password_hash::{Ident, PasswordHash, PasswordHasher, PasswordVerifier, SaltString};
+use argon2::{Algorithm, Argon2, Params, Version};
+use proto::client::limits::TOKEN_BYTES_MAX;
+use proto::ids::{AgentId, SessionId, SiteId};
+use proto::log::command::{SecretBytes, TokenHash};
+use sha2::{Digest, Sha256};
+use std::fmt;
+use std::io::Read;
+use std::path::Path;
+use std::sync::LazyLock;
+
+/// Characters of a token's secret part, 6 random bits each: 258 bits.
+const SECRET_CHARS: usize = 43;
+/// Characters of a generated password, 6 random bits each: 120 bits.
+const PASSWORD_CHARS: usize = 20;
+/// The alphabet of base64url: 64 characters that need no quoting anywhere.
+const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+const SALT_BYTES: usize = 16;
+/// Shortest admin token that an operator brings, in characters: 128 bits as hexadecimal digits.
+const ADMIN_TOKEN_CHARS_MIN: usize = 32;
+
+/// Whom a token speaks for. Only the shard of its session or agent knows whether the token is valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bearer {
+    /// `v1.<session>.<secret>`, or `v2.<session>.<site>.<key>.<secret>` for a visitor whose identity was proved with an identity key.
+    Visitor { session: SessionId, proven_by: Option<IdentityKey> },
+    /// `a2.<agent>.<generation>.<secret>`, or `a1.<agent>.<secret>` for generation 0. When the account's generation grows, all earlier tokens stop
+    /// being valid, even where their hashes are still stored.
+    Agent { agent: AgentId, generation: u32 },
+}
+
+/// Names the key with which a site signed who a visitor is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct IdentityKey {
+    pub site: SiteId,
+    /// The first 8 bytes of the key's hash.
+    pub hash: u64,
+}
+
+impl IdentityKey {
+    pub fn new(site: SiteId, secret: &SecretBytes) -> IdentityKey {
+        let named = Sha256::new_with_prefix(b"identity key").chain_update(site.0.to_be_bytes()).chain_update(&secret.0);
+        let hash: [u8; 32] = named.finalize().into();
+        IdentityKey { site, hash: u64::from_be_bytes(hash[..8].try_into().expect("a SHA-256 hash has 32 bytes")) }
+    }
+
+    fn parse(text: &str) -> Option<IdentityKey> {
+        let (site, hash) = text.split_once('.')?;
+        let key = IdentityKey { site: site.parse().ok()?, hash: u64::from_str_radix(hash, 16).ok()? };
+        // Each key has one spelling only: another spelling would give the token another hash.
+        (key.to_string() == text).then_some(key)
+    }
+}
+
+impl fmt::Display for IdentityKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{:016x}", self.site, self.hash)
+    }
+}
+
+/// A secret text that does not show up in logs.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Secret(String);
+
+/// Why a secret could not be made or checked.
+#[derive(Debug, thiserror::Error)]
+pub enum AuthError {
+    /// The system gives no random bytes. The caller can only report it.
+    #[error("failed to generate random bytes: {0}")]
+    NoRandomness(String),
+    /// The hash could not be computed. The password is not at fault.
+    #[error("password hash: {0}")]
+    Hash(String),
+    /// The file given as admin token cannot be used; the text says why.
+    #[error("admin token file {0}")]
+    TokenFile(String),
+}
+
+impl Secret {
+    pub fn new(text: String) -> Secret {
+        Secret(text)
+    }
+
+    /// The secret itself, for its owner.
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+
+    /// The hash that is stored instead of the secret.
+    pub fn hash(&self) -> TokenHash {
+        hash_token(&self.0)
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("***")
+    }
+}
+
+impl std::str::FromStr for Secret {
+    type Err = std::convert::Infallible;
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Ok(Secret(text.to_owned()))
+    }
+}
+
+/// Creates a token for this bearer.
+/// # Errors
+/// `NoRandomness`.
+pub fn mint_token(bearer: Bearer) -> Result<Secret, AuthError> {
+    let secret = random_text(SECRET_CHARS)?;
+    Ok(Secret(match bearer {
+        Bearer::Visitor { session, proven_by: None } => format!("v1.{session}.{secret}"),
+        Bearer::Visitor { session, proven_by: Some(key) } => format!("v2.{session}.{key}.{secret}"),
+        Bearer::Agent { agent, generation: 0 } => format!("a1.{agent}.{secret}"),
+        Bearer::Agent { agent, generation } => format!("a2.{agent}.{generation}.{secret}"),
+    }))
+}
+
+/// Creates a token that names nobody, e.g. for joining or administration. `kind` tells people who find it what it is.
+/// # Errors
+/// `NoRandomness`.
+pub fn mint_plain_token(kind: &str) -> Result<Secret, AuthError> {
+    Ok(Secret(format!("{kind}.{}", random_text(SECRET_CHARS)?)))
+}
+
+/// Reads an admin token that an operator brought. Blanks around it are ignored.
+/// # Errors
+/// `TokenFile`.
+pub fn read_admin_token(file: &Path) -> Result<Secret, AuthError> {
+    let wrong = |why: &str| AuthError::TokenFile(format!("{}: {why}", file.display()));
+    let mut bytes = Vec::new();
+    let opened = std::fs::File::open(file).map_err(|error| wrong(&error.to_string()))?;
+    opened.take(4 << 10).read_to_end(&mut bytes).map_err(|error| wrong(&error.to_string()))?;
+    let text = saved_text::decoded(&bytes).map_err(|error| wrong(&format!("the token {error}")))?;
+    checked_admin_token(&text).map_err(|why| wrong(&why))
+}
+
+/// Checks the admin token in a file's text.
+pub fn checked_admin_token(text: &str) -> Result<Secret, String> {
+    let token = text.trim();
+    if !(ADMIN_TOKEN_CHARS_MIN..=TOKEN_BYTES_MAX).contains(&token.len()) {
+        return Err(format!("the admin token must have {ADMIN_TOKEN_CHARS_MIN} to {TOKEN_BYTES_MAX} characters"));
+    }
+    if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err("the admin token must contain only ASCII characters and no spaces".into());
+    }
+    Ok(Secret::new(token.to_owned()))
+}
+
+/// What a request proves by the scheme `Bearer` or `Basic`. Letter case has no meaning in a scheme (RFC 9110, section 11.1).
+pub fn credential<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
+    let (given, credential) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    given.eq_ignore_ascii_case(scheme).then(|| credential.trim_start())
+}
+
+/// Creates a password for a person.
+/// # Errors
+/// `NoRandomness`.
+pub fn mint_password() -> Result<Secret, AuthError> {
+    random_text(PASSWORD_CHARS).map(Secret)
+}
+
+/// Whom the token claims to speak for, and the hash by which the shard checks it. `None` when it is not one of our tokens.
+pub fn parse_token(text: &str) -> Option<(Bearer, TokenHash)> {
+    if text.len() > TOKEN_BYTES_MAX {
+        return None;
+    }
+    let (kind, rest) = text.split_once('.')?;
+    let (id, secret) = rest.rsplit_once('.')?;
+    if secret.len() != SECRET_CHARS || !secret.bytes().all(|byte| ALPHABET.contains(&byte)) {
+        return None;
+    }
+    let bearer = match kind {
+        "v1" => Bearer::Visitor { session: id.parse().ok()?, proven_by: None },
+        "v2" => {
+            let (id, key) = id.split_once('.')?;
+            Bearer::Visitor { session: id.parse().ok()?, proven_by: Some(IdentityKey::parse(key)?) }
+        }
+        "a1" => Bearer::Agent { agent: id.parse().ok()?, generation: 0 },
+        "a2" => {
+            let (id, number) = id.split_once('.')?;
+            let generation = number.parse().ok().filter(|of: &u32| *of > 0 && of.to_string() == number)?;
+            Bearer::Agent { agent: id.parse().ok()?, generation }
+        }
+        _ => return None,
+    };
+    Some((bearer, hash_token(text)))
+}
+
+/// SHA-256 of the whole token. Tokens are random, so a slow hash would add nothing.
+pub fn hash_token(text: &str) -> TokenHash {
+    Sha256::digest(text.as_bytes()).into()
+}
+
+/// Compares in a time that does not depend on where the hashes differ.
+pub fn same_hash(one: &TokenHash, other: &TokenHash) -> bool {
+    let differing = one.iter().zip(other).fold(0, |differing, (a, b)| differing | (a ^ b));
+    std::hint::black_box(differing) == 0
+}
+
+/// Hashes a password with argon2id, in PHC format. Takes about 30 ms and 19 MiB, so never call it on an async thread.
+/// # Errors
+/// `NoRandomness` or `Hash`.
+pub fn hash_password(password: &str) -> Result<String, AuthError> {
+    let mut salt = [0; SALT_BYTES];
+    getrandom::fill(&mut salt).map_err(|error| AuthError::NoRandomness(error.to_string()))?;
+    let wrong = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
+    let salt = SaltString::encode_b64(&salt).map_err(wrong)?;
+    Ok(hasher().hash_password(password.as_bytes(), &salt).map_err(wrong)?.to_string())
+}
+
+/// Checks a password. Without a stored hash it takes the same time and returns false, so that time does not tell which names exist. Never call it
+/// on an async thread.
+/// # Errors
+/// `Hash` when the stored text is no argon2id hash.
+pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, AuthError> {
+    let wrong = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
+    let parsed = PasswordHash::new(stored.unwrap_or(&DUMMY_HASH)).map_err(wrong)?;
+    if parsed.algorithm != Ident::new_unwrap("argon2id") {
+        return Err(AuthError::Hash("stored hash is not argon2id".into()));
+    }
+    match hasher().verify_password(password.as_bytes(), &parsed) {
+        Ok(()) => Ok(stored.is_some()),
+        Err(argon2::password_hash::Error::Password) => Ok(false),
+        Err(error) => Err(wrong(error)),
+    }
+}
+
+/// The hash that is checked for accounts that do not exist.
+static DUMMY_HASH: LazyLock<String> = LazyLock::new(|| hash_password("").expect("the system gave randomness at start"));
+
+/// The parameters that OWASP recommends for argon2id: 19 MiB, 2 passes, 1 lane.
+fn hasher() -> Argon2<'static> {
+    Argon2::new(Algorithm::Argon2id, Version::V0x13, Params::DEFAULT)
+}
+
+fn random_text(chars: usize) -> Result<String, AuthError> {
+    let mut bytes = vec![0; chars];
+    getrandom::fill(&mut bytes).map_err(|error| AuthError::NoRandomness(error.to_string()))?;
+    Ok(bytes.into_iter().map(|byte| char::from(ALPHABET[usize::from(byte & 63)])).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: IdentityKey = IdentityKey { site: SiteId(u32::MAX), hash: 0xab };
+
+    #[test]
+    fn a_scheme_is_read_in_any_letter_case() {
+        for given in ["Bearer t.0k", "bearer t.0k", "BEARER  t.0k"] {
+            let mut headers = HeaderMap::new();
+            headers.insert(AUTHORIZATION, given.parse().unwrap());
+            assert_eq!(
+                (credential(&headers, "Bearer"), credential(&headers, "Basic")),
+                (Some("t.0k"), None),
+                "{given}"
+            );
+        }
+        assert_eq!(credential(&HeaderMap::new(), "Bearer"), None);
+    }
+
+    #[test]
+    fn a_token_names_its_bearer_and_hashes_whole() {
+        for bearer in [
+            Bearer::Visitor { session: SessionId(7), proven_by: None },
+            Bearer::Visitor { session: SessionId(u128::MAX), proven_by: Some(KEY) },
+            Bearer::Agent { agent: AgentId(12), generation: 0 },
+            Bearer::Agent { agent: AgentId(12), generation: 7 },
+        ] {
+            let token = mint_token(bearer).expect("randomness");
+            assert_eq!(parse_token(token.expose()), Some((bearer, hash_token(token.expose()))));
+            assert_eq!(token.hash(), hash_token(token.expose()));
+            assert!(token.expose().len() <= TOKEN_BYTES_MAX);
+            assert_ne!(token, mint_token(bearer).expect("randomness"));
+        }
+    }
+
+    #[test]
+    fn what_we_did_not_mint_is_no_token() {
+        let good =
+            mint_token(Bearer::Agent { agent: AgentId(12), generation: 0 }).expect("randomness").expose().to_owned();
+        let secret = good.rsplit('.').next().expect("three parts").to_owned();
+        let session = SessionId(7);
+        let bad = [
+            String::new(),
+            "a1".into(),
+            "a1.a12".into(),
+            "a1.a12.".into(),
+            good[1..].to_owned(),
+            good[..good.len() - 1].to_owned(),
+            format!("{good}x"),
+            format!("a1.a012.{secret}"),
+            format!("a1.12.{secret}"),
+            format!("v1.a12.{secret}"),
+            format!("v2.a12.{secret}"),
+            format!("v2.{session}.{secret}"),
+            format!("v2.{session}.site1.ab.{secret}"),
+            format!("v2.{session}.site1.00000000000000AB.{secret}"),
+            format!("v2.{session}.1.00000000000000ab.{secret}"),
+            format!("a2.a12.{secret}"),
+            format!("a2.a12.07.{secret}"),
+            format!("a2.a12.0.{secret}"),
+            format!("a2.a12.+7.{secret}"),
+            format!("a1.a12.7.{secret}"),
+            format!("a1.a12. {}", &secret[1..]),
+            format!("a1.a99999999999999999999.{secret}"),
+            "x".repeat(TOKEN_BYTES_MAX + 1),
+        ];
+        for text in bad {
+            assert_eq!(parse_token(&text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_fits_only_its_own_hash() {
+        let hash = hash_password("correct horse").expect("hash");
+        assert!(hash.starts_with("$argon2id$"), "{hash}");
+        assert!(verify_password("correct horse", Some(&hash)).expect("verify"));
+        assert!(!verify_password("correct horsf", Some(&hash)).expect("verify"));
+        assert!(!verify_password("", None).expect("verify"), "the stand-in is nobody's");
+        assert!(verify_password("x", Some("plain")).is_err());
+    }
+
+    #[test]
+    fn an_admin_token_from_a_file_is_long_and_plain() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("token");
+        let read = |text: &str| {
+            std::fs::write(&file, text).expect("written");
+            read_admin_token(&file).map(|token| token.expose().to_owned()).map_err(|error| error.to_string())
+        };
+        let good = "0123456789abcdef0123456789abcdef";
+        assert_eq!(read(&format!("{good}\n")), Ok(good.to_owned()));
+        for (text, why) in [
+            ("", "32 to"),
+            ("short", "32 to"),
+            (&good[1..], "32 to"),
+            ("0123456789abcdef 0123456789abcdef", "no spaces"),
+            (&"x".repeat(TOKEN_BYTES_MAX + 1), "32 to"),
+        ] {
+            assert!(read(text).is_err_and(|error| error.contains(why)), "{text}");
+        }
+        assert!(read_admin_token(&dir.path().join("none")).is_err());
+    }
+
+    #[test]
+    fn secrets_do_not_show_in_logs() {
+        let secret = mint_plain_token("join").expect("randomness");
+        assert_eq!(format!("{secret:?}"), "***");
+        assert!(same_hash(&secret.hash(), &secret.hash()));
+        assert!(!same_hash(&secret.hash(), &hash_token("other")));
+    }
+}

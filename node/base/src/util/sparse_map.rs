@@ -1,0 +1,35 @@
+//! Frees the memory that a hash map keeps after a peak. Use it for maps with an entry per socket or session.
+//! Invariant: the cost per removed entry is constant on average, because a map must lose half of its entries between two shrinks.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+
+/// Maps with room for this many entries are small enough.
+const CAPACITY_KEPT: usize = 256;
+
+/// Shrinks a map that is less than an eighth full. Call it after removing entries.
+pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V>) {
+    if map.capacity() > CAPACITY_KEPT && map.len() < map.capacity() / 8 {
+        map.shrink_to(map.len() * 2);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_map_that_is_emptied_shrinks_a_few_times_and_keeps_the_other_entries() {
+        let mut map: HashMap<u32, u32> = (0..100_000).map(|key| (key, key)).collect();
+        let mut shrinks = 0;
+        for key in 3..100_000 {
+            map.remove(&key);
+            let before = map.capacity();
+            shrink_if_sparse(&mut map);
+            shrinks += u32::from(map.capacity() != before);
+        }
+        assert!((1..12).contains(&shrinks), "{shrinks}");
+        assert!(map.capacity() <= CAPACITY_KEPT, "{}", map.capacity());
+        assert_eq!(map, HashMap::from([(0, 0), (1, 1), (2, 2)]));
+    }
+}

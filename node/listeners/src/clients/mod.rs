@@ -1,0 +1,136 @@
+//! The HTTP server for clients: visitors, agents and their pages. Connections that become WebSockets go on in `upgraded`.
+
+mod paced;
+pub(crate) mod upgraded;
+
+use crate::https::Https;
+use actix_codec::Framed;
+use actix_http::error::DispatchError;
+use actix_http::h1::Codec;
+use actix_http::{HttpService, Protocol, Request, Response};
+use actix_server::GracefulShutdownSignal;
+use actix_service::{ServiceFactoryExt, map_config};
+use actix_web::body::BoxBody;
+use actix_web::dev::{AppConfig, Server, ServiceFactory, ServiceResponse, fn_factory, fn_service};
+use actix_web::middleware::from_fn;
+use actix_web::rt::net::TcpStream;
+use actix_web::web::Data;
+use actix_web::{App as HttpApp, Error};
+use node_base::http::scheme::Scheme;
+use node_services::app::App;
+use node_services::bots::Bots;
+use node_services::http::body_budget::limit_body;
+use node_services::http::listener::{KEEP_ALIVE, protect};
+use paced::Paced;
+use proto::client::limits::UNTAKEN_MAX;
+use std::net::{SocketAddr, TcpListener};
+use std::rc::Rc;
+use std::time::Duration;
+use upgraded::Connection;
+
+/// How long the last answer may take to reach a client whose connection ends.
+pub const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A connection that is ready for HTTP, with the client's address.
+pub type Accepted<C> = (C, Protocol, Option<SocketAddr>);
+
+/// What a listener needs to serve the routes for clients.
+#[derive(Clone)]
+pub struct Listener {
+    pub app: Data<App>,
+    pub bots: Data<Bots>,
+    pub stops: GracefulShutdownSignal,
+    pub scheme: Scheme,
+}
+
+/// Starts the server. `connections`: the most that each thread accepts, on all listeners together.
+/// # Errors
+/// A listener cannot be used.
+pub fn start(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    (plain, https): (TcpListener, Option<Https>),
+    (workers, connections): (usize, usize),
+) -> std::io::Result<Server> {
+    let mut server =
+        Server::build().workers(workers).max_concurrent_connections(connections).disable_signals().shutdown_timeout(2);
+    let stops = server.graceful_shutdown_signal();
+    let listener = Listener { app: app.clone(), bots: bots.clone(), stops, scheme: Scheme::Http };
+    if let Some(https) = https {
+        server = https.start(server, Listener { scheme: Scheme::Https, ..listener.clone() })?;
+    }
+    let server = server.listen("clients", plain, move || {
+        let accept = fn_service(|client: TcpStream| async move {
+            configure(&client);
+            let peer = client.peer_addr().ok();
+            Ok::<_, DispatchError>((client, Protocol::Http1, peer))
+        });
+        accept.and_then(http1::<TcpStream>(listener.clone()))
+    })?;
+    Ok(server.run())
+}
+
+/// Serves HTTP/1 and WebSockets, for one thread.
+pub fn http1<C: Connection>(
+    listener: Listener,
+) -> impl ServiceFactory<Accepted<C>, Config = (), Response = (), Error = DispatchError, InitError = ()> {
+    let (stops, for_sockets) = (listener.stops.clone(), listener.clone());
+    let sockets = fn_factory(move || {
+        let routes = routes(for_sockets.clone()).new_service(());
+        async move {
+            let routes = Rc::new(routes.await?);
+            Ok::<_, ()>(fn_service(move |(request, framed): (Request, Framed<Paced<C>, Codec>)| {
+                upgraded::serve(routes.clone(), request, framed.into_map_io(Paced::into_inner))
+            }))
+        }
+    });
+    let http = HttpService::build()
+        .graceful_shutdown_signal(move || {
+            let stops = stops.clone();
+            async move { stops.notified().await }
+        })
+        .keep_alive(KEEP_ALIVE)
+        .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+        .upgrade(sockets)
+        .finish(routes(listener));
+    let pace = fn_service(|(client, protocol, peer): Accepted<C>| {
+        std::future::ready(Ok::<_, DispatchError>((Paced::new(client), protocol, peer)))
+    });
+    pace.and_then(http)
+}
+
+/// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.
+pub fn configure(client: &TcpStream) {
+    // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
+    let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, UNTAKEN_MAX));
+    if let Err(error) = set {
+        tracing::debug!(%error, "a client connection was already closed");
+    }
+}
+
+/// All routes for clients, for one thread.
+pub fn routes(
+    Listener { app, bots, scheme, .. }: Listener,
+) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
+{
+    let routes = HttpApp::new().app_data(app).app_data(bots).app_data(scheme);
+    let routes = routes.wrap(from_fn(limit_body)).wrap(from_fn(protect)).configure(node_api::gateway::routes);
+    let routes = map_config(routes, |()| AppConfig::default());
+    routes
+        .map(|response: ServiceResponse<_>| Response::from(response).map_into_boxed_body())
+        .map_err(|error: Error| Response::from(error.error_response()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn frames_to_a_client_do_not_wait_for_earlier_ones() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        configure(&accepted);
+        assert!(accepted.nodelay().unwrap());
+    }
+}

@@ -1,0 +1,9 @@
+//! Detects the type of an uploaded file, cleans its name, and re-encodes images without their metadata.
+//! Invariant: this crate only computes. It uses neither the network nor the cluster.
+
+mod color;
+pub mod file_type;
+pub mod name;
+pub mod picture;
+pub mod shrink;
+mod strip_gps;

@@ -1,0 +1,260 @@
+//! Detects the type of a file from its bytes, and re-encodes images.
+//! Invariant: a re-encoded image contains only pixels: no location, no camera, no second file hidden in it. No file makes this node use more
+//! memory than the limits here.
+
+use super::{color, name, shrink, strip_gps};
+use crate::file_type;
+use image::codecs::gif::{GifDecoder, GifEncoder, Repeat};
+use image::codecs::jpeg::JpegEncoder;
+use image::codecs::png::PngDecoder;
+use image::codecs::webp::WebPDecoder;
+use image::metadata::Orientation;
+use image::{AnimationDecoder, DynamicImage, ExtendedColorType, ImageDecoder, ImageFormat, ImageReader, Limits};
+use node_base::shedding::{self, Work};
+use proto::client::limits::ATTACHMENT_BYTES_MAX;
+use std::io::Cursor;
+
+/// Pixels of an image that is decoded: phones take photos of up to 50 megapixels. A larger one is stored as a file that is not decoded.
+const DECODED_PIXELS_MAX: u64 = 52_000_000;
+/// Largest width and height of an image that is decoded, in pixels: the most that JPEG knows.
+const DECODED_SIDE_PIXELS_MAX: u32 = 65_535;
+/// Pixels of a stored image, counting all its frames. A larger one is made smaller.
+const PIXELS_MAX: u64 = 32_000_000;
+/// Largest width and height of a stored image, in pixels: the most that graphics cards show.
+const SIDE_PIXELS_MAX: u32 = 16_384;
+/// Memory that a decoder may use, in bytes.
+const DECODER_BYTES_MAX: u64 = 192 << 20;
+/// Frames of an animation. One with more frames is stored as a file.
+const FRAMES_MAX: usize = 300;
+/// Largest width and height of a thumbnail, in pixels.
+const THUMBNAIL_PIXELS_MAX: u32 = 320;
+/// JPEG quality, from 1 to 100.
+const JPEG_QUALITY: u8 = 88;
+const THUMBNAIL_QUALITY: u8 = 80;
+/// How fast the GIF encoder chooses the colours of a frame, from 1 (best colours) to 30 (fastest).
+const GIF_SPEED: i32 = 30;
+/// The media type of a file of unknown type.
+const OCTETS: &str = "application/octet-stream";
+/// Bytes of a text that are read to detect its type.
+const TEXT_SNIFF_BYTES: usize = 4 << 10;
+
+/// A file in the form in which it is stored.
+#[derive(Debug)]
+pub struct Prepared {
+    pub name: String,
+    pub media: String,
+    pub bytes: Vec<u8>,
+    /// Width in pixels; 0 for a file that is not a re-encoded image.
+    pub width: u32,
+    pub height: u32,
+    /// Empty if there is no thumbnail.
+    pub thumbnail: Vec<u8>,
+}
+
+/// The format of an image that can be re-encoded.
+fn format_of(bytes: &[u8]) -> Option<ImageFormat> {
+    match infer::get(bytes)?.mime_type() {
+        "image/png" => Some(ImageFormat::Png),
+        "image/jpeg" => Some(ImageFormat::Jpeg),
+        "image/webp" => Some(ImageFormat::WebP),
+        "image/gif" => Some(ImageFormat::Gif),
+        _ => None,
+    }
+}
+
+pub fn is_picture(bytes: &[u8]) -> bool {
+    format_of(bytes).is_some()
+}
+
+/// Prepares a file that is not re-encoded: it is stored unchanged, but for the place where a photo was taken.
+pub fn as_file(name: String, mut bytes: Vec<u8>) -> Prepared {
+    let media = sniff_media_type(&bytes).to_owned();
+    strip_gps::erase(&media, &mut bytes);
+    Prepared { name, media, bytes, width: 0, height: 0, thumbnail: Vec::new() }
+}
+
+/// The media type, as the bytes show it.
+fn sniff_media_type(bytes: &[u8]) -> &'static str {
+    let start = &bytes[..bytes.len().min(TEXT_SNIFF_BYTES)];
+    // The last character may be incomplete.
+    let is_text = match std::str::from_utf8(start) {
+        Ok(_) => true,
+        Err(error) => error.valid_up_to() + 4 > start.len() && bytes.len() > start.len(),
+    };
+    if !is_text || start.contains(&0) {
+        return file_type::detect(bytes).or_else(|| Some(infer::get(bytes)?.mime_type())).unwrap_or(OCTETS);
+    }
+    let text = String::from_utf8_lossy(start).to_ascii_lowercase();
+    let has = |mark: &str| text.contains(mark);
+    match () {
+        () if has("<svg") => "image/svg+xml",
+        () if has("<!doctype html") || has("<html") || has("<script") || has("<body") => "text/html",
+        () if text.trim_start_matches('\u{feff}').trim_start().starts_with("<?xml") => "text/xml",
+        // A text can begin like a recording, for example with `ID3`.
+        () => infer::get(bytes)
+            .map(|kind| kind.mime_type())
+            .filter(|kind| file_type::playable(kind).is_none())
+            .unwrap_or("text/plain"),
+    }
+}
+
+/// Re-encodes an image from its pixels. One that cannot be decoded within the limits is stored as a file of unknown type.
+/// This takes long: never call it on an async thread.
+pub fn reencode(name: String, bytes: Vec<u8>) -> Prepared {
+    // If a decoder panics, the image is treated as one that cannot be decoded.
+    let made = std::panic::catch_unwind(|| try_reencode(&name, &bytes)).ok().flatten();
+    match made {
+        Some(made) if made.bytes.len() <= ATTACHMENT_BYTES_MAX => made,
+        _ => Prepared { media: OCTETS.into(), ..as_file(name, bytes) },
+    }
+}
+
+fn limits() -> Limits {
+    let mut limits = Limits::default();
+    limits.max_image_width = Some(DECODED_SIDE_PIXELS_MAX);
+    limits.max_image_height = Some(DECODED_SIDE_PIXELS_MAX);
+    limits.max_alloc = Some(DECODER_BYTES_MAX);
+    limits
+}
+
+/// Decodes an image, turned upright, in sRGB and not too large to be stored, and returns its format. `None`: it is not an image, or too large
+/// to be decoded.
+pub fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
+    let form = format_of(bytes)?;
+    let mut reader = ImageReader::with_format(Cursor::new(bytes), form);
+    reader.limits(limits());
+    let mut decoder = reader.into_decoder().ok()?;
+    let (width, height) = decoder.dimensions();
+    // Checked before any pixel is decoded, because a decompression bomb is small until then.
+    if u64::from(width) * u64::from(height) > DECODED_PIXELS_MAX || decoder.total_bytes() > DECODER_BYTES_MAX {
+        return None;
+    }
+    // Some programs put JPEG's prefix before the Exif data of a WebP, too.
+    let exif = decoder.exif_metadata().ok()?.unwrap_or_default();
+    let orientation = Orientation::from_exif_chunk(exif.strip_prefix(b"Exif\0\0").unwrap_or(&exif));
+    let profile = decoder.icc_profile().ok().flatten();
+    // First of all, because the next steps need a second copy of the image.
+    let mut image = shrink::fit(DynamicImage::from_decoder(decoder).ok()?, PIXELS_MAX, SIDE_PIXELS_MAX);
+    image.apply_orientation(orientation.unwrap_or(Orientation::NoTransforms));
+    if let Some(profile) = profile {
+        color::to_srgb(&mut image, &profile);
+    }
+    Some((image, form))
+}
+
+fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
+    let (mut image, form) = decoded(bytes)?;
+    let (kept, ending, media) = match is_animated(bytes, form) {
+        true => match moving(bytes, form, image.width(), image.height()) {
+            Some(frames) => (frames, "gif", "image/gif"),
+            // A still would lose the content of a recording.
+            None => return Some(as_file(name.to_owned(), bytes.to_vec())),
+        },
+        false => loop {
+            let encoded = encode_still(&image, form)?;
+            if encoded.0.len() <= ATTACHMENT_BYTES_MAX {
+                break encoded;
+            }
+            let pixels = u64::from(image.width()) * u64::from(image.height());
+            image = shrink::fit(image, pixels / 2, SIDE_PIXELS_MAX);
+        },
+    };
+    let (width, height) = (image.width(), image.height());
+    let is_large = width.max(height) > THUMBNAIL_PIXELS_MAX;
+    let thumbnail =
+        if is_large && !shedding::is_shed(Work::Thumbnails) { thumbnail(&image, media)? } else { Vec::new() };
+    let name = name::with_extension(name, ending);
+    Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
+}
+
+type Encoded = (Vec<u8>, &'static str, &'static str);
+
+/// Encodes a still image. PNG, GIF and images with transparency become PNG, others JPEG.
+fn encode_still(image: &DynamicImage, form: ImageFormat) -> Option<Encoded> {
+    let is_exact = matches!(form, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
+    if is_exact && let Some(bytes) = png(image).filter(|bytes| bytes.len() <= ATTACHMENT_BYTES_MAX) {
+        return Some((bytes, "png", "image/png"));
+    }
+    Some((jpeg(image, JPEG_QUALITY)?, "jpg", "image/jpeg"))
+}
+
+pub fn png(image: &DynamicImage) -> Option<Vec<u8>> {
+    let mut out = Cursor::new(Vec::new());
+    // 16 bits per colour are only useful for printing.
+    let image = match image {
+        DynamicImage::ImageRgb16(_) | DynamicImage::ImageRgb32F(_) => DynamicImage::ImageRgb8(image.to_rgb8()),
+        DynamicImage::ImageLuma16(_) => DynamicImage::ImageLuma8(image.to_luma8()),
+        DynamicImage::ImageRgba16(_) | DynamicImage::ImageRgba32F(_) | DynamicImage::ImageLumaA16(_) => {
+            DynamicImage::ImageRgba8(image.to_rgba8())
+        }
+        _ => return image.write_to(&mut out, ImageFormat::Png).ok().map(|()| out.into_inner()),
+    };
+    image.write_to(&mut out, ImageFormat::Png).ok().map(|()| out.into_inner())
+}
+
+pub fn jpeg(image: &DynamicImage, quality: u8) -> Option<Vec<u8>> {
+    let mut out = Vec::new();
+    let mut encoder = JpegEncoder::new_with_quality(&mut out, quality);
+    let (width, height) = (image.width(), image.height());
+    match image {
+        DynamicImage::ImageRgb8(pixels) => encoder.encode(pixels, width, height, ExtendedColorType::Rgb8),
+        DynamicImage::ImageLuma8(pixels) => encoder.encode(pixels, width, height, ExtendedColorType::L8),
+        other => encoder.encode(&other.to_rgb8(), width, height, ExtendedColorType::Rgb8),
+    }
+    .ok()?;
+    Some(out)
+}
+
+/// The media type of the thumbnail of an image that is stored as `media`.
+pub fn thumbnail_media(media: &str) -> &'static str {
+    if media == "image/jpeg" { "image/jpeg" } else { "image/png" }
+}
+
+fn thumbnail(image: &DynamicImage, media: &str) -> Option<Vec<u8>> {
+    let small = image.thumbnail(THUMBNAIL_PIXELS_MAX, THUMBNAIL_PIXELS_MAX);
+    if thumbnail_media(media) == "image/png" { png(&small) } else { jpeg(&small, THUMBNAIL_QUALITY) }
+}
+
+fn is_animated(bytes: &[u8], form: ImageFormat) -> bool {
+    let is_animated = match form {
+        ImageFormat::Gif => gif_decoder(bytes).map(|gif| gif.into_frames().nth(1).is_some_and(|frame| frame.is_ok())),
+        ImageFormat::WebP => WebPDecoder::new(Cursor::new(bytes)).ok().map(|webp| webp.has_animation()),
+        ImageFormat::Png => PngDecoder::with_limits(Cursor::new(bytes), limits()).and_then(|png| png.is_apng()).ok(),
+        _ => None,
+    };
+    is_animated.unwrap_or(false)
+}
+
+fn gif_decoder(bytes: &[u8]) -> Option<GifDecoder<Cursor<&[u8]>>> {
+    let mut decoder = GifDecoder::new(Cursor::new(bytes)).ok()?;
+    decoder.set_limits(limits()).ok()?;
+    Some(decoder)
+}
+
+/// Re-encodes an animation frame by frame, so that only one is in memory. `None`: it is not a GIF, or is too large.
+fn moving(bytes: &[u8], form: ImageFormat, width: u32, height: u32) -> Option<Vec<u8>> {
+    let decoder = (form == ImageFormat::Gif).then(|| gif_decoder(bytes)).flatten()?;
+    if decoder.dimensions() != (width, height) {
+        // The image was made smaller, and its frames would not fit.
+        return None;
+    }
+    let frame_pixels = u64::from(width) * u64::from(height);
+    let mut out = Vec::new();
+    let mut count = 0;
+    {
+        let mut encoder = GifEncoder::new_with_speed(&mut out, GIF_SPEED);
+        encoder.set_repeat(Repeat::Infinite).ok()?;
+        for frame in decoder.into_frames() {
+            count += 1;
+            if count > FRAMES_MAX || count as u64 * frame_pixels > PIXELS_MAX {
+                return None;
+            }
+            encoder.encode_frame(frame.ok()?).ok()?;
+        }
+    }
+    (out.len() <= ATTACHMENT_BYTES_MAX).then_some(out)
+}
+
+#[cfg(test)]
+#[path = "picture_tests.rs"]
+mod tests;

@@ -1,0 +1,210 @@
+//! Answers a search at the leader of a shard: the index names candidates, and their texts are read from the shard.
+//! Invariant: a result belongs to the site that asks, and its text is what the serving shard has now. So a recalled text is never shown,
+//! even if the index does not know yet that it was recalled.
+
+use super::collect::Candidate;
+use super::index::{IndexError, Search};
+use super::query::ParsedQuery;
+use super::snippet::snippet;
+use crate::searchable::Searchable;
+use chat::text::is_same;
+use chat::{ApplyError, Rows, SessionView};
+use cluster::shard::Shard;
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchRequest};
+use proto::peer::{Refused, ShardReply};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+
+/// Results in one answer.
+pub const HITS_MAX: u32 = 100;
+/// Candidates that are checked when a search also filters by facts of their conversations.
+const CANDIDATES_MAX: usize = 1_000;
+/// Further candidates that are checked, because some may have been removed since.
+const SPARE: usize = 16;
+/// Candidates that are read at a time while the state is locked.
+const SLICE: usize = 32;
+/// How long a search waits for other searches to end.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+/// The retry time in the answer when a search is refused, in milliseconds.
+const RETRY_AFTER_MS: u32 = 1_000;
+
+const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: RETRY_AFTER_MS };
+
+/// A page of the shard's results for a search.
+pub async fn answer(
+    shard: &Arc<Shard>,
+    searchable: Option<Arc<Searchable>>,
+    permits: &Semaphore,
+    ask: &SearchRequest,
+) -> ShardReply {
+    if shard.serving().is_none() {
+        return shard.not_leader();
+    }
+    let Some(searchable) = searchable else { return BUSY };
+    let Some((index, known)) = searchable.index() else { return BUSY };
+    let limit = ask.limit.clamp(1, HITS_MAX) as usize;
+    let looked_at = if needs_facts(ask) { CANDIDATES_MAX } else { limit + SPARE };
+    let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
+    let for_index = ask.clone();
+    let found = cluster::blocking(move || {
+        let SearchRequest { site, text, by, from_ms, to_ms, after, .. } = for_index;
+        let Ok(wanted) = ParsedQuery::read(&text) else { return Ok(None) };
+        // One candidate more than needed shows whether there is a next page.
+        let limit = looked_at + 1;
+        let search = Search { site, wanted: wanted.as_ref(), by, from_ms, to_ms, after, limit };
+        index.search(&search).map(|found| Some((found, wanted)))
+    });
+    let (found, wanted) = match found.await {
+        Ok(Ok(Some(found))) => found,
+        Ok(Ok(None)) => return ShardReply::Refused(Refused::ActInvalid),
+        Ok(Err(error)) => {
+            if matches!(error, IndexError::Damaged(_)) {
+                searchable.mark_damaged();
+            }
+            return failed(shard, &error);
+        }
+        Err(error) => {
+            searchable.mark_damaged();
+            return failed(shard, &error);
+        }
+    };
+    drop(permit);
+    let has_more = found.len() > looked_at;
+    let mut page = CandidateFilter { ask, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
+    // This proves that the node leads. The reads follow so soon that they need no proof of their own.
+    if let Err(reply) = shard.read(|_, _| ()).await {
+        return reply;
+    }
+    for slice in found[..found.len().min(looked_at)].chunks(SLICE) {
+        let read = shard.peek_without_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
+        match read {
+            Err(reply) => return reply,
+            Ok(()) if page.is_full() => break,
+            Ok(()) => page.done = 0,
+        }
+    }
+    let head = shard.feed_head();
+    let is_cut = page.at.is_some_and(|at| found.last().is_some_and(|last| last.place != at));
+    let next = page.at.filter(|_| has_more || is_cut);
+    let hits = page.hits;
+    let shown = cluster::blocking(move || {
+        let show = |(hit, text): (SearchHit, String)| SearchHit { snippet: snippet(&text, wanted.as_ref()), ..hit };
+        hits.into_iter().map(show).collect()
+    });
+    match shown.await {
+        Ok(hits) => ShardReply::Found(SearchPage { hits, next, behind: head.saturating_sub(known) }),
+        Err(error) => failed(shard, &error),
+    }
+}
+
+fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
+    metrics::counter!("chat_search_errors_total").increment(1);
+    tracing::warn!(shard = %shard.id, %error, "a search failed");
+    BUSY
+}
+
+fn needs_facts(ask: &SearchRequest) -> bool {
+    ask.agent.is_some()
+        || ask.team.is_some()
+        || ask.label.is_some()
+        || ask.standing.is_some()
+        || ask.rating.is_some()
+        || ask.channel.is_some()
+}
+
+/// Reads the candidates from the shard, and keeps those that still match.
+struct CandidateFilter<'a> {
+    ask: &'a SearchRequest,
+    limit: usize,
+    /// The sessions read so far; `None` for one that the filters exclude.
+    known: BTreeMap<SessionId, Option<SessionView>>,
+    /// The results, each with its whole text.
+    hits: Vec<(SearchHit, String)>,
+    /// The place of the last candidate that was checked.
+    at: Option<proto::peer::search::SearchPosition>,
+    /// Candidates of the current slice that were checked. If one is in the archive, the slice is read again from here.
+    done: usize,
+}
+
+impl CandidateFilter<'_> {
+    fn is_full(&self) -> bool {
+        self.hits.len() >= self.limit
+    }
+
+    fn check_candidates(
+        &mut self,
+        state: &chat::Shard,
+        rows: &dyn Rows,
+        found: &[Candidate],
+    ) -> Result<(), ApplyError> {
+        for candidate in found.iter().skip(self.done) {
+            if self.is_full() {
+                break;
+            }
+            if let Some(hit) = self.hit(state, rows, candidate)? {
+                self.hits.push(hit);
+            }
+            self.at = Some(candidate.place);
+            self.done += 1;
+        }
+        Ok(())
+    }
+
+    fn hit(
+        &mut self,
+        state: &chat::Shard,
+        rows: &dyn Rows,
+        found: &Candidate,
+    ) -> Result<Option<(SearchHit, String)>, ApplyError> {
+        let session = found.place.session;
+        let view = match self.known.get(&session) {
+            Some(view) => view,
+            None => {
+                let view = state.session(rows, session)?.filter(|view| self.matches_filters(view));
+                self.known.entry(session).or_insert(view)
+            }
+        };
+        let Some(view) = view else { return Ok(None) };
+        let Some(event) = state.event(rows, session, found.text_seq)? else { return Ok(None) };
+        let Some((from, by, text)) = said(&event, found) else { return Ok(None) };
+        let hit = SearchHit {
+            place: found.place,
+            visitor: view.visitor,
+            from,
+            by,
+            standing: view.standing,
+            agent: view.open.map_or(view.last_agent, |open| open.agent),
+            labels: view.labels.clone(),
+            snippet: Vec::new(),
+        };
+        Ok(Some((hit, text.to_owned())))
+    }
+
+    fn matches_filters(&self, view: &SessionView) -> bool {
+        let SearchRequest { site, agent, team, label, standing: wanted, rating, channel, .. } = self.ask;
+        let had_by = view.open.map_or(view.last_agent, |open| open.agent);
+        view.site == *site
+            && agent.is_none_or(|agent| had_by == Some(agent))
+            && team.is_none_or(|team| view.team == Some(team))
+            && label.as_ref().is_none_or(|label| view.labels.iter().any(|known| is_same(known, label)))
+            && wanted.is_none_or(|wanted| view.standing == wanted)
+            && rating.is_none_or(|(low, high)| view.rating.is_some_and(|(_, score)| (low..=high).contains(&score)))
+            && channel.is_none_or(|channel| view.channel == channel)
+    }
+}
+
+/// The author, kind and text of a candidate, if the event still has them.
+fn said<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
+    let (from, text): (_, &str) = match (&event.body, event.body.act()) {
+        (EventBody::Message { from, text, .. }, _) => (*from, text),
+        (_, Some((from, Act::Note { text, .. } | Act::Ask { text, .. }))) => (from, text),
+        (_, Some((from, Act::Edit { seq, text }))) if *seq == found.place.seq => (from, text),
+        _ => return None,
+    };
+    (!text.is_empty()).then_some((from, found.by, text))
+}

@@ -1,0 +1,66 @@
+//! The thread that writes the search indexes.
+//! Invariant: it and the threads that it starts have a lower priority, and it never holds a lock of the state. So messages never wait for
+//! an index.
+
+use crate::throttle::Pace;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::mpsc::{SyncSender, sync_channel};
+
+/// Jobs that may wait. One task hands them over and waits for each, so more are never needed.
+const JOBS_MAX: usize = 1;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The job panicked, or the thread does not run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct JobFailed;
+
+/// The thread's handle. The thread ends when the last handle is dropped.
+pub struct BackgroundThread {
+    jobs: SyncSender<Job>,
+    /// Limits how much of the node's time the indexes take.
+    pub pace: Pace,
+}
+
+impl BackgroundThread {
+    pub fn start() -> Arc<BackgroundThread> {
+        let (jobs, queue) = sync_channel::<Job>(JOBS_MAX);
+        let run = move || {
+            storage::lower_thread_priority();
+            queue.iter().for_each(|job| job());
+        };
+        if let Err(error) = std::thread::Builder::new().name("search".into()).spawn(run) {
+            tracing::error!(%error, "failed to start the search indexing thread");
+        }
+        Arc::new(BackgroundThread { jobs, pace: Pace::default() })
+    }
+
+    /// Runs `work` on the thread and blocks until it is done. Do not call this from an async task.
+    /// # Errors
+    /// `JobFailed` if the job panicked or there is no thread.
+    pub fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, JobFailed> {
+        let (tx, rx) = sync_channel(1);
+        let job = move || drop(tx.send(catch_unwind(AssertUnwindSafe(work))));
+        self.jobs.send(Box::new(job)).map_err(|_| JobFailed)?;
+        rx.recv().map_err(|_| JobFailed)?.map_err(|_| JobFailed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn jobs_have_a_lower_priority_and_a_panic_does_not_end_the_next() {
+        let aside = BackgroundThread::start();
+        let nice = || rustix::process::getpriority_process(None).unwrap();
+        let own = nice();
+        let lower = (own + storage::BACKGROUND_NICE).min(19);
+        assert_eq!(aside.run(nice), Ok(lower));
+        assert_eq!(aside.run(move || std::thread::spawn(nice).join().unwrap()), Ok(lower), "so have those it starts");
+        assert_eq!(aside.run(|| -> u8 { panic!("on purpose") }), Err(JobFailed));
+        assert_eq!(aside.run(|| 7), Ok(7));
+        assert_eq!(nice(), own, "nobody else has");
+    }
+}

@@ -1,0 +1,92 @@
+//! The files of an index in an encrypted data directory.
+
+use at_rest::{Encryptor, PAGE_BYTES, PagedFile};
+use node_base::util::byte_cache::Cache;
+use parking_lot::Mutex;
+use std::fmt;
+use std::fs::File;
+use std::io::{self, ErrorKind, Write};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
+use tantivy::HasLen;
+use tantivy::directory::{AntiCallToken, FileHandle, OwnedBytes, TerminatingWrite};
+
+const CACHE_BYTES_MAX: usize = 64 << 20;
+
+/// The number of an open file, and a range of whole pages in it.
+type Pages = (u64, Range<usize>);
+
+/// Each search reads the same columns again, and a merge reads many small ranges from the same page.
+static CACHE: LazyLock<Mutex<Cache<Pages, OwnedBytes>>> = LazyLock::new(|| Mutex::new(Cache::new(CACHE_BYTES_MAX)));
+
+pub struct Decrypted {
+    number: u64,
+    file: Arc<PagedFile>,
+}
+
+impl Decrypted {
+    pub fn new(file: Arc<PagedFile>) -> Decrypted {
+        static OPENED: AtomicU64 = AtomicU64::new(0);
+        Decrypted { number: OPENED.fetch_add(1, Ordering::Relaxed), file }
+    }
+}
+
+impl fmt::Debug for Decrypted {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Decrypted({})", self.number)
+    }
+}
+
+impl HasLen for Decrypted {
+    fn len(&self) -> usize {
+        self.file.size() as usize
+    }
+}
+
+impl FileHandle for Decrypted {
+    fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
+        let (start, end) = (range.start / PAGE_BYTES * PAGE_BYTES, range.end.next_multiple_of(PAGE_BYTES));
+        let (key, within) = ((self.number, start..end), range.start - start..range.end - start);
+        if let Some(pages) = CACHE.lock().get(&key) {
+            return Ok(pages.slice(within));
+        }
+        let pages = OwnedBytes::new(self.file.read(start as u64..end as u64)?);
+        if (1..=CACHE_BYTES_MAX / 2).contains(&(end - start)) {
+            CACHE.lock().put(key, end - start, pages.clone());
+        }
+        Ok(pages.slice(within))
+    }
+}
+
+pub struct Encrypting {
+    file: File,
+    /// `None` once the file is complete.
+    encryptor: Option<Encryptor>,
+}
+
+impl Encrypting {
+    pub fn new(file: File, encryptor: Encryptor) -> Encrypting {
+        Encrypting { file, encryptor: Some(encryptor) }
+    }
+}
+
+impl Write for Encrypting {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut stored = Vec::with_capacity(bytes.len() + PAGE_BYTES);
+        self.encryptor.as_mut().ok_or(ErrorKind::WriteZero)?.push(bytes, &mut stored);
+        self.file.write_all(&stored).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl TerminatingWrite for Encrypting {
+    fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
+        let mut stored = Vec::new();
+        self.encryptor.take().ok_or(ErrorKind::WriteZero)?.finish(&mut stored);
+        self.file.write_all(&stored)
+    }
+}

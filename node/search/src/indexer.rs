@@ -1,0 +1,480 @@
+//! Keeps one index up to date from the applied state of its replica.
+//! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
+//! The events of a session are indexed in order, so its newest indexed text shows where to continue.
+
+use super::changes::{Change, push_changes, unreadable};
+use super::index::{Index, IndexError, Progress, Writer};
+use super::searchable::Searchable;
+use crate::background_thread::{BackgroundThread, JobFailed};
+use chat::limits::FEED_KEPT;
+use chat::{HistoryRange, SessionBrief, SessionsPage};
+use cluster::shard::Shard;
+use proto::ids::{ReplicaId, SessionId};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+/// Sessions that are looked up at a time when an index is built from histories.
+const SESSIONS_AT_ONCE: usize = 16;
+/// Sessions whose position in the index is cached.
+const POSITIONS_MAX: usize = 4_096;
+/// Events of a session that are read at a time while the state is locked, and their approximate bytes.
+const HISTORY_EVENTS: usize = 64;
+const HISTORY_BYTES: usize = 64 << 10;
+/// Time between two commits while there are changes, and so the delay until a message can be found. It is longer on a loaded node.
+const COMMIT_EVERY: Duration = Duration::from_secs(1);
+/// After this many events an index is committed without waiting for that time.
+const COMMIT_EVENTS_MAX: u64 = 20_000;
+/// Changes that are handed to the writer at a time.
+const CHANGES_MAX: usize = 512;
+/// A writer without work is closed after this time, because it holds threads.
+const WRITER_IDLE: Duration = Duration::from_secs(30);
+/// Deleted documents are removed from the files after this time.
+const PURGE_AFTER: Duration = Duration::from_secs(600);
+/// The base and the longest pause after a failure. The n-th failure in a row pauses 2^n times the base.
+const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
+/// Pause before the archive is asked again for events that it could not give.
+const ARCHIVE_RETRY_AFTER: Duration = Duration::from_secs(10);
+/// After this many failures in a row the index is deleted and rebuilt.
+const FAILURES_MAX: u32 = 3;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Turn {
+    /// There is more to do now.
+    Busy,
+    Idle,
+}
+
+/// Updates the index of one replica.
+pub struct Follower {
+    shard: Arc<Shard>,
+    dir: PathBuf,
+    /// The replica that the index must belong to; see `Payload::of`.
+    of: String,
+    aside: Arc<BackgroundThread>,
+    searchable: Arc<Searchable>,
+    open: Option<Open>,
+    /// The index must be deleted before it is opened again.
+    is_bad: bool,
+    failures: u32,
+    retry_at: Option<Instant>,
+    /// An index that is more events behind than this catches up from the histories.
+    pub(super) feed_kept: u64,
+}
+
+impl Follower {
+    /// `aside`: the thread that writes the index.
+    pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
+        let searchable = Arc::default();
+        Follower {
+            shard,
+            dir,
+            of,
+            aside,
+            searchable,
+            open: None,
+            is_bad: false,
+            failures: 0,
+            retry_at: None,
+            feed_kept: FEED_KEPT,
+        }
+    }
+
+    /// Replaces a follower that panicked, and deletes its index.
+    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
+        let mut follower = Follower::new(shard, dir, of, aside);
+        follower.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
+        follower
+    }
+
+    pub fn replica(&self) -> ReplicaId {
+        self.shard.group.replica
+    }
+
+    pub fn searchable(&self) -> Arc<Searchable> {
+        self.searchable.clone()
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// Whether [`Follower::turn`] would do nothing. Reads no file, so async tasks may ask.
+    pub fn is_idle(&self) -> bool {
+        !self.searchable.is_harmed.load(Ordering::Acquire)
+            && self.open.as_ref().is_some_and(|open| open.is_idle(self.shard.feed_head()))
+    }
+
+    /// Adds some of the new events to the index.
+    pub fn turn(&mut self, now: Instant) -> Turn {
+        if self.retry_at.is_some_and(|at| now < at) {
+            return Turn::Idle;
+        }
+        match self.try_turn(now) {
+            Ok(turn) => {
+                (self.failures, self.retry_at) = (0, None);
+                turn
+            }
+            Err(IndexError::ArchiveUnavailable) => {
+                // The index itself is fine: it stays, and can be searched.
+                self.retry_at = Some(now + ARCHIVE_RETRY_AFTER);
+                Turn::Idle
+            }
+            Err(error) => {
+                self.failed(error, now);
+                Turn::Idle
+            }
+        }
+    }
+
+    fn failed(&mut self, error: IndexError, now: Instant) {
+        self.failures += 1;
+        let pause = RETRY_AFTER.0.saturating_mul(1 << self.failures.min(16)).min(RETRY_AFTER.1);
+        metrics::counter!("chat_search_errors_total").increment(1);
+        tracing::warn!(shard = %self.shard.id, %error, pause_ms = pause.as_millis() as u64, "search indexing is paused after an error");
+        self.is_bad |= matches!(error, IndexError::Damaged(_)) || self.failures >= FAILURES_MAX;
+        self.retry_at = Some(now + pause);
+        self.close();
+    }
+
+    fn close(&mut self) {
+        self.open = None;
+        *self.searchable.index.write() = None;
+        self.searchable.known.store(0, Ordering::Release);
+        self.searchable.is_built.store(false, Ordering::Release);
+    }
+
+    fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {
+        if self.searchable.is_harmed.swap(false, Ordering::AcqRel) {
+            return Err(IndexError::Damaged("a search failed to read it".to_owned()));
+        }
+        if self.is_bad {
+            match std::fs::remove_dir_all(&self.dir) {
+                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                    return Err(IndexError::Failed(error.to_string()));
+                }
+                _ => self.is_bad = false,
+            }
+            metrics::counter!("chat_search_rebuilds_total").increment(1);
+            tracing::info!(shard = %self.shard.id, "rebuilding the search index");
+        }
+        let open = match &mut self.open {
+            Some(open) => open,
+            None => {
+                let (index, progress) = Index::open(&self.dir, &self.of)?;
+                let open = Open::new((index, progress), self.aside.clone(), &self.shard, self.feed_kept, now)?;
+                *self.searchable.index.write() = Some(open.index.clone());
+                self.open.insert(open)
+            }
+        };
+        let turn = open.turn(&self.shard, now)?;
+        self.searchable.head.store(open.head, Ordering::Release);
+        self.searchable.known.store(open.known(), Ordering::Release);
+        Ok(turn)
+    }
+}
+
+/// An open index and its progress.
+struct Open {
+    index: Arc<Index>,
+    aside: Arc<BackgroundThread>,
+    writer: Option<Writer>,
+    /// Changes that the writer has not got yet.
+    changes: Vec<Change>,
+    progress: Progress,
+    /// The progress that searches see.
+    found: Progress,
+    head: u64,
+    /// Events since the last commit.
+    events: u64,
+    /// Some of these events changed the index.
+    is_changed: bool,
+    committed_at: Instant,
+    changed_at: Instant,
+    /// Since when segments contain deleted documents.
+    holds_gone_since: Option<Instant>,
+    /// Searches can find what the shard had when the index was opened.
+    has_caught_up: bool,
+    /// See `Follower::feed_kept`.
+    feed_kept: u64,
+    /// The log says that the index is far behind, and not yet that it has caught up.
+    is_far_behind: bool,
+    /// The sessions of the walk's current page that are not completely read.
+    unread: Option<SessionsPage>,
+    /// For sessions that were looked up: the seq up to which their events need no indexing.
+    positions: BTreeMap<SessionId, u64>,
+}
+
+impl Open {
+    fn new(
+        (index, progress): (Index, Option<Progress>),
+        aside: Arc<BackgroundThread>,
+        shard: &Shard,
+        feed_kept: u64,
+        now: Instant,
+    ) -> Result<Open, IndexError> {
+        let ends = shard.peek(|state, rows| state.feed_of_all(rows, 0, 0)).map_err(unreadable)?;
+        let progress = match progress {
+            Some(progress) => progress,
+            None if ends.first == 1 => Progress::Feed { after: 0, again: 0 },
+            None => Progress::Walk { after: None, from: ends.head, seen: ends.head, known: 0 },
+        };
+        let holds_gone_since = (!index.segments_to_purge()?.is_empty()).then_some(now);
+        Ok(Open {
+            index: Arc::new(index),
+            aside,
+            writer: None,
+            changes: Vec::new(),
+            progress,
+            found: progress,
+            head: ends.head,
+            events: 0,
+            is_changed: false,
+            committed_at: now,
+            changed_at: now,
+            holds_gone_since,
+            has_caught_up: false,
+            feed_kept,
+            is_far_behind: false,
+            unread: None,
+            positions: BTreeMap::new(),
+        })
+    }
+
+    /// The newest event that searches can find. During a walk it is an estimate, which stays below the head.
+    fn known(&self) -> u64 {
+        match self.found {
+            Progress::Walk { known, from, .. } => known.min(from.saturating_sub(1)),
+            Progress::Feed { after, .. } => after,
+        }
+    }
+
+    /// Whether searches find all events up to `head`, with no writer left to close and nothing to purge.
+    fn is_idle(&self, head: u64) -> bool {
+        let has_all = matches!(self.found, Progress::Feed { after, .. } if after == head) && self.head == head;
+        has_all && self.has_caught_up && self.writer.is_none() && self.holds_gone_since.is_none()
+    }
+
+    fn turn(&mut self, shard: &Shard, now: Instant) -> Result<Turn, IndexError> {
+        let (length, slice) = self.aside.pace.turn();
+        let is_behind = loop {
+            let is_behind = self.step(shard, slice)?;
+            if self.changes.len() >= CHANGES_MAX {
+                self.write()?;
+            }
+            if !is_behind || now.elapsed() >= length || self.events >= COMMIT_EVENTS_MAX {
+                break is_behind;
+            }
+        };
+        self.write()?;
+        if !self.is_changed {
+            self.found = self.progress;
+        }
+        let is_due = now.duration_since(self.committed_at) >= COMMIT_EVERY && self.aside.pace.may_commit(now);
+        // People may search as soon as the node is up, so an index that has just caught up waits for no other one.
+        let is_new = !is_behind && !self.has_caught_up;
+        self.has_caught_up |= is_new;
+        if self.is_changed && (is_due || is_new) || self.events >= COMMIT_EVENTS_MAX {
+            self.commit(now)?;
+        }
+        if is_new && std::mem::take(&mut self.is_far_behind) {
+            tracing::info!(shard = %shard.id, "the search index has caught up");
+        }
+        self.purge(now)?;
+        if self.writer.is_some() && !self.is_changed && now.duration_since(self.changed_at) >= WRITER_IDLE {
+            let writer = self.writer.take();
+            self.aside.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
+        }
+        Ok(if is_behind { Turn::Busy } else { Turn::Idle })
+    }
+
+    fn commit(&mut self, now: Instant) -> Result<(), IndexError> {
+        let (progress, began) = (self.progress, Instant::now());
+        self.with_writer(move |writer| writer.commit(progress))?;
+        self.index.reload()?;
+        self.aside.pace.committed(Instant::now(), began.elapsed());
+        (self.found, self.events, self.is_changed, self.committed_at) = (progress, 0, false, now);
+        if self.holds_gone_since.is_none() && !self.index.segments_to_purge()?.is_empty() {
+            self.holds_gone_since = Some(now);
+        }
+        Ok(())
+    }
+
+    /// Removes recalled and erased texts from the files, too.
+    fn purge(&mut self, now: Instant) -> Result<(), IndexError> {
+        if self.holds_gone_since.is_none_or(|since| now.duration_since(since) < PURGE_AFTER) {
+            return Ok(());
+        }
+        let segments = self.index.segments_to_purge()?;
+        let failed = self.with_writer(move |writer| Ok(writer.purge(&segments).err()))?;
+        if let Some(error) = failed {
+            // One of the segments is being merged, which also removes the deleted documents.
+            tracing::info!(%error, "postponed purging deleted documents from a search index");
+        }
+        self.index.reload()?;
+        self.changed_at = now;
+        self.holds_gone_since = (!self.index.segments_to_purge()?.is_empty()).then_some(now);
+        Ok(())
+    }
+
+    /// Hands the collected changes to the writer.
+    fn write(&mut self) -> Result<(), IndexError> {
+        if self.changes.is_empty() {
+            return Ok(());
+        }
+        let changes = std::mem::take(&mut self.changes);
+        self.with_writer(move |writer| changes.iter().try_for_each(|change| change.write(writer)))
+    }
+
+    /// Runs `work` with the writer. If it fails, the writer and everything uncommitted are dropped, and the caller closes the index.
+    fn with_writer<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&mut Writer) -> Result<T, IndexError> + Send + 'static,
+    ) -> Result<T, IndexError> {
+        let (writer, index) = (self.writer.take(), self.index.clone());
+        let worked = self.aside.run(move || {
+            let mut writer = writer.map_or_else(|| index.writer(), Ok)?;
+            work(&mut writer).map(|done| (writer, done))
+        });
+        let (writer, done) = worked.map_err(panicked)??;
+        self.writer = Some(writer);
+        Ok(done)
+    }
+
+    /// Reads one slice. Returns whether there is more.
+    fn step(&mut self, shard: &Shard, slice: usize) -> Result<bool, IndexError> {
+        let before = self.changes.len();
+        let read = match self.progress {
+            Progress::Feed { after, again } => self.read_feed(shard, after, again, slice),
+            Progress::Walk { after, from, seen, known } => self.walk(shard, after, from, seen, known),
+        };
+        if read.is_err() {
+            // The whole slice is read again, so its first part would be found twice.
+            self.changes.truncate(before);
+        } else if self.changes.len() > before {
+            (self.is_changed, self.changed_at) = (true, Instant::now());
+        }
+        read
+    }
+
+    fn read_feed(&mut self, shard: &Shard, after: u64, again: u64, slice: usize) -> Result<bool, IndexError> {
+        let serves = shard.serving().is_some();
+        let page = shard.peek_in_place(|state, rows| state.feed_of_all(rows, after, slice)).map_err(unreadable)?;
+        self.head = page.head;
+        if after > page.head {
+            // After a crash the replica may still have to apply its log. A leader that serves has applied it, so there the index is wrong.
+            let is_ahead = serves && after > shard.feed_head();
+            return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
+        }
+        let behind = page.head - after;
+        if behind > self.feed_kept {
+            if !std::mem::replace(&mut self.is_far_behind, true) {
+                tracing::info!(shard = %shard.id, behind, "the search index is behind and catches up from the stored conversations");
+            }
+            self.has_caught_up = false;
+            return self.switch_to(Progress::Walk {
+                after: None,
+                from: page.head,
+                seen: page.head.max(again),
+                known: after,
+            });
+        }
+        for found in &page.events {
+            if found.number <= again && found.seq <= self.position(found.session)? {
+                continue;
+            }
+            match &found.event {
+                Some(event) => push_changes(&mut self.changes, shard, found.site, found.session, event)?,
+                None => self.changes.push(Change::Forget { session: found.session }),
+            }
+        }
+        self.events += page.events.len() as u64;
+        self.progress = Progress::Feed { after: page.next, again };
+        Ok(page.next < page.head)
+    }
+
+    /// Reads one slice of the histories, and skips what the index has.
+    fn walk(
+        &mut self,
+        shard: &Shard,
+        mut after: Option<u128>,
+        from: u64,
+        seen: u64,
+        mut known: u64,
+    ) -> Result<bool, IndexError> {
+        let page = match &mut self.unread {
+            Some(page) => page,
+            None => {
+                let found = shard
+                    .peek(|state, rows| state.find_sessions(rows, after.map(SessionId), SESSIONS_AT_ONCE, |_| true));
+                self.unread.insert(found.map_err(unreadable)?)
+            }
+        };
+        let (next, brief) = (page.next, page.sessions.last().copied());
+        if let Some(brief) = &brief {
+            known += self.walk_session(shard, brief)?;
+        }
+        self.head = shard.feed_head();
+        // After a crash the shard may be at an earlier event than when the walk began.
+        let seen = seen.max(self.head);
+        if brief.is_none() {
+            self.unread = None;
+            let Some(next) = next else {
+                return self.switch_to(Progress::Feed { after: from.min(self.head), again: seen });
+            };
+            after = Some(next.0);
+        }
+        self.progress = Progress::Walk { after, from, seen, known };
+        Ok(true)
+    }
+
+    /// Reads the next events of the last unread session, and returns their number.
+    fn walk_session(&mut self, shard: &Shard, brief: &SessionBrief) -> Result<u64, IndexError> {
+        let (session, seq) = (brief.session, self.position(brief.session)?);
+        let mut events = Vec::new();
+        // Later events are left to the feed, so that a busy session cannot hold up the walk.
+        if seq < brief.head {
+            let range = HistoryRange::After(seq);
+            let page =
+                shard.peek_in_place(|state, rows| state.history(rows, session, range, HISTORY_EVENTS, HISTORY_BYTES));
+            events = page.map_err(unreadable)?.map(|page| page.events).unwrap_or_default();
+        }
+        for event in &events {
+            push_changes(&mut self.changes, shard, brief.site, session, event)?;
+        }
+        if let Some(last) = events.last() {
+            self.positions.insert(session, last.seq);
+        } else if let Some(page) = &mut self.unread {
+            page.sessions.pop();
+        }
+        self.events += events.len() as u64;
+        Ok(events.len() as u64)
+    }
+
+    /// Changes between the feed and the histories. It commits, because `position` sees only committed documents.
+    fn switch_to(&mut self, progress: Progress) -> Result<bool, IndexError> {
+        self.progress = progress;
+        self.positions.clear();
+        self.write()?;
+        self.commit(Instant::now())?;
+        Ok(true)
+    }
+
+    fn position(&mut self, session: SessionId) -> Result<u64, IndexError> {
+        if let Some(seq) = self.positions.get(&session) {
+            return Ok(*seq);
+        }
+        if self.positions.len() >= POSITIONS_MAX {
+            self.positions.clear();
+        }
+        let seq = self.index.last_text_seq(session)?;
+        self.positions.insert(session, seq);
+        Ok(seq)
+    }
+}
+
+fn panicked(_: JobFailed) -> IndexError {
+    IndexError::Damaged("the indexer panicked while writing it".to_owned())
+}

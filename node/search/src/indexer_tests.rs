@@ -1,0 +1,344 @@
+//! Tests of an index next to a running replica.
+
+use super::index::{Index, Progress};
+use super::tests::{SITE, found};
+use crate::background_thread::BackgroundThread;
+use crate::indexer::{Follower, Turn};
+use chat::{Archived, HistoryRange, archived_range};
+use cluster::node::ClusterNode;
+use cluster::shard::Shard;
+use futures_util::future::BoxFuture;
+use node_base::bare_node::{self, TestArchive};
+use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
+use proto::log::command::{Command, Party};
+use proto::model::action::Act;
+use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
+use proto::peer::{ShardCall, ShardReply};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+const OTHER: SiteId = SiteId(2);
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// An archive that has lost every object, once it can be read.
+struct EmptyArchive {
+    is_available: Arc<AtomicBool>,
+}
+
+impl TestArchive for EmptyArchive {
+    fn fetch(&self, _: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+        Box::pin(std::future::ready(self.is_available.load(Ordering::Relaxed).then_some(Archived::Lost)))
+    }
+}
+
+struct Node {
+    cluster: Arc<ClusterNode>,
+    data: tempfile::TempDir,
+}
+
+impl Node {
+    async fn start() -> Node {
+        Self::start_with(()).await
+    }
+
+    async fn start_with(archive: impl TestArchive) -> Node {
+        let data = tempfile::tempdir().unwrap();
+        let cluster = bare_node::start_without_actors(data.path(), archive).await;
+        let node = Node { cluster, data };
+        for (id, site) in [(1, SITE), (2, OTHER)] {
+            let (session, visitor) = (SessionId(id), VisitorId(id));
+            node.propose(Command::OpenSession { session, site, visitor, token: [9; 32] }).await;
+        }
+        node
+    }
+
+    async fn propose(&self, command: Command) {
+        let call = self.cluster.router.call(ShardId(1), ShardCall::Propose(command));
+        let reply = tokio::time::timeout(DEADLINE, call).await.unwrap();
+        assert!(matches!(reply, ShardReply::Done | ShardReply::Sent { .. }), "{reply:?}");
+    }
+
+    async fn say(&self, session: u128, n: u64, text: &str) {
+        let (device, cid, text) = ("d".into(), format!("c{n}").into(), text.into());
+        let (session, from) = (SessionId(session), Party::Visitor);
+        self.propose(Command::Send { session, from, device, n, cid, text, reply_to: None, attachments: Vec::new() })
+            .await;
+    }
+
+    async fn act(&self, n: u64, act: Act) {
+        let (session, device, cid) = (SessionId(1), "d".into(), format!("c{n}").into());
+        self.propose(Command::Act { session, site: None, from: Party::Visitor, device, n, cid, act }).await;
+    }
+
+    fn shard(&self) -> Arc<Shard> {
+        self.cluster.router.local(ShardId(1)).unwrap()
+    }
+
+    fn dir(&self) -> PathBuf {
+        self.data.path().join("search").join("test")
+    }
+
+    fn follower(&self) -> Follower {
+        Follower::new(self.shard(), self.dir(), "test".into(), BackgroundThread::start())
+    }
+}
+
+/// Gives the follower turns until everything can be found.
+fn catch_up(follower: &mut Follower) -> Arc<Index> {
+    let mut now = Instant::now();
+    for _ in 0..100 {
+        // Simulates time passing, for the next commit and for the next attempt after a failure.
+        now += Duration::from_secs(5);
+        follower.turn(now);
+        if let Some((index, known)) = follower.searchable().index()
+            && known > 0
+            && follower.searchable().behind() == 0
+        {
+            return index;
+        }
+    }
+    panic!("the index does not catch up");
+}
+
+/// Creates an index with this progress, as an earlier run would have left it.
+fn left_behind(dir: &Path, progress: Progress) {
+    let (index, _) = Index::open(dir, "test").unwrap();
+    index.writer().unwrap().commit(progress).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_said_edited_and_recalled_is_followed_from_commit_to_commit() {
+    let node = Node::start().await;
+    node.say(1, 1, "我想申请退款").await;
+    node.say(2, 1, "foreign parcel").await;
+    let mut follower = node.follower();
+    let index = catch_up(&mut follower);
+    assert_eq!((found(&index, SITE, "退款"), found(&index, SITE, "parcel")), (vec![1], vec![]));
+    assert_eq!(found(&index, OTHER, "parcel"), [1]);
+    assert_eq!(follower.turn(Instant::now()), Turn::Idle, "nothing more to do");
+
+    node.say(1, 2, "wrong words").await;
+    node.say(1, 3, "never mind").await;
+    node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
+    let index = catch_up(&mut follower);
+    assert_eq!((found(&index, SITE, "wrong"), found(&index, SITE, "right")), (vec![], vec![2]));
+    node.act(5, Act::Edit { seq: 2, text: "last words".into() }).await;
+    node.act(6, Act::Recall { seq: 3 }).await;
+    // Simulates a process that ends between two commits.
+    follower.turn(Instant::now());
+    drop((follower, index));
+    let mut follower = node.follower();
+    let index = catch_up(&mut follower);
+    assert_eq!(found(&index, SITE, "words"), [2]);
+    for gone in ["wrong", "right", "never"] {
+        assert_eq!(found(&index, SITE, gone), [0; 0], "{gone}");
+    }
+    assert_eq!(index.documents(), 3, "the message, the edited one, and that of the other site");
+    drop((follower, index));
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_is_idle_only_when_nothing_is_left_to_do() {
+    let node = Node::start().await;
+    let mut follower = node.follower();
+    assert!(!follower.is_idle(), "the index is not open");
+    let mut now = Instant::now();
+    // Gives turns as the node does, and returns how many documents can then be found.
+    let mut settle = |follower: &mut Follower| {
+        for _ in 0..100 {
+            if follower.is_idle() {
+                return follower.searchable().index().unwrap().0.documents();
+            }
+            now += Duration::from_secs(20);
+            follower.turn(now);
+        }
+        panic!("the follower does not become idle");
+    };
+    node.say(1, 1, "a parcel").await;
+    assert_eq!(settle(&mut follower), 1);
+    node.say(1, 2, "another parcel").await;
+    assert_eq!(settle(&mut follower), 2);
+    node.act(3, Act::Recall { seq: 1 }).await;
+    assert_eq!(settle(&mut follower), 1);
+    assert!(follower.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
+    follower.searchable().mark_damaged();
+    assert!(!follower.is_idle(), "the index is damaged");
+    drop(follower);
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_small_index_is_ready_as_soon_as_it_was_read() {
+    let node = Node::start().await;
+    for n in 1..=70 {
+        node.say(1, n, "a parcel").await;
+    }
+    let (aside, now) = (BackgroundThread::start(), Instant::now());
+    // Another index was committed just now, and that took long.
+    aside.pace.committed(now, DEADLINE);
+    let mut follower = Follower::new(node.shard(), node.dir(), "test".into(), aside);
+    while follower.turn(now) == Turn::Busy {}
+    let (index, _) = follower.searchable().index().unwrap();
+    assert_eq!((index.documents(), follower.searchable().behind()), (70, 0));
+    drop((follower, index));
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_erased_leaves_the_index_and_what_came_later_stays() {
+    let node = Node::start().await;
+    let (session, by) = (SessionId(1), Party::Visitor);
+    node.say(1, 1, "old parcel").await;
+    node.propose(Command::Close { session, by }).await;
+    node.say(1, 2, "new parcel").await;
+    node.propose(Command::Close { session, by }).await;
+    let mut follower = node.follower();
+    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 2);
+    node.propose(Command::Erase { session, upto: 2, forget: false }).await;
+    let index = catch_up(&mut follower);
+    assert_eq!((found(&index, SITE, "old"), found(&index, SITE, "new")), (vec![], vec![3]));
+    node.propose(Command::Erase { session, upto: u64::MAX, forget: true }).await;
+    let index = catch_up(&mut follower);
+    assert_eq!((found(&index, SITE, "parcel"), index.documents()), (vec![], 0));
+    node.say(1, 3, "another parcel").await;
+    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 1);
+    drop((follower, index));
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doubles() {
+    let node = Node::start().await;
+    for n in 1..=150 {
+        node.say(1, n, &format!("parcel {n}")).await;
+        node.say(2, n, "foreign parcel").await;
+    }
+    node.act(151, Act::Edit { seq: 150, text: "letter 150".into() }).await;
+    node.act(152, Act::Recall { seq: 149 }).await;
+    // The build began when the feed was at 100. Later events are in the histories and in the feed.
+    left_behind(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100, known: 0 });
+    let mut follower = node.follower();
+    let index = catch_up(&mut follower);
+    assert_eq!(index.documents(), 149 + 150);
+    assert_eq!(found(&index, SITE, "parcel").len(), 100, "as many as were asked for");
+    assert_eq!((found(&index, SITE, "letter"), found(&index, SITE, "149")), (vec![150], vec![]));
+    assert_eq!((found(&index, SITE, "\"parcel 7\""), found(&index, SITE, "foreign")), (vec![7], vec![]));
+    drop((follower, index));
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn index_behind_the_feed_stays_searchable_and_catches_up() {
+    let node = Node::start().await;
+    for (n, text) in (1..).zip(["early parcel", "wrong words", "never mind"]) {
+        node.say(1, n, text).await;
+    }
+    node.say(2, 1, "erased parcel").await;
+    let start = || {
+        let mut follower = node.follower();
+        follower.feed_kept = 10;
+        follower
+    };
+    let mut follower = start();
+    let index = catch_up(&mut follower);
+    node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
+    node.act(5, Act::Recall { seq: 3 }).await;
+    node.propose(Command::Close { session: SessionId(2), by: Party::Visitor }).await;
+    node.propose(Command::Erase { session: SessionId(2), upto: u64::MAX, forget: true }).await;
+    for n in 6..156 {
+        node.say(1, n, "late parcel").await;
+    }
+
+    // A turn that began a second ago reads only one slice.
+    for _ in 0..3 {
+        assert_eq!(follower.turn(Instant::now() - Duration::from_secs(1)), Turn::Busy);
+        assert!(Arc::ptr_eq(&index, &follower.searchable().index().unwrap().0), "the index is kept");
+        assert_eq!(found(&index, SITE, "early"), [1]);
+        assert!(follower.searchable().behind() > 0);
+    }
+    // The process ends after a commit in the middle of a session.
+    let commit_due = Instant::now() + Duration::from_secs(1);
+    tokio::time::sleep_until((commit_due + Duration::from_millis(100)).into()).await;
+    follower.turn(commit_due);
+    assert!((50..150).contains(&index.documents()), "{}", index.documents());
+    drop((follower, index));
+    assert!(matches!(Index::open(&node.dir(), "test").unwrap().1, Some(Progress::Walk { known: 50.., .. })));
+
+    // This message is in the history and in the feed.
+    node.say(1, 156, "last parcel").await;
+    let index = catch_up(&mut start());
+    assert_eq!(index.documents(), 2 + 150 + 1);
+    assert_eq!((found(&index, SITE, "right"), found(&index, SITE, "last")), (vec![2], vec![156]));
+    for (site, gone) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
+        assert_eq!(found(&index, site, gone), [0; 0], "{gone}");
+    }
+    node.cluster.stop().await;
+}
+
+#[test]
+fn walk_of_a_released_build_is_continued() {
+    let progress: Progress = serde_json::from_str(r#"{"walk":{"after":7,"from":8,"seen":9}}"#).unwrap();
+    assert_eq!(progress, Progress::Walk { after: Some(7), from: 8, seen: 9, known: 0 });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_was_read_before_the_archive_failed_is_found_once() {
+    let is_available = Arc::new(AtomicBool::new(false));
+    let node = Node::start_with(EmptyArchive { is_available: is_available.clone() }).await;
+    node.say(1, 1, "one parcel").await;
+    node.say(2, 1, "an archived parcel").await;
+    let archived = SessionId(2);
+    node.propose(Command::Close { session: archived, by: Party::Visitor }).await;
+    let page = node.shard().peek(|state, rows| state.history(rows, archived, HistoryRange::After(0), 9, usize::MAX));
+    let name = "c/1/s/object".to_owned();
+    let object = ArchivedObject { name: name.clone(), sha256: [3; 32], bytes: 10, plain_bytes: 20 };
+    let range = ArchivedRange { object: Some(object), ..archived_range(&page.unwrap().unwrap().events).unwrap() };
+    for change in [ArchiveChange::Begin { objects: vec![name] }, ArchiveChange::Moved { ranges: vec![range] }] {
+        node.propose(Command::Archive { session: archived, change: Box::new(change) }).await;
+    }
+    let head = node.shard().feed_head();
+    left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
+
+    let (mut follower, now) = (node.follower(), Instant::now());
+    assert_eq!(follower.turn(now), Turn::Idle);
+    assert!(follower.searchable().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
+    is_available.store(true, Ordering::Relaxed);
+    assert_eq!(found(&catch_up(&mut follower), SITE, "parcel"), [1]);
+    drop(follower);
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_that_is_ahead_or_damaged_is_built_anew() {
+    let node = Node::start().await;
+    node.say(1, 1, "我想申请退款").await;
+    left_behind(&node.dir(), Progress::Feed { after: 10_000, again: 0 });
+    let mut follower = node.follower();
+    follower.turn(Instant::now());
+    assert!(follower.searchable().index().is_none(), "nobody searches it meanwhile");
+    assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
+    follower.searchable().mark_damaged();
+    assert_eq!(follower.turn(Instant::now()), Turn::Idle);
+    assert!(follower.searchable().index().is_none(), "a search fell over it");
+    assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
+    drop(follower);
+    for file in std::fs::read_dir(node.dir()).unwrap().flatten() {
+        if file.path().extension().is_some_and(|end| end == "term") {
+            std::fs::write(file.path(), "x").unwrap();
+        }
+    }
+    assert_eq!(found(&catch_up(&mut node.follower()), SITE, "退款"), [1]);
+    // The directory cannot be written: the shard goes on without an index.
+    std::fs::remove_dir_all(node.dir()).unwrap();
+    std::fs::write(node.dir(), "a file").unwrap();
+    let mut follower = node.follower();
+    assert_eq!(follower.turn(Instant::now()), Turn::Idle);
+    node.say(1, 2, "still here").await;
+    std::fs::remove_file(node.dir()).unwrap();
+    assert_eq!(found(&catch_up(&mut follower), SITE, "here"), [2]);
+    drop(follower);
+    node.cluster.stop().await;
+}

@@ -1,0 +1,232 @@
+//! Full-text search over messages and notes: each replica has an index that is fed from its applied state.
+//! Invariant: nothing waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts that the shard still has are shown.
+
+/// The thread that writes the indexes.
+mod background_thread;
+mod changes;
+/// Feeds an index from the applied state.
+mod indexer;
+#[cfg(test)]
+mod indexer_tests;
+mod searchable;
+mod throttle;
+mod word_list;
+/// Splits texts into words.
+pub mod words;
+
+/// The fields of the index.
+mod schema;
+
+/// Turns a search text into a query.
+mod query;
+
+mod collect;
+
+mod disk;
+
+mod index;
+
+/// Answers searches at the leader.
+mod answer;
+
+mod snippet;
+
+#[cfg(test)]
+mod tests;
+
+pub use index::{Index, Progress, Search, Writer};
+pub use query::{ParsedQuery, QueryError};
+pub use schema::IndexedMessage;
+
+use background_thread::BackgroundThread;
+use cluster::shard::Shard;
+use indexer::{Follower, Turn};
+use node_base::node_handle::NodeHandle;
+use node_base::shedding::{Work, is_shed};
+use parking_lot::RwLock;
+use proto::ids::{ReplicaId, ShardId};
+use proto::peer::ShardReply;
+use proto::peer::search::SearchRequest;
+use searchable::Searchable;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Pace};
+use tokio::sync::Semaphore;
+
+/// Searches that run on one node at the same time. Each takes a thread.
+const SEARCHES_MAX: usize = 4;
+/// An index is removed when its replica has been gone for this long.
+const ORPHAN_GRACE: Duration = Duration::from_secs(600);
+/// How often such indexes are looked for.
+const SWEEP_EVERY: Duration = Duration::from_secs(10);
+
+/// An index that lacks at most this many events is complete within seconds.
+const REBUILT_LAG_MAX: u64 = 1_000;
+
+static LAG: AtomicU64 = AtomicU64::new(0);
+
+/// The indexes of this node.
+pub struct Indexes {
+    /// `None` on a simulated node, which has no indexes.
+    dir: Option<PathBuf>,
+    open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<Searchable>)>>,
+    permits: Semaphore,
+}
+
+impl Indexes {
+    /// `data_dir`: the node's data directory. `None`: the node has no indexes and refuses searches.
+    pub fn new(data_dir: Option<PathBuf>) -> Arc<Indexes> {
+        let dir = data_dir.map(|dir| dir.join("search"));
+        Arc::new(Indexes { dir, open: RwLock::default(), permits: Semaphore::new(SEARCHES_MAX) })
+    }
+
+    /// Whether the index of a replica is far behind, and has not caught up since the replica got its data or the index was opened.
+    /// An index that only falls behind under load does not count, because those of the other replicas do the same.
+    pub fn is_rebuilding(&self, shard: &Shard) -> bool {
+        let searchable = self.of(shard).unwrap_or_default();
+        let lag = || shard.feed_head().saturating_sub(searchable.known.load(Ordering::Acquire));
+        self.dir.is_some() && !searchable.is_built.load(Ordering::Acquire) && lag() > REBUILT_LAG_MAX
+    }
+
+    fn of(&self, shard: &Shard) -> Option<Arc<Searchable>> {
+        let open = self.open.read();
+        open.get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).map(|(_, index)| index.clone())
+    }
+
+    /// Searches in a shard that this node leads.
+    pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchRequest) -> ShardReply {
+        let started = Instant::now();
+        let answer = answer::answer(shard, self.of(shard), &self.permits, ask).await;
+        metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
+        answer
+    }
+}
+
+/// Updates the indexes of this node's replicas one after the other, until the node stops.
+pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
+    let Some(dir) = indexes.dir.clone() else { return };
+    let aside = BackgroundThread::start();
+    let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
+    let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
+    let mut swept_at = Instant::now();
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now(), cores));
+    loop {
+        if !is_busy {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+        is_busy = false;
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else {
+            // The node is stopping, and its replicas with it.
+            followers.clear();
+            continue;
+        };
+        let locals = node.router.locals();
+        let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
+        followers.retain(|_, follower| replicas.contains(&follower.replica()));
+        indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
+        load.update(&aside.pace, || heads_of(&locals), Instant::now());
+        report_lag(&indexes, &locals);
+        if aside.pace.is_paused() {
+            continue;
+        }
+        for shard in locals.iter().cloned() {
+            let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
+            let place = dir.join(shard.group.replica.to_string());
+            let (id, replica) = (shard.id, shard.group.replica);
+            let follower = followers
+                .remove(&id)
+                .unwrap_or_else(|| Follower::new(shard.clone(), place.clone(), of.clone(), aside.clone()));
+            indexes.open.write().insert(id, (replica, follower.searchable()));
+            // Threads for blocking work take jobs in turns. With jobs for idle indexes, those of the last peak would never end.
+            // While indexing is shed, an index is still opened, so that it can be searched.
+            if follower.is_idle() || follower.is_open() && is_shed(Work::Indexing) {
+                followers.insert(id, follower);
+                continue;
+            }
+            let turned = cluster::blocking(move || {
+                let mut follower = follower;
+                let began = Instant::now();
+                let turn = follower.turn(began);
+                (follower, turn, began.elapsed())
+            });
+            match turned.await {
+                Ok((follower, turn, took)) => {
+                    is_busy |= turn == Turn::Busy;
+                    followers.insert(id, follower);
+                    back_off(&indexes, &aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
+                }
+                // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
+                Err(_) => followers.insert(id, Follower::after_panic(shard, place, of, aside.clone())).map_or((), drop),
+            }
+        }
+        if !is_busy && swept_at.elapsed() >= SWEEP_EVERY {
+            swept_at = Instant::now();
+            let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
+            gone = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
+        }
+    }
+}
+
+/// Waits after a turn that `took` this long. The wait ends early when the load does.
+async fn back_off(
+    indexes: &Indexes,
+    pace: &Pace,
+    load: &mut LoadMeter,
+    shards: &[Arc<Shard>],
+    took: Duration,
+    is_behind: bool,
+) {
+    let began = Instant::now();
+    while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
+        tokio::time::sleep(left.min(CHECK_INTERVAL)).await;
+        load.update(pace, || heads_of(shards), Instant::now());
+        report_lag(indexes, shards);
+    }
+}
+
+/// How far the shards are.
+fn heads_of(shards: &[Arc<Shard>]) -> Heads {
+    shards.iter().map(|shard| (shard.group.replica, shard.feed_head())).filter(|(_, head)| *head > 0).collect()
+}
+
+/// The events that this node's most lagging index has not indexed yet.
+pub fn lag() -> u64 {
+    LAG.load(Ordering::Relaxed)
+}
+
+/// Reads the heads from the shards, so that the lag also grows while indexing is paused.
+fn report_lag(indexes: &Indexes, shards: &[Arc<Shard>]) {
+    let lag_of = |shard: &Arc<Shard>| {
+        let (_, searchable) = indexes.open.read().get(&shard.id).cloned()?;
+        let has_data = shard.group.core.catch_up.was_current();
+        searchable.head.store(shard.feed_head(), Ordering::Release);
+        if !has_data || searchable.behind() <= REBUILT_LAG_MAX {
+            searchable.is_built.store(has_data, Ordering::Release);
+        }
+        Some(searchable.behind())
+    };
+    let lag = shards.iter().filter_map(lag_of).max().unwrap_or(0);
+    LAG.store(lag, Ordering::Relaxed);
+    metrics::gauge!("chat_search_behind").set(lag as f64);
+}
+
+/// Removes the indexes of replicas that are no longer on this node.
+fn sweep(dir: &Path, here: &BTreeSet<ReplicaId>, mut gone: BTreeMap<PathBuf, Instant>) -> BTreeMap<PathBuf, Instant> {
+    let Ok(entries) = std::fs::read_dir(dir) else { return gone };
+    let names: BTreeSet<String> = here.iter().map(ReplicaId::to_string).collect();
+    let is_here = |path: &PathBuf| path.file_name().is_some_and(|name| names.contains(&*name.to_string_lossy()));
+    let left: BTreeSet<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(|path| !is_here(path)).collect();
+    gone.retain(|path, _| left.contains(path));
+    for path in left {
+        let since = *gone.entry(path.clone()).or_insert_with(Instant::now);
+        if since.elapsed() >= ORPHAN_GRACE && std::fs::remove_dir_all(&path).is_ok() {
+            tracing::info!(path = %path.display(), "deleted the search index of a removed replica");
+        }
+    }
+    gone
+}

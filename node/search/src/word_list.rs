@@ -1,0 +1,70 @@
+//! Passes words that are already split to tantivy, as one line per word. Its own `PreTokenizedString` travels as JSON, which is slow.
+//! Invariant: a word contains no line break.
+
+use super::words::Word;
+use std::fmt::Write;
+use std::str::SplitTerminator;
+use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
+
+/// The name in the schema of existing indexes. Any other name would rebuild them.
+pub const TOKENIZER: &str = "raw";
+
+/// Writes each word's position, a space, `prefix` and the word.
+pub fn encode(prefix: &str, words: &[Word]) -> String {
+    let mut lines = String::new();
+    for word in words {
+        // Writing to a string cannot fail.
+        let _ = writeln!(lines, "{} {prefix}{}", word.at, word.text);
+    }
+    lines
+}
+
+/// Reads what [`encode`] wrote.
+#[derive(Clone)]
+pub struct WordList;
+
+pub struct Words<'a> {
+    lines: SplitTerminator<'a, char>,
+    token: Token,
+}
+
+impl Tokenizer for WordList {
+    type TokenStream<'a> = Words<'a>;
+
+    fn token_stream<'a>(&'a mut self, text: &'a str) -> Words<'a> {
+        Words { lines: text.split_terminator('\n'), token: Token::default() }
+    }
+}
+
+impl TokenStream for Words<'_> {
+    fn advance(&mut self) -> bool {
+        let Some((position, word)) = self.lines.next().and_then(|line| line.split_once(' ')) else { return false };
+        self.token.position = position.parse().expect("`encode` begins each line with a number");
+        word.clone_into(&mut self.token.text);
+        true
+    }
+
+    fn token(&self) -> &Token {
+        &self.token
+    }
+
+    fn token_mut(&mut self) -> &mut Token {
+        &mut self.token
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::words::words_of_text;
+
+    #[test]
+    fn words_and_positions_arrive_unchanged() {
+        let words = words_of_text("Refund\n7 x\r\n退款申请 0170 123\n45 \u{fdfa} end");
+        let mut tokens = Vec::new();
+        WordList
+            .token_stream(&encode("a:", &words))
+            .process(&mut |token| tokens.push((token.position, token.text.clone())));
+        assert_eq!(tokens, words.iter().map(|word| (word.at, format!("a:{}", word.text))).collect::<Vec<_>>());
+    }
+}

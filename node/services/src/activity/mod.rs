@@ -1,0 +1,20 @@
+//! Collects what this node remembers about its recent activity. Other nodes request it for operators and admins.
+//! Invariant: everything here is in memory and bounded, and a restart clears it.
+
+pub mod embedding_pages;
+pub mod leader_history;
+pub mod recent_figures;
+
+use crate::activity::embedding_pages::EmbeddingPages;
+use crate::activity::leader_history::LeaderHistory;
+use crate::activity::recent_figures::RecentMetrics;
+use crate::webhooks::DeliveryLog;
+use std::sync::Arc;
+
+#[derive(Default)]
+pub struct RecentActivity {
+    pub leaders: LeaderHistory,
+    pub figures: RecentMetrics,
+    pub embedding_pages: EmbeddingPages,
+    pub deliveries: Arc<DeliveryLog>,
+}

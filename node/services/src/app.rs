@@ -1,0 +1,58 @@
+//! The state that request handlers share.
+
+use crate::activity::RecentActivity;
+use crate::appearance::public_sites::PublicSites;
+use crate::auth::login_limit::LoginLimit;
+use crate::email::Mailer;
+use crate::email::downloads::Downloads;
+use crate::http::body_budget::BodyBudget;
+use crate::http::stream_limits::StreamLimits;
+use node_backup::archive::Archive;
+use node_base::util::geo::Geo;
+use node_sockets::calls::client::ClusterClient;
+use node_sockets::push::Hub;
+use parking_lot::Mutex;
+use proto::log::command::TokenHash;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+/// What every request handler can use.
+pub struct App {
+    pub client: ClusterClient,
+    pub hub: Arc<Hub>,
+    pub activity: Arc<RecentActivity>,
+    pub public_sites: PublicSites,
+    pub draining: AtomicBool,
+    /// Networks of proxies whose `X-Forwarded-For` is believed.
+    pub trusted_proxies: Vec<ipnet::IpNet>,
+    pub logins: LoginLimit,
+    /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
+    pub password_seen: Mutex<Option<TokenHash>>,
+    pub metrics: Arc<node_base::telemetry::metric_recorder::Recorder>,
+    /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
+    pub metrics_allow: Vec<ipnet::IpNet>,
+    pub figures: crate::health::gauges::GaugeCache,
+    /// Hash of this node's own admin token, which is in its data directory.
+    pub local_token: Mutex<TokenHash>,
+    /// Backups that this node is making.
+    pub backups: node_backup::backup::Jobs,
+    pub outbound: crate::extensions::Outbound,
+    pub audit: crate::audit::Audit,
+    pub bodies: BodyBudget,
+    pub streams: StreamLimits,
+    pub uploads: crate::attachments::Uploads,
+    pub geo: Arc<Geo>,
+    /// `None` when this node sends no email.
+    pub mailer: Option<Arc<Mailer>>,
+    pub downloads: Downloads,
+    pub archive: Arc<Archive>,
+}
+
+impl Deref for App {
+    type Target = ClusterClient;
+
+    fn deref(&self) -> &ClusterClient {
+        &self.client
+    }
+}

@@ -1,0 +1,125 @@
+//! Takes in and serves the files that are attached to messages. The session's shard stores them.
+//! Invariant: only images that were re-encoded here may be shown by a browser. Audio and video may be played. Every other file can only be downloaded.
+
+/// From the upload to the session's shard.
+mod admission;
+mod form;
+mod portrait;
+mod upload;
+
+/// From the shard to the reader.
+mod range;
+mod serve;
+
+pub use admission::{Sender, Uploads};
+pub use form::is_form;
+pub use portrait::{logo, portrait, read_picture};
+pub use serve::{read_file, read_preview};
+pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
+
+use crate::app::App;
+use crate::http::registry::register_public;
+use crate::http::route::{Open, Route};
+use actix_web::ResponseError;
+use actix_web::http::header::{self, HeaderMap};
+use actix_web::web::{self, ServiceConfig};
+use node_base::http::problem::Problem;
+use node_sockets::calls::shards::{call_shard, done};
+use proto::ids::{AttachmentId, SessionId};
+use proto::log::command::{Target, TokenHash};
+use proto::model::attachment::AttachmentState;
+use proto::peer::{Refused, ShardCall, ShardReply};
+
+/// What images are stored as.
+const IMAGES: &[&str] = &["image/png", "image/jpeg", "image/gif"];
+
+/// The routes for visitors and browsers. Those that only agents use are in the API's table.
+pub fn open_routes() -> Vec<Route<Open>> {
+    let read = |path, words, about, handler: fn() -> actix_web::Route, types| {
+        let route = Route::get(path, Open::Readers, words, about, handler).query::<serve::Signed>();
+        route.sends(types).refuses(&[400, 401, 403, 404, 503])
+    };
+    let image = "/v1/images/{session}/{attachment}";
+    vec![
+        Route::post(
+            "/v1/attachments",
+            Open::Visitors,
+            "attachments upload",
+            "Upload an attachment as a visitor",
+            || web::post().to(upload::from_visitor),
+        )
+        .query::<UploadQuery>()
+        .takes_file()
+        .answers::<Uploaded>(200)
+        .once()
+        .refuses(&[400, 401, 403, 404, 409, 413, 422, 429, 503, 507]),
+        read(image, "attachments image", "Get an image", || web::get().to(serve::image), IMAGES),
+        read(
+            "/v1/images/{session}/{attachment}/thumbnail",
+            "attachments thumbnail",
+            "Get an image thumbnail",
+            || web::get().to(serve::thumbnail),
+            IMAGES,
+        ),
+        read(
+            "/v1/files/{session}/{attachment}",
+            "attachments file",
+            "Download a file",
+            || web::get().to(serve::file),
+            &["application/octet-stream", "audio/*", "video/*"],
+        )
+        .refuses(&[400, 401, 403, 404, 416, 503]),
+    ]
+}
+
+/// Adds the routes for visitors and browsers to the clients' listener.
+pub fn configure(config: &mut ServiceConfig) {
+    let refuse = |method: &'static str| move || async move { only(method) };
+    let (_, _, query, path) = crate::http::extractors::limits();
+    for route in open_routes() {
+        let resource = web::resource(route.path).app_data(query.clone()).app_data(path.clone());
+        let resource = resource.wrap(actix_web::middleware::from_fn(crate::http::cors::allow));
+        let other_methods = web::to(refuse(route.method.name()));
+        register_public(config, resource.route((route.handler)()).default_service(other_methods));
+    }
+}
+
+pub fn only(method: &'static str) -> actix_web::HttpResponse {
+    let status = actix_web::http::StatusCode::METHOD_NOT_ALLOWED;
+    let mut response = Problem::new(status, format!("use {method}")).error_response();
+    response.headers_mut().insert(header::ALLOW, header::HeaderValue::from_static(method));
+    response
+}
+
+/// The token of an `Authorization: Bearer` header.
+pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
+    node_base::util::secrets::credential(headers, "Bearer")
+}
+
+pub(crate) fn unauthorized() -> Problem {
+    let detail = "a valid bearer token or an unexpired signed URL is required";
+    Problem::new(actix_web::http::StatusCode::UNAUTHORIZED, detail)
+}
+
+fn unknown() -> Problem {
+    Problem::not_found("no such attachment")
+}
+
+/// Asks the session's leader for a finished attachment. `None`: there is none. If a token is given, it must be the visitor's.
+/// # Errors
+/// The token is not the visitor's, or the leader cannot be asked.
+pub(crate) async fn find_attachment(
+    app: &App,
+    session: SessionId,
+    attachment: AttachmentId,
+    token: Option<TokenHash>,
+) -> Result<Option<AttachmentState>, Problem> {
+    let shard = app.cluster.router.shard_of(Target::Session(session));
+    match call_shard(app, shard, ShardCall::Attachment { session, attachment, token }).await {
+        ShardReply::Attachment(state) => Ok(Some(*state)),
+        ShardReply::Refused(Refused::AttachmentInvalid) => Ok(None),
+        ShardReply::Refused(Refused::BadToken | Refused::UnknownSession) if token.is_some() => Err(unauthorized()),
+        ShardReply::Refused(Refused::UnknownSession) => Ok(None),
+        other => done(other).and(Err(node_sockets::calls::meta::unexpected())),
+    }
+}

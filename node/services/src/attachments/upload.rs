@@ -1,0 +1,411 @@
+//! Takes an upload: reads it up to the size limit, re-encodes it if it is an image, and stores it in the session's shard piece by piece.
+//! Invariant: a file whose upload was answered is complete and on the disks of a quorum. With the same idempotency key it is stored once.
+
+use super::admission::{Sender, UploadPermit};
+use super::{bearer, find_attachment, form, unauthorized};
+use crate::app::App;
+use crate::auth::access::Caller;
+use crate::auth::visitor_login;
+use crate::http::extractors::{Answer, content_length, read_body};
+use crate::http::{body_budget, idempotency};
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
+use actix_web::web::{self, Data, Json, Path, Query, ReqData};
+use node_base::http::problem::Problem;
+use node_base::rate_limit_rules::Limit;
+use node_base::shedding::{self, Work};
+use node_base::telemetry::cpu_time;
+use node_base::util::{background, client_address};
+use node_media::name;
+use node_media::picture::{self, Prepared};
+use node_sockets::attachment_urls;
+use node_sockets::calls::sessions::{SessionPath, of, own};
+use node_sockets::calls::shards::{call_shard, done};
+use node_sockets::connection::passes_moderation;
+use node_sockets::site::storage_quota;
+use proto::client;
+use proto::client::limits::ATTACHMENT_BYTES_MAX;
+use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::log::command::{Command, Party, SecretBytes, Target, TokenHash};
+use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, UrlSecret, Variant};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+use tokio::sync::SemaphorePermit;
+use utoipa::{IntoParams, ToSchema};
+
+/// Time limit for receiving the bytes of an upload.
+const BODY_WITHIN: Duration = Duration::from_secs(60);
+/// How long a piece is offered again to a shard that has no leader.
+const STORE_WITHIN: Duration = Duration::from_secs(20);
+/// Time between two attempts.
+pub(super) const PAUSE: Duration = Duration::from_millis(200);
+/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the log and the disk with it.
+const CHUNK_PAUSE_FACTOR: u32 = 3;
+const CHUNK_PAUSE_MAX: Duration = Duration::from_millis(10);
+
+/// Parameters of an upload. The body is the file itself, or a form with the file.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct UploadQuery {
+    /// The file's name, percent-encoded. Default: the name in the form.
+    #[param(nullable = false)]
+    name: Option<String>,
+}
+
+impl UploadQuery {
+    fn name(self) -> Option<String> {
+        self.name.filter(|name| !name.is_empty()).map(|name| name::clean(&name))
+    }
+}
+
+/// An uploaded file. A message can now refer to it by its id.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Uploaded {
+    #[schema(value_type = String)]
+    pub id: AttachmentId,
+    pub name: String,
+    /// The media type, detected from the file's content.
+    #[serde(rename = "type")]
+    pub media: String,
+    /// The size of the stored file in bytes. Images are re-encoded, so it can differ from the size of the upload.
+    pub bytes: u64,
+    /// Width of an image, in pixels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub width: Option<u32>,
+    /// Height of an image, in pixels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub height: Option<u32>,
+    /// A download URL that needs no token. It is valid for one to two hours.
+    pub url: String,
+    /// The URL of the image's thumbnail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub thumbnail: Option<String>,
+}
+
+impl From<client::Attachment<'_>> for Uploaded {
+    fn from(told: client::Attachment<'_>) -> Uploaded {
+        Uploaded {
+            id: told.id,
+            name: told.name.into_owned(),
+            media: told.media.into_owned(),
+            bytes: told.bytes,
+            width: told.width,
+            height: told.height,
+            url: told.url.into_owned(),
+            thumbnail: told.thumbnail.map(|url| url.into_owned()),
+        }
+    }
+}
+
+/// An upload: the session it is for, and who sends it.
+struct Upload<'a> {
+    app: &'a Data<App>,
+    site: SiteId,
+    session: SessionId,
+    by: Party,
+    sender: Sender,
+    id: AttachmentId,
+    /// `None`: the body may name the file.
+    name: Option<String>,
+}
+
+/// `POST /v1/attachments`: an upload of a visitor.
+pub async fn from_visitor(
+    app: Data<App>,
+    request: HttpRequest,
+    query: Query<UploadQuery>,
+    body: web::Payload,
+) -> Answer<Uploaded> {
+    let token = bearer(request.headers()).ok_or_else(unauthorized)?;
+    let (session, hash) = visitor_login::of_token(&app, token).await?.ok_or_else(unauthorized)?;
+    let id = id_of(&request, session, Party::Visitor, &hash)?;
+    let known = find_attachment(&app, session, id, Some(hash)).await?;
+    let name = query.into_inner().name();
+    let address = client_address::of(&request, &app.trusted_proxies);
+    let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
+    if known.is_none() {
+        shedding::admit(Work::Uploads)?;
+        storage_quota::check_room(&app.hub, &app.cluster, site)?;
+        count_upload(&app, &request, session, address)?;
+    }
+    body_budget::set_sender(&request, body_budget::Sender::Visitor);
+    let sender = Sender::Visitor { session, address };
+    let upload = Upload { app: &app, site, session, by: Party::Visitor, sender, id, name };
+    upload.take(&request, known, body).await
+}
+
+/// Applies the rate limits to a visitor's upload, before its body is read.
+fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: Option<IpAddr>) -> Result<(), Problem> {
+    let limits = &app.hub.rate_limits;
+    limits.take(Limit::VisitorUploads, session.into(), 1)?;
+    if let Some(network) = address.and_then(client_address::public_network) {
+        let bytes = content_length(request).unwrap_or(u64::MAX).min(ATTACHMENT_BYTES_MAX as u64);
+        limits.take(Limit::AddressUploads, network.into(), 1)?;
+        limits.take(Limit::AddressUploadBytes, network.into(), bytes.div_ceil(1 << 20) as u32)?;
+    }
+    Ok(())
+}
+
+/// Checks that this text or name of a file would be accepted from the visitor over a socket. The same rules hold for files and for e-mails.
+/// Returns the visitor's site.
+/// # Errors
+/// The site is closed, or takes nothing like this from the visitor.
+pub async fn check_visitor(
+    app: &Data<App>,
+    address: Option<IpAddr>,
+    session: SessionId,
+    name: &str,
+) -> Result<SiteId, Problem> {
+    let started = Instant::now();
+    let view = loop {
+        match of(app, session).await {
+            Err(problem) if problem.status == 503 && started.elapsed() < STORE_WITHIN => {
+                tokio::time::sleep(PAUSE).await;
+            }
+            found => break found?,
+        }
+    };
+    let (hub, cluster, site) = (app.hub.clone(), app.cluster.clone(), view.site);
+    if app.cluster.with_meta(|state| state.is_closed(site)) == Some(true) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed"));
+    }
+    // This node may not have the site's blocklist yet, if the visitor's socket is at another node.
+    app.on_raft(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
+    let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
+    if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
+        let why = "the visitor is blocked or not verified, or the text contains a blocked word";
+        return Err(Problem::new(StatusCode::FORBIDDEN, why));
+    }
+    Ok(site)
+}
+
+/// `POST /v1/conversations/{session}/attachments`: an upload of an agent or an API key.
+pub async fn from_agent(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionPath>,
+    request: HttpRequest,
+    query: Query<UploadQuery>,
+    body: web::Payload,
+) -> Answer<Uploaded> {
+    let session = own(&app, caller.site, &path.session).await?.session;
+    let id = id_of(&request, session, caller.party(), &caller.hash)?;
+    let known = find_attachment(&app, session, id, None).await?;
+    if known.is_none() {
+        shedding::admit(Work::Uploads)?;
+        storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
+    }
+    let name = query.into_inner().name();
+    let sender = Sender::Agent { credential: caller.hash };
+    let upload = Upload { app: &app, site: caller.site, session, by: caller.party(), sender, id, name };
+    upload.take(&request, known, body).await
+}
+
+/// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
+/// # Errors
+/// The file is too large, or cannot be stored now.
+pub async fn of_channel(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    key: &str,
+    name: &str,
+    bytes: Vec<u8>,
+) -> Result<AttachmentId, Problem> {
+    storage_quota::check_room(&app.hub, &app.cluster, site)?;
+    check_size(&bytes)?;
+    // The prefix is part of stored ids, so it stays the same for every channel.
+    let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
+    if find_attachment(app, session, id, None).await?.is_some() {
+        return Ok(id);
+    }
+    let sender = Sender::Visitor { session, address: None };
+    let mut room = app.uploads.begin(sender)?;
+    room.reserve_bytes(bytes.len() as u32)?;
+    let (source, bytes) = source_hash(&room, bytes).await?;
+    let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
+    upload.process_and_store(&mut room, bytes, source).await?;
+    Ok(id)
+}
+
+/// The id of the attachment. It is always the same for one idempotency key of one credential; without a key it is random.
+fn id_of(
+    request: &HttpRequest,
+    session: SessionId,
+    by: Party,
+    credential: &TokenHash,
+) -> Result<AttachmentId, Problem> {
+    let Some(key) = idempotency::key_of(request.headers())? else {
+        return random_id().map(|bytes| AttachmentId(u128::from_be_bytes(bytes)));
+    };
+    let mut hash = Sha256::new_with_prefix(b"attachment\n");
+    hash.update(session.0.to_be_bytes());
+    hash.update(proto::codec::encode_bare(&by));
+    hash.update(credential);
+    hash.update(key);
+    Ok(hashed(hash))
+}
+
+fn hashed(what: Sha256) -> AttachmentId {
+    let hash: TokenHash = what.finalize().into();
+    AttachmentId(hash.first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes)))
+}
+
+fn random_id() -> Result<[u8; 16], Problem> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    Ok(bytes)
+}
+
+impl Upload<'_> {
+    async fn take(
+        mut self,
+        request: &HttpRequest,
+        known: Option<AttachmentState>,
+        body: web::Payload,
+    ) -> Answer<Uploaded> {
+        let mut room = self.app.uploads.begin(self.sender)?;
+        let (named, bytes) = form::extract_file(request, read(request, body, &mut room).await?).await?;
+        check_size(&bytes)?;
+        if self.name.is_none()
+            && let Some(named) = named
+        {
+            let name = name::clean(&named);
+            if let Sender::Visitor { session, address } = self.sender {
+                check_visitor(self.app, address, session, &name).await?;
+            }
+            self.name = Some(name);
+        }
+        let (source, bytes) = source_hash(&room, bytes).await?;
+        let state = match known {
+            Some(state) => state,
+            None => self.process_and_store(&mut room, bytes, source).await?,
+        };
+        if state.source != source || state.by != self.by {
+            return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
+        }
+        Ok(Json(attachment_urls::for_client(self.session, &state.attachment, cluster::shard::now_ms()).into()))
+    }
+
+    /// Processes the file and stores it in the shard. Returns its state there.
+    async fn process_and_store(
+        &self,
+        room: &mut UploadPermit<'_>,
+        bytes: Vec<u8>,
+        source: TokenHash,
+    ) -> Result<AttachmentState, Problem> {
+        let started = Instant::now();
+        let (prepared, _turn) = self.prepare(room, bytes).await?;
+        let Prepared { name, media, bytes, width, height, thumbnail } = prepared;
+        let (sha256, bytes) = with_hash(bytes).await?;
+        self.put(Variant::Whole, &bytes).await?;
+        self.put(Variant::Thumbnail, &thumbnail).await?;
+        let attachment = Attachment {
+            id: self.id,
+            name,
+            media,
+            bytes: bytes.len() as u64,
+            width,
+            height,
+            thumbnail: thumbnail.len() as u32,
+            secret: UrlSecret(random_id()?),
+        };
+        let (session, by) = (self.session, self.by);
+        self.propose(Command::AttachmentDone { session, by, attachment, source, sha256 }).await?;
+        metrics::counter!("chat_attachments_kept_total").increment(1);
+        metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
+        // If the upload was repeated in the meantime, this is the attachment that was finished first.
+        find_attachment(self.app, session, self.id, None)
+            .await?
+            .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
+    }
+
+    /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the encoder.
+    async fn prepare<'r>(
+        &self,
+        room: &mut UploadPermit<'r>,
+        bytes: Vec<u8>,
+    ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
+        let name = self.name.clone().unwrap_or_else(|| name::clean(""));
+        if picture::is_picture(&bytes) {
+            let owner = (self.site, if let Party::Agent(agent) = self.by { Some(agent) } else { None });
+            let reencode = move || cpu_time::measure(owner, || picture::reencode(name, bytes));
+            let image = room.encode(self.site, reencode).await?;
+            return Ok((image, room.turn().await?));
+        }
+        let turn = room.turn().await?;
+        Ok((in_background(move || picture::as_file(name, bytes)).await?, turn))
+    }
+
+    /// Stores the file piece by piece, so that none delays the shard's messages for long.
+    async fn put(&self, variant: Variant, bytes: &[u8]) -> Result<(), Problem> {
+        for (number, piece) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
+            let (session, attachment, by) = (self.session, self.id, self.by);
+            let bytes = SecretBytes(piece.to_vec());
+            let started = Instant::now();
+            self.propose(Command::AttachmentChunk { session, attachment, by, variant, number, bytes }).await?;
+            tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
+        }
+        Ok(())
+    }
+
+    /// Repeats the command until the shard accepts or refuses it. Every command here may be repeated.
+    async fn propose(&self, command: Command) -> Result<(), Problem> {
+        let shard = self.app.cluster.router.shard_of(Target::Session(self.session));
+        let until = Instant::now() + STORE_WITHIN;
+        loop {
+            match call_shard(self.app, shard, ShardCall::Propose(command.clone())).await {
+                ShardReply::Refused(Refused::AttachmentInvalid) => {
+                    return Err(Problem::conflict("another file is being uploaded with this idempotency key")
+                        .of_kind("key-reused"));
+                }
+                ShardReply::Done => return Ok(()),
+                other @ ShardReply::Refused(_) => return done(other).map(drop),
+                other if Instant::now() > until => return done(other).map(drop),
+                _ => tokio::time::sleep(PAUSE).await,
+            }
+        }
+    }
+}
+
+fn too_large() -> Problem {
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a file must have at most {ATTACHMENT_BYTES_MAX} bytes"))
+}
+
+fn check_size(file: &[u8]) -> Result<(), Problem> {
+    match file.len() {
+        0 => Err(Problem::bad_request("the file is empty: send its bytes as the body, or a form with the file")),
+        len if len > ATTACHMENT_BYTES_MAX => Err(too_large()),
+        _ => Ok(()),
+    }
+}
+
+/// Reads the whole body, but never more than a file and its form may have.
+async fn read(request: &HttpRequest, body: web::Payload, room: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
+    let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
+    let reading = read_body(request, body, bytes_max, |bytes| room.reserve_bytes(bytes as u32));
+    let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_WITHIN.as_secs()));
+    tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
+}
+
+/// Hashes a file as it was uploaded. The permit limits the number of threads.
+async fn source_hash(room: &UploadPermit<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+    let _turn = room.turn().await?;
+    with_hash(bytes).await
+}
+
+/// Returns the file with its SHA-256 hash.
+async fn with_hash(bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+    in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
+}
+
+/// A pass over a large file takes some milliseconds, for which the sockets of an HTTP thread must not wait.
+async fn in_background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+    background::run(work).await.ok_or_else(|| Problem::unavailable("the file could not be processed: try again"))
+}

@@ -1,0 +1,265 @@
+//! Writes the audit log: an entry before an administrative act, and one with its result. The entries are stored in the chains of `chat`.
+//! Invariant: no administrative act begins before its entry is on the disks of a quorum. The only exception are routes that must also work
+//! without a majority (`works_alone`): then a warning in the node's log replaces the entry.
+
+mod refusals;
+pub mod verify;
+
+pub use refusals::Refusals;
+
+use crate::app::App;
+use crate::http::body::{clean_json, restore_body};
+use crate::http::idempotency;
+use crate::http::route::Route;
+use actix_web::ResponseError;
+use actix_web::body::{BoxBody, MessageBody};
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::middleware::Next;
+use actix_web::web::{Bytes, Data};
+use chat::limits::AUDIT_TARGET_BYTES_MAX;
+use cluster::node::ClusterNode;
+use node_base::http::problem::{Problem, too_large};
+use node_base::util::client_address;
+use proto::ids::SiteId;
+use proto::log::command::{Command, Target, TokenHash};
+use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
+use proto::peer::{ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
+
+/// How long an answer waits until the result of the act is in the audit log. The attempts go on after that.
+const RESULT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a node tries to write the result of an act.
+const RESULT_RETRY_PERIOD: Duration = Duration::from_secs(60);
+/// Time between two attempts.
+const RESULT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// Results and refusals that may wait on one node to be written. Further ones are not logged.
+const WAITING_MAX: usize = 256;
+
+/// The state that a node needs to write the audit log.
+pub struct Audit {
+    refusals: Refusals,
+    waiting: Arc<Semaphore>,
+}
+
+impl Default for Audit {
+    fn default() -> Audit {
+        Audit { refusals: Refusals::new(Instant::now()), waiting: Arc::new(Semaphore::new(WAITING_MAX)) }
+    }
+}
+
+/// The caller, as the log names them, and the chain for their entries.
+#[derive(Debug, Clone)]
+pub struct Actor {
+    /// The chain of a site, or `OPERATORS` for that of the cluster's operators.
+    pub chain: SiteId,
+    pub who: String,
+    pub role: &'static str,
+}
+
+impl Actor {
+    /// A caller without a credential. Their entries go to the operators' chain, because they have not proved that they belong to a site.
+    pub fn unknown() -> Actor {
+        Actor { chain: OPERATORS, who: "unknown".into(), role: "" }
+    }
+}
+
+/// A random number for an act.
+/// # Errors
+/// The system gives no random bytes.
+pub fn new_action_id() -> Result<u128, getrandom::Error> {
+    let mut act = [0; 16];
+    getrandom::fill(&mut act).map(|()| u128::from_le_bytes(act))
+}
+
+/// The address from which a request came, as far as this node can tell. Empty if it is not known.
+pub fn address_text(address: Option<IpAddr>) -> String {
+    address.map_or_else(String::new, |address| address.to_canonical().to_string())
+}
+
+/// A path and query as they are logged. The end of a text that is too long is replaced by its hash.
+fn bounded(target: &str) -> String {
+    if target.len() <= AUDIT_TARGET_BYTES_MAX {
+        return target.to_owned();
+    }
+    let hash = format!("~sha256:{}", hex::encode(Sha256::digest(target.as_bytes())));
+    let mut end = AUDIT_TARGET_BYTES_MAX - hash.len();
+    while !target.is_char_boundary(end) {
+        end -= 1;
+    }
+    format!("{}{hash}", &target[..end])
+}
+
+fn build_entry<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceRequest) -> Result<AuditAct, Problem> {
+    Ok(AuditAct {
+        act: new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?,
+        phase: AuditPhase::Begun,
+        who: actor.who.clone(),
+        role: actor.role.to_owned(),
+        address: address_text(client_address::of(request.request(), &app.trusted_proxies)),
+        node: app.cluster.me.to_string(),
+        method: route.method.name().to_owned(),
+        route: route.path.to_owned(),
+        target: bounded(request.uri().path_and_query().map_or("", |path| path.as_str())),
+        body: None,
+    })
+}
+
+/// Passes a request on to its route. For an administrative act, an entry is written before and after.
+/// # Errors
+/// The errors of the routes.
+pub async fn pass_on<A, B: MessageBody + 'static>(
+    app: &Data<App>,
+    route: &Route<A>,
+    actor: Actor,
+    bearer: &TokenHash,
+    mut request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    if route.body.is_some()
+        && let Err(error) = clean_json(&mut request).await
+    {
+        return Ok(request.into_response(Problem::from(error).error_response()));
+    }
+    if !route.is_audited() {
+        return idempotency::pass_on(app, route, bearer, request, next).await;
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(actor.chain));
+    let no_majority = node_sockets::calls::quorum::no_majority(&app.cluster, shard).await;
+    if let Some(why) = &no_majority
+        && route.works_alone
+    {
+        tracing::warn!(
+            who = actor.who,
+            route = route.path,
+            why,
+            "performing an action that cannot be recorded in the audit log"
+        );
+        return idempotency::pass_on(app, route, bearer, request, next).await;
+    }
+    if let Some(why) = no_majority {
+        return Ok(request.into_response(Problem::unavailable(format!("{why}; nothing was changed")).error_response()));
+    }
+    let (act, begun) = match begin(app, route, &actor, &mut request).await {
+        Ok(begun) => begun,
+        Err(problem) => return Ok(request.into_response(problem.error_response())),
+    };
+    // Boxed, because the compiler cannot handle futures that are nested so deeply.
+    let answered = Box::pin(idempotency::pass_on(app, route, bearer, request, next)).await;
+    let status = match &answered {
+        Ok(response) => response.status(),
+        Err(error) => error.as_response_error().status_code(),
+    };
+    let ended = AuditAct { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
+    if let Some(told) = write_in_background(app, actor.chain, ended) {
+        // With this wait, a caller who reads the log after the answer usually finds the result there.
+        let _ = tokio::time::timeout(RESULT_TIMEOUT, told).await;
+    }
+    answered
+}
+
+/// Writes the first entry of an act. Returns the act and the seq of the entry.
+async fn begin<A>(
+    app: &Data<App>,
+    route: &Route<A>,
+    actor: &Actor,
+    request: &mut ServiceRequest,
+) -> Result<(AuditAct, u64), Problem> {
+    let mut act = build_entry(app, actor, route, request)?;
+    // An import or a model is too large to read twice. Its handler reads it under a limit of its own.
+    if !(route.has_file && route.is_once) {
+        let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
+        // No hash of a body with a password: with it, readers of the log could test passwords.
+        act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
+        restore_body(request, body);
+    }
+    let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
+    match app.on_raft(async move { write(&cluster, chain, first).await }).await {
+        Some(Ok(seq)) => Ok((act, seq)),
+        Some(Err(AuditWriteError::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
+        Some(Err(AuditWriteError::Unavailable)) | None => {
+            Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was changed: try again"))
+        }
+    }
+}
+
+/// Why an entry was not written. After `Unavailable` it may have been written all the same.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AuditWriteError {
+    Refused,
+    Unavailable,
+}
+
+/// Writes an entry and returns its seq.
+/// # Errors
+/// The chain's shard cannot write now, or refuses the entry.
+pub async fn write(cluster: &ClusterNode, chain: SiteId, act: AuditAct) -> Result<u64, AuditWriteError> {
+    let shard = cluster.router.shard_of(Target::Desk(chain));
+    let command = Command::Audit { site: chain, act: Box::new(act) };
+    match cluster.router.call(shard, ShardCall::Propose(command)).await {
+        ShardReply::Audited { seq } => Ok(seq),
+        ShardReply::Refused(_) => Err(AuditWriteError::Refused),
+        _ => Err(AuditWriteError::Unavailable),
+    }
+}
+
+/// Writes an entry in the background, with repeated attempts for up to [`RESULT_RETRY_PERIOD`]. `None`: too many entries wait.
+fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::JoinHandle<()>> {
+    let Ok(place) = app.audit.waiting.clone().try_acquire_owned() else {
+        metrics::counter!("chat_audit_untold_total").increment(1);
+        return None;
+    };
+    let cluster = app.cluster.clone();
+    Some(app.runtime.spawn(async move {
+        let until = Instant::now() + RESULT_RETRY_PERIOD;
+        loop {
+            match write(&cluster, chain, act.clone()).await {
+                Ok(_) => break,
+                Err(AuditWriteError::Unavailable) if Instant::now() < until => {
+                    tokio::time::sleep(RESULT_RETRY_INTERVAL).await
+                }
+                Err(error) => {
+                    tracing::warn!(%chain, ?error, "cannot record the result of an action in the audit log");
+                    metrics::counter!("chat_audit_untold_total").increment(1);
+                    break;
+                }
+            }
+        }
+        drop(place);
+    }))
+}
+
+/// Logs a request that was refused for lack of rights, unless there were too many lately.
+pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &ServiceRequest, status: u16) {
+    if !app.audit.refusals.admit(actor.chain, status != 401, Instant::now()) {
+        metrics::counter!("chat_audit_refusals_passed_over_total").increment(1);
+        return;
+    }
+    if let Ok(act) = build_entry(app, actor, route, request) {
+        // Nobody waits for this task. It ends by itself.
+        drop(write_in_background(app, actor.chain, AuditAct { phase: AuditPhase::Refused { status }, ..act }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_too_long_to_be_kept_is_still_told_apart() {
+        assert_eq!(bounded("/v1/teams/t2?x=1"), "/v1/teams/t2?x=1");
+        let long = |end: &str| format!("/v1/canned/{}{end}", "ü".repeat(AUDIT_TARGET_BYTES_MAX));
+        let (one, other) = (bounded(&long("a")), bounded(&long("b")));
+        assert!(one.len() <= AUDIT_TARGET_BYTES_MAX && one.len() > AUDIT_TARGET_BYTES_MAX - 2);
+        assert!(one.starts_with("/v1/canned/üü") && one != other);
+    }
+
+    #[test]
+    fn an_address_of_the_old_internet_is_written_in_one_way() {
+        assert_eq!(address_text("::ffff:192.0.2.7".parse().ok()), "192.0.2.7");
+        assert_eq!(address_text(None), "");
+    }
+}

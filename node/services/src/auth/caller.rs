@@ -1,0 +1,70 @@
+//! Finds the agent or API key that a token belongs to.
+
+use crate::app::App;
+use crate::auth::access::{Caller, Who};
+use crate::auth::credentials::Credential;
+use actix_web::http::StatusCode;
+use actix_web::web::Data;
+use cluster::meta::MetaState;
+use node_base::http::problem::Problem;
+use node_base::util::secrets::{self, Bearer};
+use node_sockets::calls::shards::call_shard;
+use proto::client::limits::TOKEN_BYTES_MAX;
+use proto::log::command::Target;
+use proto::peer::{ShardCall, ShardReply};
+use std::time::Duration;
+
+/// Longest wait until this node knows the credentials that others know.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The first characters of every key.
+pub const KEY_PREFIX: &str = "key.";
+
+pub fn invalid_token() -> Problem {
+    Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required: send an agent's token or an API key")
+}
+
+/// Reads a credential from the meta group. A node that has just started or is behind catches up first, so that it refuses no valid credential.
+async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> Result<T, Problem> {
+    if let Some(found) = app.cluster.with_meta(&look).flatten() {
+        return Ok(found);
+    }
+    let cluster = app.cluster.clone();
+    let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
+    if is_current != Some(true) {
+        return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
+    }
+    app.cluster.with_meta(&look).flatten().ok_or_else(invalid_token)
+}
+
+/// Finds the agent or key of a token.
+/// # Errors
+/// The token is not valid, or that cannot be checked now.
+pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> {
+    if token.len() > TOKEN_BYTES_MAX {
+        return Err(invalid_token());
+    }
+    if token.starts_with(KEY_PREFIX) {
+        let hash = secrets::hash_token(token);
+        let row = in_meta(app, |state| state.api_key(&hash).cloned()).await?;
+        let now_ms = cluster::shard::now_ms();
+        if row.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms) {
+            return Err(invalid_token());
+        }
+        let who = Who::Key { name: row.name, scopes: row.scopes };
+        return Ok(Caller { site: row.site, who, hash, credential: Credential::Key(hash) });
+    }
+    let Some((Bearer::Agent { agent, generation }, hash)) = secrets::parse_token(token) else {
+        return Err(invalid_token());
+    };
+    let (site, role) = in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
+    let shard = app.cluster.router.shard_of(Target::Agent(agent));
+    match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {
+        ShardReply::Done => {
+            let credential = Credential::Login { agent, generation, token: hash };
+            Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential })
+        }
+        ShardReply::Refused(_) => Err(invalid_token()),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
+    }
+}

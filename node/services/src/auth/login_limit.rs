@@ -1,0 +1,360 @@
+//! Limits how often passwords may be tried at this node, and how many are checked at once.
+//! Invariant: an attempt counts before its password is checked, so attempts at the same time cannot pass the limit. Nobody can lock out an agent at an
+//! address where that agent has logged in before.
+
+use node_base::util::background::half_the_cores;
+use node_base::util::client_address::network_of;
+use node_base::util::secrets;
+use parking_lot::Mutex;
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::TokenHash;
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, LazyLock, Weak};
+use std::time::{Duration, Instant};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Most failed logins of one account from one address per window. Further ones are refused until the window ends.
+const FAILURES_MAX: u32 = 10;
+/// The same for all addresses together where the account has never logged in, against guessing from many places.
+const FAILURES_TOTAL_MAX: u32 = 100;
+/// The same for one address over all accounts that have never logged in there. Logins in progress count, so it exceeds what an office sends at once.
+const FAILURES_PER_ADDRESS_MAX: u32 = 200;
+/// A window starts with the first failure.
+const WINDOW: Duration = Duration::from_secs(60);
+/// Most counters that are kept, about 2 MiB: more than the password checks of one window can touch.
+const COUNTS_MAX: usize = 32_768;
+/// How long an address stays known after an account logged in there.
+const KNOWN_FOR: Duration = Duration::from_secs(30 * 86_400);
+/// Most known addresses that are kept.
+const KNOWN_MAX: usize = 16_384;
+/// Most password checks at once: each takes 19 MiB and 30 ms of a core.
+const CHECKS_MAX: usize = 4;
+/// Most checks that wait or run in one queue, e.g. of a team that begins at nine.
+const QUEUED_MAX: usize = 256;
+/// The same for all queues together.
+const QUEUED_TOTAL_MAX: usize = 2_048;
+/// Longest wait for a check.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Whose password is tried. Operators have a counter of their own, which the clients' port cannot reach.
+#[derive(Debug, Clone, Copy)]
+pub enum Account<'a> {
+    Agent {
+        site: &'a str,
+        name: &'a str,
+    },
+    /// An agent who is logged in and enters the password again. It counts apart, so that a stolen login cannot lock its owner out.
+    LoggedIn(AgentId),
+    /// Somebody who returns from a site's single sign-on provider.
+    Provider(SiteId),
+    Operator,
+    /// Somebody with a wrong link for the first owner.
+    Setup,
+}
+
+impl Account<'_> {
+    /// Hashed, because the client chooses how long a name is.
+    fn hash(self, address: &str) -> TokenHash {
+        secrets::hash_token(&match self {
+            // `Ann` is the same account as `ann`.
+            Account::Agent { site, name } => {
+                let (site, name) = (site.to_lowercase(), name.to_lowercase());
+                format!("agent/{address}/{}/{site}{name}", site.len())
+            }
+            Account::LoggedIn(agent) => format!("own/{address}/{agent}"),
+            Account::Provider(site) => format!("provider/{address}/{site}"),
+            Account::Operator => format!("operator/{address}"),
+            Account::Setup => format!("setup/{address}"),
+        })
+    }
+}
+
+/// The counters of one node, for names that exist and for names that do not.
+pub struct LoginLimit {
+    failed: Mutex<HashMap<TokenHash, Failures>>,
+    /// When an account last logged in from an address.
+    known: Mutex<HashMap<TokenHash, Instant>>,
+    checks: Arc<Semaphore>,
+    /// Each check that waits or runs holds one reference to its queue.
+    queues: Mutex<HashMap<Queue, Weak<Semaphore>>>,
+}
+
+impl Default for LoginLimit {
+    fn default() -> LoginLimit {
+        LoginLimit {
+            failed: Mutex::default(),
+            known: Mutex::default(),
+            checks: Arc::new(Semaphore::new(checks_max())),
+            queues: Mutex::default(),
+        }
+    }
+}
+
+struct Failures {
+    count: u32,
+    since: Instant,
+}
+
+/// A counted attempt.
+#[derive(Debug)]
+pub struct Attempt {
+    /// The counter of the account at that address.
+    here: TokenHash,
+    /// The counter of the account at all addresses; `None` when it has logged in from here before.
+    everywhere: Option<TokenHash>,
+    /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in from here before.
+    address: Option<TokenHash>,
+}
+
+/// Where a password check waits. Queues take turns, so a long one does not delay the others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Queue {
+    /// Attempts that share this counter.
+    Attempts(TokenHash),
+    /// New passwords of a site's agents.
+    Site(SiteId),
+    /// New passwords that operators set.
+    Operators,
+}
+
+/// The right to check or hash one password.
+pub struct Turn {
+    _queue: OwnedSemaphorePermit,
+    _check: OwnedSemaphorePermit,
+}
+
+impl Turn {
+    /// Runs `work` on a background thread. The turn lasts until it ends, also if the client disconnects. Returns `None` if it panics.
+    pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        let work = move || {
+            let _turn = self;
+            work()
+        };
+        node_base::util::background::run(work).await
+    }
+}
+
+impl LoginLimit {
+    /// Counts an attempt as failed. Call `passed` or `undo` if it did not fail.
+    /// # Errors
+    /// Too many attempts have failed: the time to wait.
+    pub fn admit(&self, account: Account<'_>, address: Option<IpAddr>, now: Instant) -> Result<Attempt, Duration> {
+        let address = address.map(|address| network_of(address).to_string()).unwrap_or_default();
+        let here = account.hash(&address);
+        let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_FOR);
+        let is_stranger = !is_known && matches!(account, Account::Agent { .. });
+        let address = is_stranger.then(|| secrets::hash_token(&format!("address/{address}")));
+        let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
+        let added = attempt.keys().count();
+        let mut failed = self.failed.lock();
+        if failed.len() + added > COUNTS_MAX {
+            failed.retain(|_, failures| now.duration_since(failures.since) < WINDOW);
+            if failed.len() + added > COUNTS_MAX && !is_known && !failed.contains_key(&here) {
+                return Err(WINDOW);
+            }
+        }
+        // All limits are checked before any counter grows: a refused attempt must not use up what others have.
+        for (key, most) in attempt.keys() {
+            let age = failed.get(&key).map(|failures| (now.duration_since(failures.since), failures.count));
+            if let Some((age, count)) = age
+                && age < WINDOW
+                && count >= most
+            {
+                return Err(WINDOW - age);
+            }
+        }
+        for (key, _) in attempt.keys() {
+            let failures = failed.entry(key).or_insert(Failures { count: 0, since: now });
+            if now.duration_since(failures.since) >= WINDOW {
+                *failures = Failures { count: 0, since: now };
+            }
+            failures.count += 1;
+        }
+        Ok(attempt)
+    }
+
+    /// The password was right: the account's counter here starts at zero, and the address is known from now on.
+    pub fn passed(&self, attempt: &Attempt, now: Instant) {
+        self.failed.lock().remove(&attempt.here);
+        self.undo_in(attempt.everywhere);
+        self.undo_in(attempt.address);
+        let mut known = self.known.lock();
+        if known.len() >= KNOWN_MAX && !known.contains_key(&attempt.here) {
+            let oldest = known.iter().min_by_key(|(_, at)| **at).map(|(key, _)| *key);
+            oldest.map(|key| known.remove(&key));
+        }
+        known.insert(attempt.here, now);
+    }
+
+    /// The password was not checked, so the attempt does not count.
+    pub fn undo(&self, attempt: &Attempt) {
+        attempt.keys().for_each(|(key, _)| self.undo_in(Some(key)));
+    }
+
+    fn undo_in(&self, key: Option<TokenHash>) {
+        let mut failed = self.failed.lock();
+        let Some(key) = key else { return };
+        if let Some(failures) = failed.get_mut(&key) {
+            failures.count = failures.count.saturating_sub(1);
+            if failures.count == 0 {
+                failed.remove(&key);
+            }
+        }
+    }
+
+    /// Waits for a turn to check or hash a password; `None` when too many wait already, or when it takes too long.
+    pub async fn turn(&self, queue: Queue) -> Option<Turn> {
+        let queue = self.join(queue)?;
+        let turn = async {
+            let queue = queue.acquire_owned().await.ok()?;
+            Some(Turn { _queue: queue, _check: self.checks.clone().acquire_owned().await.ok()? })
+        };
+        tokio::time::timeout(QUEUE_TIMEOUT, turn).await.ok()?
+    }
+
+    fn join(&self, queue: Queue) -> Option<Arc<Semaphore>> {
+        let mut queues = self.queues.lock();
+        queues.retain(|_, queue| queue.strong_count() > 0);
+        let total: usize = queues.values().map(Weak::strong_count).sum();
+        let entry = queues.entry(queue).or_default();
+        if entry.strong_count() >= QUEUED_MAX || total >= QUEUED_TOTAL_MAX {
+            return None;
+        }
+        let joined = entry.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(checks_max())));
+        *entry = Arc::downgrade(&joined);
+        Some(joined)
+    }
+}
+
+impl Attempt {
+    /// The queue of the address. An account that has logged in from there before has a queue of its own.
+    pub fn queue(&self) -> Queue {
+        Queue::Attempts(self.address.unwrap_or(self.here))
+    }
+
+    /// The counters of the attempt, each with its limit.
+    fn keys(&self) -> impl Iterator<Item = (TokenHash, u32)> {
+        let everywhere = self.everywhere.map(|key| (key, FAILURES_TOTAL_MAX));
+        let address = self.address.map(|key| (key, FAILURES_PER_ADDRESS_MAX));
+        std::iter::once((self.here, FAILURES_MAX)).chain(everywhere).chain(address)
+    }
+}
+
+/// Password checks use at most half of the cores, so that messages find a free one.
+fn checks_max() -> usize {
+    static MAX: LazyLock<usize> = LazyLock::new(|| half_the_cores().min(CHECKS_MAX));
+    *MAX
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::future::join_all;
+
+    const ANN: Account<'_> = Account::Agent { site: "demo", name: "ann" };
+
+    fn at(address: &str) -> Option<IpAddr> {
+        Some(address.parse().unwrap())
+    }
+
+    fn fail(limit: &LoginLimit, account: Account<'_>, address: &str, now: Instant) -> Result<(), Duration> {
+        limit.admit(account, at(address), now).map(drop)
+    }
+
+    #[test]
+    fn ten_failures_of_a_name_from_one_address_wait_for_the_end_of_their_minute() {
+        let (limit, start) = (LoginLimit::default(), Instant::now());
+        for second in 0..10 {
+            assert_eq!(fail(&limit, ANN, "192.0.2.1", start + Duration::from_secs(second)), Ok(()));
+        }
+        let later = start + Duration::from_secs(20);
+        assert_eq!(fail(&limit, ANN, "192.0.2.1", later), Err(Duration::from_secs(40)));
+        let by_another_case = Account::Agent { site: "Demo", name: "ANN" };
+        assert!(fail(&limit, by_another_case, "192.0.2.1", later).is_err(), "the same account");
+        assert_eq!(fail(&limit, ANN, "192.0.2.2", later), Ok(()), "ann herself is elsewhere");
+        let (bob, other) =
+            (Account::Agent { site: "demo", name: "bob" }, Account::Agent { site: "other", name: "ann" });
+        assert_eq!((fail(&limit, bob, "192.0.2.1", later), fail(&limit, other, "192.0.2.1", later)), (Ok(()), Ok(())));
+        assert_eq!(fail(&limit, ANN, "192.0.2.1", start + WINDOW), Ok(()), "a new window");
+    }
+
+    #[test]
+    fn agents_logins_cannot_lock_operators_out() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        while fail(&limit, Account::Agent { site: "", name: "admin" }, "192.0.2.1", now).is_ok() {}
+        assert_eq!(fail(&limit, Account::Operator, "192.0.2.1", now), Ok(()));
+    }
+
+    #[test]
+    fn who_guesses_from_everywhere_locks_out_nobody_who_logged_in_before() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        let attempt = limit.admit(ANN, at("198.51.100.7"), now).unwrap();
+        limit.passed(&attempt, now);
+        let guesses =
+            (0..=250).take_while(|number| fail(&limit, ANN, &format!("10.0.0.{number}"), now).is_ok()).count();
+        assert_eq!(guesses, FAILURES_TOTAL_MAX as usize);
+        assert_eq!(fail(&limit, ANN, "198.51.100.7", now + Duration::from_secs(1)), Ok(()));
+    }
+
+    #[test]
+    fn what_was_not_looked_at_and_what_passed_does_not_count() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        for round in 0..300 {
+            let attempt = limit.admit(ANN, at("192.0.2.1"), now).expect("taken back each time");
+            if round % 2 == 0 { limit.passed(&attempt, now) } else { limit.undo(&attempt) }
+        }
+        assert!(limit.failed.lock().is_empty());
+    }
+
+    #[test]
+    fn an_address_is_limited_over_all_names_except_known_accounts() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        limit.passed(&limit.admit(ANN, at("192.0.2.1"), now).unwrap(), now);
+        let try_name = |name: &str, address| fail(&limit, Account::Agent { site: "demo", name }, address, now);
+        let guesses = (0..1_000).filter(|number| try_name(&number.to_string(), "192.0.2.1").is_ok()).count();
+        assert_eq!(guesses, FAILURES_PER_ADDRESS_MAX as usize);
+        assert_eq!((try_name("bob", "192.0.2.1"), try_name("bob", "192.0.2.2")), (Err(WINDOW), Ok(())));
+        assert_eq!(fail(&limit, ANN, "192.0.2.1", now), Ok(()), "ann has logged in here before");
+        assert_eq!(fail(&limit, Account::Operator, "192.0.2.1", now), Ok(()));
+    }
+
+    #[test]
+    fn the_tables_are_bounded_and_make_room_when_a_window_has_passed() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        let try_number = |number: usize, now| {
+            let account = Account::Agent { site: "demo", name: &number.to_string() };
+            fail(&limit, account, &format!("10.0.{}.{}", number / 256, number % 256), now)
+        };
+        let admitted = (0..).take_while(|number| try_number(*number, now).is_ok()).count();
+        assert_eq!(admitted, COUNTS_MAX / 3);
+        assert_eq!(try_number(7, now), Ok(()), "a known name is counted on");
+        assert_eq!(try_number(admitted, now + WINDOW), Ok(()));
+        assert_eq!(limit.failed.lock().len(), 3);
+    }
+
+    #[tokio::test]
+    async fn a_team_that_logs_in_at_once_waits_for_its_turn() {
+        let limit = &LoginLimit::default();
+        let logins = (0..50).map(|number| async move { limit.turn(Queue::Operators).await?.run(move || number).await });
+        let checked: Vec<u32> = join_all(logins).await.into_iter().flatten().collect();
+        assert_eq!((checked.len(), limit.checks.available_permits()), (50, checks_max()));
+    }
+
+    #[tokio::test]
+    async fn a_full_queue_refuses_at_once_and_does_not_delay_others() {
+        let (limit, flooded) = (LoginLimit::default(), Queue::Site(SiteId(1)));
+        let mut running = join_all((0..checks_max()).map(|_| limit.turn(flooded))).await;
+        let mut waiting: Vec<_> = (checks_max()..QUEUED_MAX).map(|_| Box::pin(limit.turn(flooded))).collect();
+        for turn in &mut waiting {
+            assert!(futures_util::poll!(turn).is_pending());
+        }
+        assert!(limit.turn(flooded).await.is_none());
+        let mut other = Box::pin(limit.turn(Queue::Operators));
+        assert!(futures_util::poll!(&mut other).is_pending());
+        running.pop();
+        assert!(other.await.is_some(), "it gets the next free turn");
+        drop((waiting, running));
+        assert!(limit.queues.lock().values().all(|queue| queue.strong_count() == 0));
+    }
+}

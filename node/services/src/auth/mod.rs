@@ -1,0 +1,9 @@
+//! Verifies who a caller is: revocable credentials, and the identities of visitors.
+
+pub mod access;
+pub mod caller;
+pub mod challenge;
+pub mod credentials;
+pub mod login_limit;
+pub mod sign_in_store;
+pub mod visitor_login;

@@ -1,0 +1,110 @@
+//! Starts and cancels the tasks that answer questions on the shards that this node leads.
+//! Invariant: a session has at most one task. A new leader starts one for each pending question.
+
+use super::Bots;
+use chat::Effect;
+use cluster::shard::Shard;
+use proto::ids::{BotId, Epoch, SessionId, ShardId};
+use proto::log::command::EventBody;
+use proto::model::bot::{BotRecord, HandoffReason};
+use proto::model::connector::ConnectorKind;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+
+/// How often a node checks for new leaderships and changed bots.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+impl Bots {
+    /// Reacts to an effect on the leader. It never waits.
+    pub fn on_effect(self: &Arc<Self>, shard: &Arc<Shard>, effect: &Effect) {
+        match effect {
+            Effect::Bot { session } => self.restart(shard, *session),
+            Effect::Event { session, event } => {
+                let EventBody::BotRecord { bot, record, .. } = &event.body else { return };
+                count(record);
+                if record
+                    .handoff
+                    .is_some_and(|reason| !matches!(reason, HandoffReason::Disabled | HandoffReason::Timeout))
+                {
+                    let (bots, shard, session, bot, seq) = (self.clone(), shard.clone(), *session, *bot, event.seq);
+                    self.spawn(async move { _ = bots.summarize(&shard, session, bot, seq).await });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Cancels the tasks of a shard that this node no longer leads.
+    pub fn left(&self, shard: ShardId) {
+        self.running.lock().extract_if(.., |_, (of, _)| *of == shard).for_each(|(_, (_, token))| token.cancel());
+    }
+
+    /// Cancels the session's task, and starts one that looks at the conversation again.
+    fn restart(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
+        let token = Arc::new(CancellationToken::new());
+        if let Some((_, earlier)) = self.running.lock().insert(session, (shard.id, token.clone())) {
+            earlier.cancel();
+        }
+        let (bots, shard) = (self.clone(), shard.clone());
+        self.spawn(async move {
+            token.run_until_cancelled(Box::pin(bots.attend(&shard, session))).await;
+            let mut running = bots.running.lock();
+            if running.get(&session).is_some_and(|(_, current)| Arc::ptr_eq(current, &token)) {
+                running.remove(&session);
+            }
+        });
+    }
+}
+
+fn count(record: &BotRecord) {
+    if let Some(step) = record.step {
+        metrics::counter!("chat_bot_answers_total", "step" => step.name()).increment(1);
+    }
+    if let Some(reason) = record.handoff {
+        metrics::counter!("chat_bot_handoffs_total", "reason" => reason.name()).increment(1);
+    }
+}
+
+/// Looks at a shard's bot conversations when this node begins to lead it, and at those of a bot that was turned off or deleted.
+pub(super) async fn watch(bots: Weak<Bots>) {
+    let (mut resumed, mut were_on) = (BTreeSet::<(ShardId, Epoch)>::new(), BTreeSet::new());
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(bots) = bots.upgrade() else { return };
+        let Some(node) = bots.node() else { continue };
+        let sites: Option<BTreeSet<_>> = node.with_meta(|state| {
+            state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
+        });
+        let of_site = |site| {
+            bots.bots_of(&bots.site(site)).into_iter().filter(|bot| bot.settings().on).map(move |bot| (site, bot.id))
+        };
+        let are_on: BTreeSet<_> = sites.into_iter().flatten().flat_map(of_site).collect();
+        // A bot can be turned on and off between two checks.
+        were_on.append(&mut bots.offered.lock());
+        let stopped: BTreeSet<BotId> = were_on.difference(&are_on).map(|(_, bot)| *bot).collect();
+        were_on = are_on;
+        let led: Vec<_> = node.router.led().filter_map(|shard| Some(((shard.id, shard.serving()?), shard))).collect();
+        resumed.retain(|key| led.iter().any(|(led, _)| led == key));
+        for (key, shard) in led {
+            let is_new = !resumed.contains(&key);
+            if !is_new && stopped.is_empty() {
+                continue;
+            }
+            let Some(conversations) = shard.peek(|state, _| state.bot_conversations()) else { continue };
+            resumed.insert(key);
+            for (session, bot, has_question) in conversations {
+                if !is_new && !stopped.contains(&bot) {
+                    continue;
+                }
+                // Bots of different sites have the same id if they have the same name.
+                let site = shard.peek(|state, rows| state.is_open(rows, session)).ok().flatten();
+                let is_off = site.is_some_and(|(site, _)| !were_on.contains(&(site, bot)));
+                if is_off || is_new && has_question && !bots.running.lock().contains_key(&session) {
+                    bots.restart(&shard, session);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Gives the demo shop of a new cluster a bot. Invariant: the bot takes conversations only on the shop's pages.
+
+use super::Bots;
+use super::settings::{BotSettings, StoredBot};
+use knowledge::Entry;
+use node_sockets::calls::meta::META_WITHIN;
+use node_sockets::site::routing::ConditionView;
+use proto::log::command::{Command, MetaCommand, Target};
+use proto::model::bot::BOTS_SINCE;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::model::resources::ItemKind;
+use proto::peer::{MetaReply, ShardCall, ShardReply};
+use std::sync::Arc;
+use std::time::Duration;
+
+const SITE: &str = "demo";
+const BOT: &str = "demo-shop";
+/// Lower than the default, because people try the demo with loose rewordings.
+const THRESHOLD: f64 = 0.2;
+const RETRY_AFTER: Duration = Duration::from_millis(50);
+
+/// Stores the entries and the bot, as soon as the new cluster accepts them.
+pub async fn seed(bots: Arc<Bots>) {
+    while bots.node().is_some() && try_seed(&bots).await.is_none() {
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+async fn try_seed(bots: &Bots) -> Option<()> {
+    let node = bots.node().filter(|node| node.version() >= BOTS_SINCE)?;
+    let site = node.with_meta(|state| Some(state.site_by_name(SITE)?.0))??;
+    let item = |(name, entry)| (name, serde_json::to_string(&Entry { bots: vec![BOT.to_owned()], ..entry }).ok());
+    let items = knowledge::demo_entries().into_iter().map(item).collect();
+    let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };
+    (bots.call(Target::Desk(site), ShardCall::Propose(entries)).await == ShardReply::Done).then_some(())?;
+    let on_shop_pages =
+        ConditionView { fact: "page".into(), is: None, starts_with: None, contains: Some("/demo/".into()) };
+    let settings = BotSettings {
+        display_name: "Shop assistant".into(),
+        threshold: THRESHOLD,
+        when: vec![on_shop_pages],
+        ..BotSettings::default()
+    };
+    let settings = serde_json::to_string(&StoredBot { settings, model_file: None }).ok()?;
+    let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: BOT.to_owned() };
+    let reply = node.meta_propose(MetaCommand::PutConnector { key, settings, secret: None }, META_WITHIN).await;
+    matches!(reply, MetaReply::Done | MetaReply::Refused { .. }).then_some(())
+}

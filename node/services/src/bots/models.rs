@@ -1,0 +1,312 @@
+//! Trains the models of a site's bots in the background, and caches them on this node's disk.
+//! Invariant: a bot's old model answers until its new one is ready.
+
+use super::{Bots, Site};
+use base64ct::{Base64, Encoding};
+use bots::{KnowledgeBase, TrainingSet};
+use chat::limits::BOT_MODEL_PIECE_BYTES_MAX;
+use encoder::Encoder;
+use matcher::{Embed, Model, Ranking, Report, VectorCache};
+use proto::model::resources::ItemKind;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use utoipa::ToSchema;
+use xxhash_rust::xxh3::xxh3_128;
+
+/// After waiting this long for the encoder, a question is matched by words only.
+const ENCODER_WAIT_MAX: Duration = Duration::from_millis(100);
+/// Training has two rounds, which run independently. The first makes everything that needs no encoder, including a model of words for each bot
+/// that has none, because the second can take minutes.
+const WORDS_ROUND: usize = 0;
+const ENCODER_ROUND: usize = 1;
+const VECTORS_FILE: &str = "vectors";
+
+/// The models of a site, by the name of the bot. The model without a name covers all entries and suggests replies to agents.
+#[derive(Default)]
+pub(super) struct Models {
+    by_bot: BTreeMap<Option<String>, ModelState>,
+    /// For each round, the hash of the plan that it last completed.
+    plans: [u128; 2],
+}
+
+#[derive(Clone, Default)]
+pub struct ModelState {
+    /// Identifies what the model was made from. It is also the name of its file.
+    pub key: u128,
+    /// `None`: there are no entries with phrasings, or the model failed.
+    pub model: Option<Arc<Model>>,
+    error: Option<String>,
+}
+
+/// The state of a bot's model on the responding node.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ModelStatus {
+    /// `trained` on the bot's entries, or loaded from an uploaded `file`.
+    source: &'static str,
+    /// `ready`, `training`, `empty` or `failed`. During training, the previous model answers.
+    state: &'static str,
+    /// The number of entries that the model can answer with.
+    entries: usize,
+    /// Whether the model uses the encoder.
+    encoder: bool,
+    error: Option<String>,
+}
+
+/// Everything that a site's models are made from.
+struct Plan {
+    base: Arc<KnowledgeBase>,
+    encoder: Option<Arc<Encoder>>,
+    /// Each bot's name, and the hash of its model file.
+    bots: Vec<(Option<String>, Option<String>)>,
+    hash: u128,
+}
+
+fn hash_of(parts: &impl bincode::Encode) -> u128 {
+    xxh3_128(&proto::codec::encode_bare(parts))
+}
+
+/// The hash of a model file, and the resources that store it.
+pub fn model_pieces(file: &[u8]) -> (String, Vec<(String, Option<String>)>) {
+    let hash = format!("{:032x}", xxh3_128(file));
+    let piece = |(number, bytes)| (format!("{hash}/{number:04}"), Some(Base64::encode_string(bytes)));
+    let pieces = file.chunks(BOT_MODEL_PIECE_BYTES_MAX / 4 * 3).enumerate().map(piece).collect();
+    (hash, pieces)
+}
+
+impl Bots {
+    fn plan(&self, site: &Site) -> Option<Plan> {
+        let (base, encoder) = (site.base()?, self.encoder.get());
+        let named = self.bots_of(site).into_iter().map(|bot| (Some(bot.name.clone()), bot.stored.model_file.clone()));
+        let bots: Vec<_> = named.chain([(None, None)]).collect();
+        let hash = hash_of(&(base.revision, encoder.as_ref().map(|encoder| encoder.hash()), &bots));
+        Some(Plan { base, encoder, bots, hash })
+    }
+
+    fn model_dir(&self, site: &Site) -> Option<PathBuf> {
+        Some(self.data_dir.as_ref()?.join("bots").join(site.id.to_string()))
+    }
+
+    /// Starts the rounds of training that are due and not running.
+    pub(super) fn update_models(self: &Arc<Self>, site: &Arc<Site>) {
+        for round in [WORDS_ROUND, ENCODER_ROUND] {
+            if site.training[round].available_permits() == 0 || self.due_plan(site, round).is_none() {
+                continue;
+            }
+            let (bots, site) = (self.clone(), site.clone());
+            self.spawn(async move {
+                let Ok(turn) = site.training[round].try_acquire() else { return };
+                let Some(plan) = bots.due_plan(&site, round) else { return };
+                // If the desk does not answer, the next check tries again.
+                if bots.run_round(&site, plan, round).await.is_some() {
+                    drop(turn);
+                    bots.update_models(&site);
+                }
+            });
+        }
+    }
+
+    /// The current plan, if this is the first round that has not completed it.
+    fn due_plan(&self, site: &Site, round: usize) -> Option<Plan> {
+        let plans = site.models.borrow().plans;
+        self.plan(site).filter(|plan| plans.iter().position(|done| *done != plan.hash) == Some(round))
+    }
+
+    async fn run_round(&self, site: &Site, plan: Plan, round: usize) -> Option<()> {
+        let (dir, mut vectors) = (self.model_dir(site), None);
+        for (bot, file) in &plan.bots {
+            let (base, name) = (plan.base.clone(), bot.clone());
+            let set = self.compute(move || base.training_set(name.as_deref())).await?;
+            let encoder = plan.encoder.clone().filter(|_| !set.classes.is_empty());
+            let key_with = |encoder: Option<&Encoder>| {
+                file.as_ref().map_or_else(|| hash_of(&(set.hash, encoder.map(Encoder::hash))), hash_of)
+            };
+            let (key, words_key) = (key_with(encoder.as_deref()), key_with(None));
+            let has_model = site.model(bot.as_deref()).is_some_and(|old| old.model.is_some());
+            let state = match (self.known_model(site, key).await, file, encoder.zip(dir.clone())) {
+                (Some(known), ..) => known,
+                (None, Some(file), _) => self.download_model(site, file, key).await?,
+                (None, None, Some(_)) if round == WORDS_ROUND && has_model => continue,
+                (None, None, Some((encoder, dir))) if round == ENCODER_ROUND => {
+                    if vectors.is_none() {
+                        vectors =
+                            self.compute(move || Arc::new(VectorCache::open(&dir.join(VECTORS_FILE), encoder))).await;
+                    }
+                    self.train(site, set, key, Some(vectors.clone()?)).await
+                }
+                (None, None, _) => self.train(site, set, words_key, None).await,
+            };
+            site.models.send_modify(|models| drop(models.by_bot.insert(bot.clone(), state)));
+        }
+        site.models.send_modify(|models| {
+            models.plans[round] = plan.hash;
+            models.by_bot.retain(|name, _| round != WORDS_ROUND || plan.bots.iter().any(|(bot, _)| bot == name));
+        });
+        let Some(dir) = dir.filter(|_| round == ENCODER_ROUND) else { return Some(()) };
+        let mut keep: Vec<String> = site.models.borrow().by_bot.values().map(|state| file_name(state.key)).collect();
+        keep.extend((!plan.base.entries.is_empty()).then(|| VECTORS_FILE.to_owned()));
+        self.compute(move || {
+            if let Some(Err(error)) = vectors.map(|vectors| vectors.save()) {
+                tracing::warn!(%error, "cannot cache the vectors of a knowledge base");
+            }
+            delete_others(&dir, &keep);
+        })
+        .await
+    }
+
+    /// The model with this key from memory or from the disk.
+    async fn known_model(&self, site: &Site, key: u128) -> Option<ModelState> {
+        if let Some(known) =
+            site.models.borrow().by_bot.values().find(|state| state.key == key && state.error.is_none())
+        {
+            return Some(known.clone());
+        }
+        let file = self.model_dir(site)?.join(file_name(key));
+        let model = self.compute(move || Model::from_bytes(&at_rest::read(&file).ok()?).ok()).await??;
+        Some(ModelState { key, model: Some(Arc::new(model)), error: None })
+    }
+
+    async fn train(&self, site: &Site, set: TrainingSet, key: u128, vectors: Option<Arc<VectorCache>>) -> ModelState {
+        if set.classes.is_empty() {
+            return ModelState { key, ..ModelState::default() };
+        }
+        let _turn = self.trainings[usize::from(vectors.is_some())].acquire().await;
+        let train = move || {
+            let embed = vectors.as_deref().map(|vectors| vectors as &dyn Embed);
+            Model::train(&set.classes, embed).map_err(|error| error.to_string())
+        };
+        self.make_model(site, key, train).await
+    }
+
+    async fn download_model(&self, site: &Site, file: &str, key: u128) -> Option<ModelState> {
+        let mut pieces = self.resources(site.id, ItemKind::BotModel).await?;
+        pieces.retain(|piece| piece.name.starts_with(file));
+        pieces.sort_by(|one, other| one.name.cmp(&other.name));
+        let read = move || {
+            let bytes: Vec<u8> =
+                pieces.iter().flat_map(|piece| Base64::decode_vec(&piece.text).unwrap_or_default()).collect();
+            Model::from_bytes(&bytes).map_err(|error| format!("{error}: upload the model file again"))
+        };
+        Some(self.make_model(site, key, read).await)
+    }
+
+    /// Makes a model in the background, and saves it. A file that was not fully written fails its checksum and is made again.
+    async fn make_model(
+        &self,
+        site: &Site,
+        key: u128,
+        make: impl FnOnce() -> Result<Model, String> + Send + 'static,
+    ) -> ModelState {
+        let dir = self.model_dir(site);
+        let made = self.compute(move || {
+            let model = make()?;
+            let save = |dir: &PathBuf| {
+                std::fs::create_dir_all(dir).and_then(|()| at_rest::write(&dir.join(file_name(key)), &model.to_bytes()))
+            };
+            if let Some(Err(error)) = dir.as_ref().map(save) {
+                tracing::warn!(%error, "cannot cache a bot's model");
+            }
+            Ok(model)
+        });
+        match made.await.unwrap_or_else(|| Err("training panicked".to_owned())) {
+            Ok(model) => ModelState { key, model: Some(Arc::new(model)), error: None },
+            Err(error) => {
+                tracing::error!(site = %site.id, error, "a bot has no model, so it hands off every question");
+                ModelState { key, model: None, error: Some(error) }
+            }
+        }
+    }
+
+    /// Waits up to `within` until the site's models match its knowledge base and bots.
+    pub async fn wait_for_training(self: &Arc<Self>, site: &Arc<Site>, within: Duration) {
+        self.update_models(site);
+        let Some(hash) = self.plan(site).map(|plan| plan.hash) else { return };
+        let mut models = site.models.subscribe();
+        let _ = tokio::time::timeout(within, async { drop(models.wait_for(|models| models.plans == [hash; 2]).await) })
+            .await;
+    }
+
+    /// A bot's model. If the bot has never had one on this node, waits until it is made.
+    pub async fn model_of(self: &Arc<Self>, site: &Arc<Site>, bot: Option<&str>) -> ModelState {
+        let mut models = site.models.subscribe();
+        loop {
+            if let Some(state) = site.model(bot) {
+                return state;
+            }
+            self.update_models(site);
+            let _ = models.changed().await;
+        }
+    }
+
+    pub fn model_status(&self, site: &Site, bot: &super::settings::Bot) -> ModelStatus {
+        let is_current = self.plan(site).is_some_and(|plan| site.models.borrow().plans == [plan.hash; 2]);
+        let ModelState { model, error, .. } = site.model(Some(&bot.name)).unwrap_or_default();
+        let state = match () {
+            () if !is_current => "training",
+            () if error.is_some() => "failed",
+            () if model.is_none() => "empty",
+            () => "ready",
+        };
+        let (base, classes) = (site.base().unwrap_or_default(), model.iter().flat_map(|model| model.classes()));
+        ModelStatus {
+            source: if bot.stored.model_file.is_some() { "file" } else { "trained" },
+            state,
+            entries: classes.filter(|name| base.answer(name, Some(&bot.name)).is_some()).count(),
+            encoder: model.as_ref().is_some_and(|model| self.encoder_for(model).is_some()),
+            error,
+        }
+    }
+
+    fn encoder_for(&self, model: &Model) -> Option<Arc<Encoder>> {
+        self.encoder.get().filter(|encoder| model.encoder_hash() == Some(encoder.hash()))
+    }
+
+    /// Ranks the entries for a question. The encoder runs on a background thread, and only if the words alone are not sure.
+    pub async fn rank(&self, state: &ModelState, text: &str, threshold: f32) -> Ranking {
+        let Some(model) = state.model.clone() else {
+            return Ranking { matches: Vec::new(), confidence: 0.0, used_encoder: false };
+        };
+        let by_words = model.rank(text, threshold, None);
+        let Some(encoder) = self.encoder_for(&model).filter(|_| by_words.confidence < threshold) else {
+            return by_words;
+        };
+        let Ok(_turn) = tokio::time::timeout(ENCODER_WAIT_MAX, self.encoder.turns.acquire()).await else {
+            return by_words;
+        };
+        let text = text.to_owned();
+        self.compute(move || model.rank(&text, threshold, Some(&*encoder))).await.unwrap_or(by_words)
+    }
+
+    /// Cross-validates a bot's entries on the calling thread, which takes seconds.
+    /// # Errors
+    /// Why the entries cannot be trained on.
+    pub fn evaluate(&self, site: &Site, base: &KnowledgeBase, bot: &str) -> Result<Report, matcher::Error> {
+        let vectors = self.encoder.get().zip(self.model_dir(site));
+        let vectors = vectors.map(|(encoder, dir)| VectorCache::open(&dir.join(VECTORS_FILE), encoder));
+        matcher::cross_validate(
+            &base.training_set(Some(bot)).classes,
+            vectors.as_ref().map(|vectors| vectors as &dyn Embed),
+        )
+    }
+}
+
+impl Site {
+    pub(super) fn model(&self, bot: Option<&str>) -> Option<ModelState> {
+        self.models.borrow().by_bot.get(&bot.map(str::to_owned)).cloned()
+    }
+}
+
+fn file_name(key: u128) -> String {
+    format!("{key:032x}.model")
+}
+
+fn delete_others(dir: &Path, keep: &[String]) {
+    for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
+        if !keep.iter().any(|name| entry.file_name() == name.as_str()) {
+            // The next training tries again.
+            let _ = std::fs::remove_file(entry.path());
+        }
+    }
+}

@@ -1,0 +1,309 @@
+//! Answers one conversation's pending question on the leader: reads it, runs the pipeline, and proposes the result.
+//! Invariant: the pipeline and the LLM get only the messages of this conversation that the visitor can see.
+
+use super::llm_calls::{Llm, LlmError};
+use super::settings::Bot;
+use super::typing::Typing;
+use super::{Bots, ModelState, Site};
+use crate::transcript::{Line, lines};
+use bots::{CONVERSATION_ID, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Services};
+use chat::{HistoryRange, SessionView};
+use cluster::shard::{Shard, now_ms};
+use llm::{Call, Format, Task, Turn};
+use matcher::Ranking;
+use node_base::telemetry::cpu_time;
+use proto::ids::{BotId, SessionId};
+use proto::log::command::{Command, Event, Party, Target};
+use proto::model::action::{Act, Whose};
+use proto::model::bot::{BotAnswer, BotRecord, HandoffReason, Step};
+use proto::peer::{ShardCall, ShardReply};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use xxhash_rust::xxh3::xxh3_128;
+
+/// The newest events of a conversation that a bot reads.
+const EVENTS_MAX: u64 = 100;
+/// Most pending messages that a bot reads, and the bytes of each.
+const MESSAGES_MAX: usize = 10;
+const MESSAGE_BYTES_MAX: usize = 4 << 10;
+/// An LLM is asked after this long without a further message, so that several lines form one question.
+const SILENCE: Duration = Duration::from_millis(600);
+const META_WITHIN: Duration = Duration::from_secs(3);
+const RETRY_AFTER: Duration = Duration::from_millis(200);
+/// Longer answers are not cached.
+const CACHED_BYTES_MAX: usize = 4 << 10;
+const VISITOR: &str = "visitor";
+
+/// One run of a bot's pipeline.
+struct Run<'a> {
+    bots: &'a Arc<Bots>,
+    site: &'a Arc<Site>,
+    bot: &'a Bot,
+    model: ModelState,
+    llm: Option<Llm>,
+    question: Question,
+    /// The messages of the conversation so far, with their seqs.
+    history: Vec<(u64, Turn)>,
+    /// `None` for a test in the admin pages.
+    conversation: Option<(&'a Arc<Shard>, SessionId, &'a SessionView)>,
+}
+
+/// The messages among the events, without notes.
+fn visible(events: &[Event]) -> Vec<Line> {
+    lines(events, false, |party| if party == Party::Visitor { VISITOR.to_owned() } else { String::new() })
+}
+
+/// The messages among the events as an LLM gets them. Notes are never included.
+pub fn turns(events: &[Event]) -> Vec<Turn> {
+    visible(events).into_iter().filter_map(turn).map(|(_, turn)| turn).collect()
+}
+
+fn turn(line: Line) -> Option<(u64, Turn)> {
+    Some((line.seq, Turn { from_visitor: line.from == VISITOR, text: line.text.filter(|text| !text.is_empty())? }))
+}
+
+/// The session, and the newest events of its last conversation.
+fn read(shard: &Shard, session: SessionId) -> Option<(SessionView, Vec<Event>)> {
+    let read = shard.peek(|state, rows| {
+        let Some(view) = state.session(rows, session)? else { return Ok(None) };
+        let Some(open) = view.open else { return Ok(None) };
+        // After a handoff, `first_seq` is the event that queued the conversation.
+        let from = if view.bot.is_some() { open.first_seq - 1 } else { view.erased };
+        let range = HistoryRange::After(from.max(view.head.saturating_sub(EVENTS_MAX)));
+        let events = state.history(rows, session, range, EVENTS_MAX as usize, usize::MAX)?.map(|page| page.events);
+        Ok(Some((view, events.into_iter().flatten().map(Arc::unwrap_or_clone).collect())))
+    });
+    read.inspect_err(|error| shard.unreadable(error)).ok()?
+}
+
+impl Bots {
+    /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the question's deadline.
+    pub(super) async fn attend(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
+        let (started, epoch) = (Instant::now(), shard.serving());
+        while epoch.is_some() && shard.serving() == epoch {
+            let Some((view, events)) = read(shard, session) else { return };
+            let Some(state) = &view.bot else { return };
+            let site = self.site(view.site);
+            let Some(bot) = self.enabled_bot(&site, state.bot).await else {
+                let handoff = Command::Handoff { session, seen: view.head, reason: HandoffReason::Disabled };
+                return drop(self.call(Target::Session(session), ShardCall::Propose(handoff)).await);
+            };
+            if state.asked_seq == state.answered_seq {
+                return;
+            }
+            let Some(base) = self.base_of(&site).await else {
+                tokio::time::sleep(RETRY_AFTER).await;
+                continue;
+            };
+            let lines = visible(&events);
+            let pending = lines.iter().filter(|line| line.from == VISITOR && line.seq > state.answered_seq);
+            let messages =
+                pending.filter_map(|line| Some(message(line.seq, line.text.as_deref()?))).take(MESSAGES_MAX).collect();
+            let run = Run {
+                bots: self,
+                site: &site,
+                bot: &bot,
+                model: self.model_of(&site, Some(&bot.name)).await,
+                llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
+                question: Question { messages, has_missed: state.has_missed },
+                history: lines.into_iter().filter_map(turn).collect(),
+                conversation: Some((shard, session, &view)),
+            };
+            let answer = match run.question.messages.is_empty() {
+                // The question was recalled.
+                true => Some(BotAnswer {
+                    record: BotRecord { question_seq: state.asked_seq, ..Default::default() },
+                    ..Default::default()
+                }),
+                false => run.cached_answer(&base).await,
+            };
+            let Some(answer) = answer else { return };
+            let step = answer.record.step.or(answer.record.steps.last().copied()).unwrap_or(Step::Fallback);
+            let command = Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) };
+            match self.call(Target::Session(session), ShardCall::Propose(command)).await {
+                ShardReply::Done => {
+                    return metrics::histogram!("chat_bot_answer_seconds", "step" => step.name())
+                        .record(started.elapsed());
+                }
+                ShardReply::Refused(_) => return metrics::counter!("chat_bot_rejected_total").increment(1),
+                _ if now_ms() >= state.due_ms => return,
+                _ => tokio::time::sleep(RETRY_AFTER).await,
+            }
+        }
+    }
+
+    async fn enabled_bot(&self, site: &Site, id: BotId) -> Option<Arc<Bot>> {
+        let find = || self.bots_of(site).into_iter().find(|bot| bot.id == id && bot.settings().on);
+        if let Some(bot) = find() {
+            return Some(bot);
+        }
+        // This node may have just started, or not know a new bot yet.
+        self.node()?.meta_catch_up(META_WITHIN).await;
+        find()
+    }
+
+    /// What a bot would do with a visitor's first message, and how it ranks the entries. Nothing is stored. `None`: a custom bot would get it.
+    pub async fn test(
+        self: &Arc<Self>,
+        site: &Arc<Site>,
+        bot: &Bot,
+        base: &KnowledgeBase,
+        text: String,
+    ) -> (Option<BotAnswer>, Ranking) {
+        let message = message(1, &text);
+        let run = Run {
+            bots: self,
+            site,
+            bot,
+            model: site.model(Some(&bot.name)).unwrap_or_default(),
+            llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
+            history: vec![(1, Turn { from_visitor: true, text })],
+            question: Question { messages: vec![message], has_missed: false },
+            conversation: None,
+        };
+        (run.answer(base).await, run.rank(&run.question.messages[0].text).await)
+    }
+
+    /// Adds a private note with a summary after a handoff, if the bot has an LLM. The handoff never waits for it.
+    pub(super) async fn summarize(
+        self: &Arc<Self>,
+        shard: &Arc<Shard>,
+        session: SessionId,
+        bot: BotId,
+        seq: u64,
+    ) -> Option<()> {
+        let site = self.site(shard.peek(|state, rows| state.is_open(rows, session)).ok()??.0);
+        let bot = self.bots_of(&site).into_iter().find(|known| known.id == bot)?;
+        let llm = self.llm(site.id, bot.settings().llm.as_ref()?).filter(|llm| llm.settings.on)?;
+        let (view, events) = read(shard, session)?;
+        let (first_seq, _) = crate::transcript::conversation(&events, None)?;
+        let history = turns(&events[events.partition_point(|event| event.seq < first_seq)..]);
+        // An agent reads a single question faster than its summary.
+        history.iter().filter(|turn| turn.from_visitor).nth(1)?;
+        let (task, user) = (Task::Summary { history, notes: Vec::new() }, user_of(session, true));
+        let reply = self.call_llm(&site, &llm, |endpoint| Call::assist(endpoint, &task, &user), |_| {}).await.ok()?;
+        // The visitor may have been erased in the meantime.
+        read(shard, session).filter(|(now, _)| now.conversations == view.conversations)?;
+        let (from, device, cid) = (Party::Bot(bot.id), bot.display_name().into(), format!("summary-{seq}").into());
+        let act = Act::Note { text: reply.text, mentions: Vec::new() };
+        shard.propose_and_wait(&Command::Act { session, site: Some(site.id), from, device, n: 0, cid, act }).await;
+        Some(())
+    }
+}
+
+fn message(seq: u64, text: &str) -> Message {
+    Message { seq, text: text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
+}
+
+/// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so agents' requests, which may
+/// contain notes, use another user than the visitor's.
+pub fn user_of(session: SessionId, is_agent: bool) -> String {
+    hex::encode(&node_base::util::secrets::hash_token(&format!("{session} {is_agent}"))[..16])
+}
+
+/// The form of a text in the key of the answer cache. It keeps everything that an LLM could read as an instruction, so that one visitor cannot
+/// choose the answer that others get.
+fn cache_form(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(['?', '？', '.', '。']).to_lowercase()
+}
+
+impl Run<'_> {
+    async fn answer(&self, base: &KnowledgeBase) -> Option<BotAnswer> {
+        let settings = self.bot.settings();
+        let pipeline = Pipeline {
+            bot: &self.bot.name,
+            steps: settings.steps,
+            threshold: settings.threshold as f32,
+            patterns: &self.bot.patterns,
+            has_llm: self.llm.is_some(),
+            has_webhook: settings.webhook,
+            base,
+        };
+        pipeline.run(&self.question, self).await
+    }
+
+    /// Uses the cache for a conversation's first question, whose answer depends on nothing but its text.
+    async fn cached_answer(&self, base: &KnowledgeBase) -> Option<BotAnswer> {
+        let is_first =
+            self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1 && !self.question.has_missed;
+        // Dify and Coze keep their own knowledge and memory, and plug-ins look things up.
+        let is_stateless = self.llm.as_ref().is_none_or(|llm| llm.settings.format == Format::Openai)
+            && self.bot.settings().plugins.is_empty();
+        let ([message], true) = (&self.question.messages[..], is_first && is_stateless) else {
+            return self.answer(base).await;
+        };
+        let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
+        let made_from = (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, self.model.key);
+        let said: Vec<String> = self.history.iter().map(|(_, turn)| cache_form(&turn.text)).collect();
+        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, said, cache_form(&message.text))));
+        if let Some(mut answer) = self.bots.answers.lock().get(&key).cloned() {
+            metrics::counter!("chat_bot_cache_hits_total").increment(1);
+            answer.record.question_seq = message.seq;
+            return Some(answer);
+        }
+        let answer = self.answer(base).await?;
+        let has_entities = answer.acts.iter().any(|act| matches!(act, Act::Attribute { .. }));
+        if matches!(answer.record.step, Some(Step::Knowledge | Step::Llm))
+            && !has_entities
+            && answer.text.len() <= CACHED_BYTES_MAX
+        {
+            self.bots.answers.lock().put(key, answer.clone());
+        }
+        Some(answer)
+    }
+}
+
+impl Services for Run<'_> {
+    async fn rank(&self, text: &str) -> Ranking {
+        let ranking = std::pin::pin!(self.bots.rank(&self.model, text, self.bot.settings().threshold as f32));
+        cpu_time::measure_future((self.site.id, None), ranking).await
+    }
+
+    async fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> LlmOutcome {
+        let (Some(llm), settings) = (&self.llm, self.bot.settings()) else { return LlmOutcome::Skipped };
+        let attributes = self.conversation.iter().flat_map(|(_, _, view)| &view.attributes);
+        let mut ids = attributes.filter(|(whose, name, _)| *whose == Whose::Conversation && name == CONVERSATION_ID);
+        let question = llm::Question {
+            bot_name: self.bot.display_name().to_owned(),
+            instructions: settings.instructions.clone(),
+            history: self
+                .history
+                .iter()
+                .filter(|(seq, _)| *seq <= question_seq)
+                .map(|(_, turn)| turn.clone())
+                .collect(),
+            sources,
+            allow_unsourced: settings.allow_unsourced,
+            user: user_of(self.conversation.map_or(SessionId(0), |(_, session, _)| session), false),
+            conversation_id: ids.next().map(|(_, _, id)| id.clone()),
+        };
+        let typing = Typing::default();
+        let call =
+            self.bots.call_llm(self.site, llm, |endpoint| Call::answer(endpoint, &question), |text| typing.add(text));
+        let result = match self.conversation {
+            Some((shard, session, _)) => {
+                let after_silence = async {
+                    tokio::time::sleep(SILENCE).await;
+                    call.await
+                };
+                typing.show_during(self.bots, shard, session, self.bot, after_silence).await
+            }
+            None => call.await,
+        };
+        match result {
+            Ok(reply) => LlmOutcome::Reply(reply),
+            Err(LlmError::Outage(_) | LlmError::Endless(_)) => LlmOutcome::Outage,
+            Err(LlmError::Limit(_) | LlmError::Unusable(_)) => LlmOutcome::Skipped,
+        }
+    }
+
+    async fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> bool {
+        let conversation = self.conversation.map(|(_, session, view)| (session, view));
+        Box::pin(self.bots.run_plugins(self.site.id, self.bot, conversation, text, answer)).await
+    }
+
+    async fn call_webhook(&self) -> bool {
+        let Some((_, session, view)) = self.conversation else { return true };
+        self.bots.send_question(session, view, &self.question.messages).await
+    }
+}

@@ -1,0 +1,229 @@
+//! The settings of bots and LLMs, as the API and the meta group have them.
+//! Invariant: settings that this build cannot read count as a bot or LLM that does not exist.
+
+use bots::Steps;
+use chat::limits::DEVICE_BYTES_MAX;
+use knowledge::detect::Pattern;
+use node_sockets::site::routing::ConditionView;
+use proto::ids::{BotId, TeamId};
+use proto::model::bot::{BotDesk, BotTerms, Candidate};
+use proto::model::desk::Condition;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The conditions of all of a site's bots go into the log with each conversation's first message.
+const CONDITIONS_BYTES_MAX: usize = 2 << 10;
+const PATTERNS_MAX: usize = 16;
+const INSTRUCTIONS_BYTES_MAX: usize = 4 << 10;
+
+/// A bot's settings. In a request, omitted fields stay unchanged, or get their defaults in a new bot.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct BotSettings {
+    /// A bot that is off takes no conversations, and hands off the ones that it has.
+    pub on: bool,
+    /// The name that visitors see, up to 64 bytes. If empty, the bot's name is used.
+    pub display_name: String,
+    /// The bot takes a new conversation if all of these conditions match.
+    #[schema(max_items = 32)]
+    pub when: Vec<ConditionView>,
+    pub hours: BotHours,
+    /// Of the bots that match, the one with the highest priority takes the conversation.
+    pub priority: u8,
+    /// The confidence from which the bot answers with an entry.
+    #[schema(minimum = 0, maximum = 1)]
+    pub threshold: f64,
+    pub steps: Steps,
+    /// Additional entities to save as conversation attributes.
+    #[schema(max_items = 16)]
+    pub patterns: Vec<EntityPattern>,
+    /// The team that gets handoffs, unless the visitor or the entry chose one. If null, the routing rules decide.
+    #[schema(value_type = Option<String>, example = "t2")]
+    pub team: Option<TeamId>,
+    /// Seconds before a question without an answer is handed off.
+    #[schema(minimum = 5, maximum = 300)]
+    pub answer_s: u32,
+    /// Seconds without a question before the bot closes the conversation.
+    #[schema(minimum = 60, maximum = 86400)]
+    pub idle_s: u32,
+    /// For this many seconds after an agent's conversation, the visitor's next one skips the bot. If null, the site's
+    /// `sticky_s` is used.
+    #[schema(maximum = 604800)]
+    pub cooldown_s: Option<u32>,
+    /// The name of the LLM connector that answers when no entry matches.
+    pub llm: Option<String>,
+    /// Instructions for the LLM, such as the tone to use. Up to 4 KiB.
+    pub instructions: String,
+    /// Accepts LLM answers that cite no entry.
+    pub allow_unsourced: bool,
+    /// Makes this a custom bot: questions go to the site's webhooks for the kind `question`.
+    pub webhook: bool,
+    /// The names of plug-ins that get each question, in this order, before the knowledge base does.
+    #[schema(max_items = 4)]
+    pub plugins: Vec<String>,
+}
+
+impl Default for BotSettings {
+    fn default() -> BotSettings {
+        BotSettings {
+            on: true,
+            display_name: String::new(),
+            when: Vec::new(),
+            hours: BotHours::Always,
+            priority: 0,
+            threshold: 0.3,
+            steps: Steps::default(),
+            patterns: Vec::new(),
+            team: None,
+            answer_s: 30,
+            idle_s: 900,
+            cooldown_s: None,
+            llm: None,
+            instructions: String::new(),
+            allow_unsourced: false,
+            webhook: false,
+            plugins: Vec::new(),
+        }
+    }
+}
+
+/// When a bot takes conversations: always, during business hours, or outside them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum BotHours {
+    Always,
+    Open,
+    Closed,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EntityPattern {
+    /// The conversation attribute that gets the value.
+    pub attribute: String,
+    /// A regular expression. The value is its first group, or else the whole match.
+    pub regex: String,
+}
+
+/// What the meta group stores for a bot.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct StoredBot {
+    pub settings: BotSettings,
+    /// The hash of an uploaded model file.
+    pub model_file: Option<String>,
+}
+
+/// A bot whose settings were checked.
+pub struct Bot {
+    pub name: String,
+    pub id: BotId,
+    pub stored: StoredBot,
+    /// The stored JSON, which shows whether the settings have changed.
+    pub json: String,
+    pub patterns: Vec<Pattern>,
+    when: Vec<Condition>,
+}
+
+pub fn bot_id(name: &str) -> BotId {
+    // 48 bits keep the id short, and a site has at most 50 bots.
+    BotId(xxh3_64(name.as_bytes()) >> 16)
+}
+
+/// Checks the conditions of a bot or an experiment.
+pub(crate) fn conditions(views: &[ConditionView]) -> Result<Vec<Condition>, String> {
+    let condition =
+        |view: &ConditionView| view.clone().with_normalized_host().condition().map_err(|problem| problem.detail);
+    let when: Vec<Condition> = views.iter().map(condition).collect::<Result<_, _>>()?;
+    if when.iter().any(|condition| condition.fact.is_empty())
+        || proto::codec::encode_bare(&when).len() > CONDITIONS_BYTES_MAX
+    {
+        return Err("each condition needs a fact, and all conditions together must be at most 2 KiB".to_owned());
+    }
+    Ok(when)
+}
+
+impl Bot {
+    /// # Errors
+    /// What is wrong with the settings.
+    pub fn new(name: &str, stored: StoredBot) -> Result<Bot, String> {
+        let settings = &stored.settings;
+        if let Some(fault) = settings.fault() {
+            return Err(fault.to_owned());
+        }
+        let when = conditions(&settings.when)?;
+        let pattern = |pattern: &EntityPattern| Pattern::new(&pattern.attribute, &pattern.regex);
+        let patterns = settings.patterns.iter().map(pattern).collect::<Result<_, _>>()?;
+        let json = serde_json::to_string(&stored).expect("settings are plain data");
+        Ok(Bot { name: name.to_owned(), id: bot_id(name), stored, json, patterns, when })
+    }
+
+    pub fn parse(name: &str, json: &str) -> Option<Bot> {
+        let bot = Bot::new(name, serde_json::from_str(json).ok()?).ok()?;
+        Some(Bot { json: json.to_owned(), ..bot })
+    }
+
+    pub fn settings(&self) -> &BotSettings {
+        &self.stored.settings
+    }
+
+    /// The name that visitors see.
+    pub fn display_name(&self) -> &str {
+        Some(self.settings().display_name.trim()).filter(|name| !name.is_empty()).unwrap_or(&self.name)
+    }
+
+    /// `None` if the bot takes no conversations now. Without `desk`, business hours are not known yet.
+    pub fn candidate(&self, desk: Option<&BotDesk>) -> Option<Candidate> {
+        let BotSettings { on, hours, team, answer_s, idle_s, cooldown_s, .. } = *self.settings();
+        let is_on_duty =
+            hours == BotHours::Always || desk.is_some_and(|desk| desk.is_closed == (hours == BotHours::Closed));
+        let (name, answer_ms, idle_ms) = (self.display_name().to_owned(), answer_s * 1_000, idle_s * 1_000);
+        (on && is_on_duty).then(|| Candidate {
+            when: self.when.clone(),
+            cooldown_ms: cooldown_s.map_or(desk.map_or(0, |desk| desk.sticky_ms), |seconds| u64::from(seconds) * 1_000),
+            terms: BotTerms { bot: self.id, name, answer_ms, idle_ms, team },
+        })
+    }
+}
+
+impl BotSettings {
+    fn fault(&self) -> Option<&'static str> {
+        Some(match () {
+            () if self.display_name.len() > DEVICE_BYTES_MAX || self.display_name.contains(char::is_control) => {
+                "display_name must be one line of at most 64 bytes"
+            }
+            () if !(0.0..=1.0).contains(&self.threshold) => "threshold must be 0 to 1",
+            () if self.when.len() > 32 => "a bot can have at most 32 conditions",
+            () if self.patterns.len() > PATTERNS_MAX => "a bot can have at most 16 patterns",
+            () if self.plugins.len() > 4 => "a bot can have at most 4 plug-ins",
+            () if !(5..=300).contains(&self.answer_s) => "answer_s must be 5 to 300",
+            () if !(60..=86_400).contains(&self.idle_s) => "idle_s must be 60 to 86400",
+            () if self.cooldown_s.is_some_and(|seconds| seconds > 604_800) => "cooldown_s must be at most 604800",
+            () if self.instructions.len() > INSTRUCTIONS_BYTES_MAX => "instructions must be at most 4096 bytes",
+            () => return None,
+        })
+    }
+}
+
+/// An LLM's settings. In a request, omitted fields stay unchanged, or get their defaults in a new connector.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct LlmSettings {
+    pub on: bool,
+    pub format: llm::Format,
+    /// The service's base URL, such as `https://llm.example.com/v1`.
+    pub url: String,
+    /// The model's name, or the bot ID for Coze. Dify does not use it.
+    pub model: String,
+    /// The most tokens that the site may use per day (UTC). 0 means no limit.
+    pub daily_tokens: u64,
+    /// Lets agents use this LLM to draft, rewrite, summarize and translate.
+    pub assist: bool,
+}
+
+impl Default for LlmSettings {
+    fn default() -> LlmSettings {
+        let (url, model) = (String::new(), String::new());
+        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false }
+    }
+}

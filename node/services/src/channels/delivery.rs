@@ -1,0 +1,219 @@
+//! Sends the queued messages of the shards that this node leads to their platforms, and copies the files that a callback had no time for.
+//! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover repeats at most that part.
+
+use super::accounts::{self, LiveAccount};
+use super::receive::{count, ignore_refusal};
+use super::{email, status};
+use crate::app::App;
+use crate::attachments::read_file;
+use crate::extensions::NodeHost;
+use actix_web::web::Data;
+use channels::outbound::{Piece, Step, next_step};
+use channels::{Body, Failure, Media, OutboundFile, Part, inbound};
+use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
+use chat::{ChannelTask, ChannelWork};
+use cluster::shard::{Shard, now_ms};
+use node_base::leader_tasks::LeaderTasks;
+use node_sockets::calls::meta::catch_up;
+use proto::ids::{Epoch, SessionId};
+use proto::log::command::Command;
+use proto::model::channel::{ChannelChange, FailureReason};
+use proto::peer::ShardReply;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use tokio_util::task::AbortOnDropHandle;
+
+/// How often a shard is checked for new work, and how often if the cluster has no channels.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+/// For how long a message or a file is retried, in milliseconds.
+const GIVE_UP_MS: u64 = 86_400_000;
+
+/// Runs a task for each shard that this node leads.
+pub async fn watch(weak: Weak<App>) {
+    let mut tasks = LeaderTasks::default();
+    while let Some(app) = weak.upgrade() {
+        tasks.update(&app.hub.handle, |shard, epoch| run_shard(weak.clone(), shard, epoch));
+        drop(app);
+        tokio::time::sleep(IDLE_INTERVAL / 2).await;
+    }
+}
+
+/// Runs a worker for each waiting task, so that a session that is being retried delays no other.
+async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
+    let mut running: BTreeMap<(SessionId, ChannelTask), AbortOnDropHandle<()>> = BTreeMap::new();
+    while let Some(app) = app.upgrade() {
+        running.retain(|_, worker| !worker.is_finished());
+        for (session, task) in shard.peek(|state, _| state.channel_tasks()) {
+            running.entry((session, task)).or_insert_with(|| {
+                let worker = Worker { app: app.clone().into(), shard: shard.clone(), epoch, session };
+                AbortOnDropHandle::new(app.runtime.spawn(worker.run(task)))
+            });
+        }
+        let interval = if accounts::any(&app) { CHECK_INTERVAL } else { IDLE_INTERVAL };
+        drop(app);
+        tokio::time::sleep(interval).await;
+    }
+}
+
+struct Worker {
+    app: Data<App>,
+    shard: Arc<Shard>,
+    epoch: Epoch,
+    session: SessionId,
+}
+
+impl Worker {
+    /// Runs until the session has no such work, or this node no longer leads its shard.
+    async fn run(self, task: ChannelTask) {
+        let mut pause_ms = PAUSE_MS_MIN;
+        while self.shard.serving() == Some(self.epoch) {
+            let work = match self.shard.peek(|state, rows| state.channel_work(rows, self.session)) {
+                Ok(Some(work)) if task == ChannelTask::Send && !work.messages.is_empty() => work,
+                Ok(Some(work)) if task == ChannelTask::Download && !work.link.downloads.is_empty() => work,
+                Ok(_) => return,
+                Err(error) => return self.shard.unreadable(&error),
+            };
+            let account = self.account(&work).await;
+            let result = match task {
+                ChannelTask::Send => Box::pin(self.send(account.as_deref(), &work)).await,
+                ChannelTask::Download => Box::pin(self.download(account.as_deref(), &work)).await,
+            };
+            let (Err(failure), Some(account)) = (result, account) else {
+                pause_ms = PAUSE_MS_MIN;
+                continue;
+            };
+            status::report_error(&self.app, &account, &failure.to_string());
+            let asked = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
+            let pause = asked.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
+            self.wait(&account, pause).await;
+            pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
+        }
+    }
+
+    /// `None`: the account is off or was deleted.
+    async fn account(&self, work: &ChannelWork) -> Option<Arc<LiveAccount>> {
+        let find = || accounts::find(&self.app, work.site, &work.link.account).filter(|account| account.settings.on);
+        if find().is_none() {
+            catch_up(&self.app).await;
+        }
+        find()
+    }
+
+    /// Ends early when an admin changes the account, which may have fixed it.
+    async fn wait(&self, account: &LiveAccount, pause: Duration) {
+        let until = Instant::now() + pause;
+        let revision = || accounts::find(&self.app, account.site, &account.name).map(|now| now.revision);
+        while Instant::now() < until && revision() == Some(account.revision) {
+            tokio::time::sleep(IDLE_INTERVAL.min(until.saturating_duration_since(Instant::now()))).await;
+        }
+    }
+
+    /// Handles the next part of the first message.
+    /// # Errors
+    /// The message must be tried again.
+    async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
+        let of = work.messages[0].0;
+        let result = match account {
+            None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
+            Some(account) if account.platform.spec().name == "email" => {
+                Box::pin(email::send(&self.app, account, self.session, work)).await
+            }
+            Some(account) => self.send_part(account, work).await.map(Some),
+        };
+        let (reason, detail) = match result {
+            Ok(None) => return Ok(()),
+            Ok(Some(sent)) => {
+                self.log(work, sent).await;
+                return Ok(());
+            }
+            Err(Failure::Refused(reason, detail)) => (reason, detail),
+            Err(failure) if now_ms() > of.since_ms + GIVE_UP_MS => (FailureReason::Expired, failure.to_string()),
+            Err(failure) => return Err(failure),
+        };
+        self.log(work, ChannelChange::Failed { seq: of.seq, attempt: of.attempt, reason, detail: detail.clone() })
+            .await;
+        // An account that is off lists its failures, too.
+        if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
+            count(&account, "out", "failed");
+            status::add_failure(&self.app, &account, self.session, of.seq, detail).await;
+        }
+        Ok(())
+    }
+
+    async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
+        let of = work.messages[0].0;
+        let (piece, completes, choices) = match next_step(account, work, now_ms()) {
+            Step::Send { piece, completes, numbered } => (piece, completes, numbered),
+            Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
+            Step::Skip => {
+                return Ok(ChannelChange::Sent {
+                    of,
+                    completes: 1,
+                    platform_id: None,
+                    choices: work.link.choices.clone(),
+                });
+            }
+        };
+        let _turn = account.calls.acquire().await;
+        if self.shard.serving() != Some(self.epoch) {
+            return Err(Failure::retry("the shard has a new leader"));
+        }
+        let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
+        let (client, part) = (account.client(&host), |body| Part::new(self.session, &of, body));
+        let mut id = match piece {
+            Piece::Text { text, choices } => client.send(to, &part(Body::Text { text, choices })).await?,
+            Piece::File(file) => {
+                let bytes =
+                    read_file(&self.app, self.session, &file).await.map_err(|problem| match problem.status {
+                        404 => Failure::Refused(FailureReason::Other, "the file was deleted".into()),
+                        _ => Failure::retry(problem.detail),
+                    })?;
+                client.send(to, &part(Body::File(OutboundFile { name: file.name, media: file.media, bytes }))).await?
+            }
+            Piece::Template => {
+                let empty = part(Body::Text { text: String::new(), choices: Vec::new() });
+                client.send_template(to, &empty.reference()).await?
+            }
+        };
+        id.truncate(id.floor_char_boundary(256));
+        count(account, "out", "sent");
+        Ok(ChannelChange::Sent { of, completes, platform_id: Some(id), choices })
+    }
+
+    /// Copies the first waiting file.
+    /// # Errors
+    /// It must be tried again.
+    async fn download(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
+        let file = &work.link.downloads[0];
+        if let Some(account) = account {
+            let _turn = account.calls.acquire().await;
+            let (host, media) = (NodeHost(self.app.clone()), Media { id: file.id.clone(), name: file.name.clone() });
+            let downloaded = match account.client(&host).download(&media).await {
+                Err(failure) if !matches!(failure, Failure::Refused(..)) && now_ms() < file.since_ms + GIVE_UP_MS => {
+                    return Err(failure);
+                }
+                downloaded => downloaded.map_err(|failure| failure.to_string()),
+            };
+            let stored = inbound::store_file(&host, account, self.session, file, downloaded).await;
+            stored.map(drop).or_else(ignore_refusal).map_err(|error| Failure::retry(error.detail))?;
+        }
+        self.log(work, ChannelChange::Downloaded { cid: file.cid.clone() }).await;
+        Ok(())
+    }
+
+    /// Repeats the command while this node leads, because a result that is not logged would cause a duplicate.
+    async fn log(&self, work: &ChannelWork, change: ChannelChange) {
+        let (session, site, account) = (self.session, work.site, work.link.account.clone());
+        let command = Command::Channel { session, site, account, change: Box::new(change) };
+        while self.shard.serving() == Some(self.epoch) {
+            match self.shard.propose_and_wait(&command).await {
+                ShardReply::Done => return,
+                // The visitor was erased, or now writes through another account.
+                ShardReply::Refused(_) => return tokio::time::sleep(IDLE_INTERVAL).await,
+                _ => tokio::time::sleep(CHECK_INTERVAL).await,
+            }
+        }
+    }
+}

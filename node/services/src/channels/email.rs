@@ -1,0 +1,197 @@
+//! Runs email channels: stores the emails from the inbound route and from IMAP, and sends replies by SMTP.
+//! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in the operator's networks.
+
+mod imap;
+mod polling;
+
+pub use polling::poll;
+
+use super::accounts::{self, LiveAccount};
+use super::receive::{count, record};
+use crate::app::App;
+use crate::attachments::read_file;
+use crate::email::{Fault, Server, Site, SmtpFailure, Stage, site_of};
+use crate::extensions::NodeHost;
+use crate::transcript::clock_and_names;
+use actix_web::web::Data;
+use bytes::Bytes;
+use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address};
+use channels::inbound::Outcome;
+use channels::{Account, Failure, OutboundFile};
+use chat::ChannelWork;
+use cluster::shard::now_ms;
+use host::{Error, Host};
+use lettre::{Address, Message};
+use node_base::util::circuit_breaker::State;
+use node_base::util::egress::Checked;
+use node_sockets::calls::sessions;
+use proto::ids::{SessionId, SiteId};
+use proto::model::channel::{ChannelChange, FailureReason};
+use std::time::Duration;
+
+/// How often a batch that is still open is checked.
+const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Longest time for the test of one server.
+const TEST_WITHIN: Duration = Duration::from_secs(12);
+
+/// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
+/// # Errors
+/// The site refuses the message. After a temporary error, deliver the email again.
+pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
+    let accounts = accounts::mailboxes(app, site);
+    if accounts.is_empty() {
+        return Ok(None);
+    }
+    let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
+    let read = move || Incoming::read(raw).map(|email| (email.addressed_to(&mailboxes), email));
+    let (mut at, email) = NodeHost(app.clone()).parse(read).await??;
+    // A reply that went through the cluster's mailer bounces to the mailer's address.
+    if let Some(session) = email.bounced_session() {
+        match sessions::of(app, session).await.map_err(Error::from) {
+            Ok(view) => {
+                at = accounts.iter().position(|one| view.link.as_ref().is_some_and(|link| link.account == one.name))
+            }
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(_) => {}
+        }
+    }
+    match at.filter(|_| !email.has_reply_address) {
+        Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+async fn store(app: &Data<App>, account: &LiveAccount, email: Incoming) -> Result<Arrival, Error> {
+    let from = sender(app, account).map(|from| from.to_string()).unwrap_or_default();
+    let arrival = Box::pin(accept(&NodeHost(app.clone()), account, email, &from)).await;
+    let outcomes = match &arrival {
+        Ok(Arrival::Message(_, stored)) if stored.dup => vec![Outcome::Duplicate],
+        Ok(Arrival::Message(session, _)) => vec![Outcome::Stored(*session)],
+        Ok(Arrival::Bounce(outcomes)) => outcomes.clone(),
+        Err(error) if !error.is_temporary() => vec![Outcome::Refused(error.detail.clone())],
+        Ok(Arrival::Ignored(_)) | Err(_) => Vec::new(),
+    };
+    for outcome in outcomes {
+        Box::pin(record(app, account, outcome)).await?;
+    }
+    arrival
+}
+
+/// Signs in to the account's servers.
+/// # Errors
+/// What an admin must fix.
+pub async fn connect(app: &Data<App>, account: &LiveAccount) -> Result<(), Failure> {
+    let late = |what: &str| Failure::retry(format!("the {what} server did not answer in time"));
+    if let Some(server) = MailServer::imap(account) {
+        let opened = tokio::time::timeout(TEST_WITHIN, Box::pin(polling::open(app, account, &server))).await;
+        opened.map_err(|_| late("IMAP"))?.map_err(Failure::Setup)?.log_out().await;
+    }
+    let from = sender(app, account)?;
+    if let Some(server) = smtp_server(app, account, &from).await? {
+        let checked = tokio::time::timeout(TEST_WITHIN, Box::pin(server.check())).await;
+        checked.map_err(|_| late("SMTP"))?.map_err(|failure| smtp_failure(account, &failure))?;
+    }
+    Ok(())
+}
+
+/// Sends the session's waiting messages as one email. `None`: further messages may still join it.
+/// # Errors
+/// The email was not sent.
+pub async fn send(
+    app: &Data<App>,
+    account: &LiveAccount,
+    session: SessionId,
+    work: &ChannelWork,
+) -> Result<Option<ChannelChange>, Failure> {
+    let Some(batch) = Batch::next(account, work, now_ms())? else {
+        tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
+        return Ok(None);
+    };
+    let (of, completes) = (batch.of, batch.completes);
+    if batch.is_empty() {
+        return Ok(Some(ChannelChange::Sent { of, completes, platform_id: None, choices: work.link.choices.clone() }));
+    }
+    let (_turn, from, mut files) = (account.calls.acquire().await, sender(app, account)?, Vec::new());
+    for file in &batch.files {
+        let bytes = Box::pin(read_file(app, session, file)).await.map_err(|problem| match problem.status {
+            404 => Failure::Refused(FailureReason::Other, "a file was deleted".into()),
+            _ => Failure::retry(problem.detail),
+        })?;
+        files.push(OutboundFile { name: file.name.clone(), media: file.media.clone(), bytes });
+    }
+    let (name, rules) = site_of(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
+    let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
+    let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let server = smtp_server(app, account, &from).await?;
+    let name = if server.is_some() { site.sender() } else { site.sender_name() };
+    let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
+    match server {
+        Some(server) => Box::pin(server.deliver(&message)).await.map_err(|failure| smtp_failure(account, &failure))?,
+        None => send_through_cluster(app, account.site, message).await?,
+    }
+    count(account, "out", "sent");
+    Ok(Some(ChannelChange::Sent { of, completes, platform_id: Some(id), choices: batch.choices }))
+}
+
+async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<(), Failure> {
+    let mailer = app.mailer.clone().ok_or_else(no_mailer)?;
+    let is_trial = match mailer.state() {
+        State::Closed => false,
+        State::Trial if mailer.try_once() => true,
+        _ => return Err(Failure::retry("the cluster's SMTP server is failing: sending is paused")),
+    };
+    if !mailer.has_room(site) {
+        return Err(Failure::retry("the site has reached its hourly limit of emails"));
+    }
+    mailer.send_with_files(message, is_trial).await.map_err(|error| {
+        let detail = format!("the cluster's SMTP server did not accept the email: {}", printable(&error.why));
+        if error.fault == Fault::Email {
+            Failure::Refused(FailureReason::Unreachable, detail)
+        } else {
+            Failure::retry(detail)
+        }
+    })
+}
+
+/// The address in `From`: the mailbox if the account has an SMTP server, or else that of the cluster's mailer.
+fn sender(app: &App, account: &Account) -> Result<Address, Failure> {
+    match MailServer::smtp(account) {
+        Some(_) => address(account.get("address")).ok_or_else(|| Failure::Setup("address is not valid".into())),
+        None => app.mailer.as_ref().map(|mailer| mailer.from().clone()).ok_or_else(no_mailer),
+    }
+}
+
+fn no_mailer() -> Failure {
+    Failure::Setup("replies cannot be sent: set smtp_server, or start the nodes with --smtp-url".into())
+}
+
+async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
+    let Some(server) = MailServer::smtp(account) else { return Ok(None) };
+    let checked = resolve(app, account, &server).await;
+    let made = checked.and_then(|checked| Server::of_mailbox(&server, checked, Mailbox::login(account), from));
+    made.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
+}
+
+async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<Checked, String> {
+    let (site, _) = site_of(app, account.site).map_err(|problem| problem.detail)?;
+    app.outbound.allowed_for(&site).resolve(&server.host, server.port).await.map_err(str::to_owned)
+}
+
+fn smtp_failure(account: &Account, failure: &SmtpFailure) -> Failure {
+    let why = without_password(account, &failure.why);
+    match (failure.stage, failure.is_unfit || failure.code.is_some_and(|code| code >= 500)) {
+        (_, false) => Failure::retry(format!("SMTP: {why}")),
+        (Stage::Recipient, true) => Failure::Refused(FailureReason::Unreachable, format!("SMTP: {why}")),
+        (Stage::Text, true) => Failure::Refused(FailureReason::Unsupported, format!("SMTP: {why}")),
+        (_, true) => Failure::Setup(format!("SMTP: check smtp_server, username and password: {why}")),
+    }
+}
+
+/// A server's text for admins. Some servers repeat the command in their error.
+fn without_password(account: &Account, text: &str) -> String {
+    printable(&Mailbox::login(account).map_or_else(|| text.to_owned(), |(_, password)| text.replace(password, "***")))
+}
+
+fn printable(text: &str) -> String {
+    text[..text.floor_char_boundary(256)].replace(char::is_control, " ").trim().to_owned()
+}

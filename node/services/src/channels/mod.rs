@@ -1,0 +1,23 @@
+//! Runs the messaging channels on this node: receives callbacks, polls, and delivers the messages of the shards that it leads.
+//! Invariant: nothing here is authoritative. Accounts are in the meta group, cursors at the site's desk, and waiting messages in their sessions.
+
+pub mod accounts;
+mod callback;
+mod delivery;
+pub mod email;
+mod polling;
+mod receive;
+pub mod status;
+
+pub use callback::{configure, open_routes};
+pub use receive::register_metrics;
+
+use crate::app::App;
+use actix_web::web::Data;
+
+/// Starts the background tasks, which run until the node stops.
+pub fn start(app: &Data<App>) {
+    let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
+    app.runtime.spawn(delivery::watch(weak.clone()));
+    app.runtime.spawn(polling::watch(weak));
+}

@@ -1,0 +1,92 @@
+//! Stores the events of a callback or a poll, and counts them.
+
+use super::accounts::LiveAccount;
+use super::status;
+use crate::app::App;
+use crate::extensions::NodeHost;
+use actix_web::web::Data;
+use channels::InboundEvent;
+use channels::inbound::{self, Outcome};
+use host::{Error, Host};
+use node_sockets::calls::sessions;
+use proto::ids::SessionId;
+use proto::log::command::{Command, Party, Target};
+use proto::peer::{ShardCall, ShardReply};
+
+/// Stores events in order, and stops at the first that fails.
+/// # Errors
+/// A temporary failure: the platform must deliver the events again.
+pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<InboundEvent>) -> Result<(), Error> {
+    let host = NodeHost(app.clone());
+    let client = account.client(&host);
+    for event in events {
+        let outcome = inbound::store(&host, &client, event).await?;
+        record(app, account, outcome).await?;
+    }
+    Ok(())
+}
+
+/// Does what follows from a stored event.
+pub async fn record(app: &Data<App>, account: &LiveAccount, outcome: Outcome) -> Result<(), Error> {
+    let result = match outcome {
+        Outcome::Stored(session) => {
+            status::report_received(app, account);
+            Box::pin(send_away_text(app, account, session)).await.or_else(ignore_refusal)?;
+            "stored"
+        }
+        Outcome::Duplicate => "duplicate",
+        Outcome::Applied => return Ok(()),
+        Outcome::Undelivered { session, seq, detail } => {
+            status::add_failure(app, account, session, seq, detail).await;
+            count(account, "out", "failed");
+            return Ok(());
+        }
+        Outcome::Refused(reason) => {
+            tracing::info!(site = %account.site, channel = account.name, reason, "refused an event of a channel");
+            "refused"
+        }
+    };
+    count(account, "in", result);
+    Ok(())
+}
+
+pub fn count(account: &LiveAccount, direction: &'static str, result: &'static str) {
+    messages(account.platform.spec().name, direction, result).increment(1);
+}
+
+/// Shows every series of the metric before its first message.
+pub fn register_metrics() {
+    let series = [("in", "stored"), ("in", "duplicate"), ("in", "refused"), ("out", "sent"), ("out", "failed")];
+    for platform in channels::platforms::ALL {
+        for (direction, result) in series {
+            messages(platform.spec().name, direction, result).absolute(0);
+        }
+    }
+}
+
+fn messages(kind: &'static str, direction: &'static str, result: &'static str) -> metrics::Counter {
+    metrics::counter!("chat_channel_messages_total", &[("kind", kind), ("direction", direction), ("result", result)])
+}
+
+pub fn ignore_refusal(error: Error) -> Result<(), Error> {
+    if error.is_temporary() { Err(error) } else { Ok(()) }
+}
+
+/// Answers a visitor who waits in the queue outside business hours, once until the site opens again.
+async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: SessionId) -> Result<(), Error> {
+    let (host, site, text) = (NodeHost(app.clone()), account.site, account.settings.away_text.as_str());
+    if text.is_empty() {
+        return Ok(());
+    }
+    let hours = host.call(Target::Desk(site), ShardCall::Hours { site }).await?;
+    let ShardReply::Hours { closed: Some(opens_ms) } = hours else { return Ok(()) };
+    let view = sessions::of(app, session).await?;
+    // The sender of an unverified email may be forged.
+    if view.bot.is_some() || view.agent.is_some() || !view.identified {
+        return Ok(());
+    }
+    let (from, device, cid) = (Party::System, "away".into(), format!("{}-{opens_ms}", view.conversations).into());
+    let send =
+        Command::Send { session, from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: vec![] };
+    host.call(Target::Session(session), ShardCall::Propose(send)).await.map(drop)
+}

@@ -1,0 +1,412 @@
+//! Writes the headers, the plain text and the HTML of emails.
+//! Invariant: what people wrote adds no markup beyond the Markdown subset. No name can add a header, and writing the same email again gives the same result.
+
+use super::texts;
+use crate::transcript::{Line, Reader, ShownNames, Transcript, document, escaped, lines};
+use channels::email::reply_address::{self, day_of};
+use channels::email::{SentText, address, one_line};
+use chat::EmailKey;
+use lettre::message::header::{HeaderName, HeaderValue};
+use lettre::message::{Mailbox, MultiPart};
+use lettre::{Address, Message};
+use node_sockets::attachment_urls::{for_email, preview_for_email};
+use node_sockets::site::site_clock::SiteClock;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Event, Party};
+use proto::model::action::Whose;
+use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
+
+/// Characters of a sender name that the site chose. The site's own name follows it.
+const SENDER_CHARS_MAX: usize = 60;
+/// Messages in one email, and characters of them all. A transcript with more keeps the newest.
+pub const MESSAGES_MAX: usize = 2_000;
+const CHARS_MAX: usize = 200_000;
+/// Days for which a confirmation link is valid after the day on which it was sent.
+const CONFIRM_DAYS: u16 = 7;
+
+/// What the shard knows about the conversation of an email.
+pub struct Facts {
+    pub events: Vec<Event>,
+    /// There are earlier messages that are not in `events`.
+    pub cut: bool,
+    /// The last seq that the visitor has read.
+    pub read: u64,
+    pub attributes: Vec<(Whose, String, String)>,
+    /// Facts that the visitor's page reported.
+    pub facts: Vec<(String, String)>,
+    /// Signs the links and the reply address.
+    pub key: Option<EmailKey>,
+    /// The time from which they expire, in milliseconds since 1970.
+    pub now_ms: u64,
+}
+
+impl Facts {
+    fn attribute(&self, name: &str) -> Option<&str> {
+        let known = self.attributes.iter().find(|(whose, known, _)| *whose == Whose::Visitor && known == name);
+        known.map(|(_, _, value)| value.as_str())
+    }
+
+    fn fact(&self, name: &str) -> Option<&str> {
+        self.facts.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Whether agents or the site have set the visitor's address. One that only the page reported is not proved.
+    fn is_verified(&self) -> bool {
+        self.attribute("email").and_then(address).is_some()
+    }
+
+    /// The visitor's address. One that agents or the site have set is used before one that the page reported.
+    pub fn address(&self) -> Option<Address> {
+        self.attribute("email").and_then(address).or_else(|| self.fact("email").and_then(address))
+    }
+
+    fn reader(&self, site: &Site<'_>) -> Reader {
+        Reader::new(self.fact("language"), self.fact("timezone"), site.rules.language)
+    }
+
+    /// The address to which `visitor` can reply, if the site takes replies.
+    fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
+        reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms)
+    }
+
+    fn name(&self) -> Option<&str> {
+        self.attribute("name").or_else(|| self.fact("name"))
+    }
+}
+
+/// A site, as its emails present it.
+pub struct Site<'a> {
+    pub id: SiteId,
+    pub name: &'a str,
+    pub rules: &'a EmailRules,
+    pub clock: &'a SiteClock,
+    pub names: &'a ShownNames,
+    /// The address to which visitors answer, without a signature. `None`: answers do not reach the conversation.
+    pub replies_to: Option<&'a Address>,
+}
+
+impl Site<'_> {
+    /// The name in subjects, and of agents who have no display name.
+    pub fn sender(&self) -> String {
+        let chosen = Some(self.rules.sender.as_str()).filter(|sender| !sender.is_empty());
+        one_line(chosen.or(self.names.site.as_deref()).unwrap_or(self.name))
+    }
+
+    /// The name in `From` of the cluster's emails.
+    pub fn sender_name(&self) -> String {
+        sender_name(self.name, &self.sender())
+    }
+
+    /// The messages among the events, under the names that a visitor sees.
+    fn lines(&self, events: &[Event], reader: &Reader, visitor: Option<&str>) -> Vec<Line> {
+        let mut lines = lines(events, false, names(&self.sender(), reader.texts.visitor));
+        self.names.apply(&mut lines, &one_line(visitor.unwrap_or(reader.texts.visitor)));
+        lines
+    }
+}
+
+/// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own name.
+pub(super) fn sender_name(site: &str, chosen: &str) -> String {
+    let (chosen, own) = (one_line(chosen), one_line(site));
+    match chosen.to_lowercase() {
+        folded if folded.is_empty() => own,
+        folded if folded == own.to_lowercase() => chosen,
+        _ => format!("{} ({own})", chosen.chars().take(SENDER_CHARS_MAX).collect::<String>()),
+    }
+}
+
+/// The parts of an email.
+pub(super) struct Parts {
+    pub to: Mailbox,
+    pub reply_to: Option<Address>,
+    pub subject: String,
+    pub text: String,
+    pub html: String,
+    pub unsubscribe: Option<String>,
+}
+
+/// Writes an email. `None`: it is no longer needed, or there is no address.
+pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
+    let parts = match email.kind {
+        EmailKind::Missed => missed(site, email, facts)?,
+        EmailKind::Form => form(site, email, facts)?,
+        EmailKind::Transcript => transcript(site, email, facts)?,
+    };
+    let kind = match email.kind {
+        EmailKind::Missed => "missed",
+        EmailKind::Form => "form",
+        EmailKind::Transcript => "transcript",
+    };
+    let Email { session, first, number, .. } = email;
+    let id = format!("{}.{session}.{first}.{number}.{kind}", site.id);
+    Some(message(from, &site.sender_name(), &id, parts))
+}
+
+/// An email that tests whether emails arrive.
+/// # Errors
+/// The email cannot be written.
+pub fn test(
+    from: &Address,
+    (site, name): (SiteId, &str),
+    rules: &EmailRules,
+    to: Address,
+    id: u128,
+) -> Result<Message, String> {
+    let (subject, text) = texts::of_test(rules.language);
+    let (subject, html) = (format!("{subject}: {}", one_line(name)), page("en", &paragraph(text)));
+    let to = Mailbox::new(None, to);
+    let parts = Parts { to, reply_to: None, subject, text: format!("{text}\n"), html, unsubscribe: None };
+    message(from, &sender_name(name, &rules.sender), &format!("{site}.{id:032x}.test"), parts)
+}
+
+pub(super) fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Message, String> {
+    let Parts { to, reply_to, subject, text, html, unsubscribe } = parts;
+    let header = |name: &'static str, value: String| HeaderValue::new(HeaderName::new_from_ascii_str(name), value);
+    let mut builder = Message::builder()
+        .from(Mailbox::new((!sender.is_empty()).then(|| sender.to_owned()), from.clone()))
+        .to(to)
+        .subject(one_line(&subject))
+        .message_id(Some(format!("<{id}@{}>", from.domain())))
+        .raw_header(header("Auto-Submitted", "auto-generated".to_owned()))
+        // Exchange ignores `Auto-Submitted`.
+        .raw_header(header("X-Auto-Response-Suppress", "All".to_owned()));
+    if let Some(address) = reply_to {
+        builder = builder.reply_to(Mailbox::new(None, address));
+    }
+    if let Some(url) = unsubscribe {
+        // Source: RFC 8058.
+        let folded = HeaderValue::dangerous_new_pre_encoded(
+            HeaderName::new_from_ascii_str("List-Unsubscribe"),
+            format!("<{url}>"),
+            format!("<{url}>"),
+        );
+        builder = builder.raw_header(folded);
+        // One-click unsubscribing needs https: RFC 8058, section 3.1.
+        if url.starts_with("https:") {
+            builder = builder.raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".to_owned()));
+        }
+    }
+    builder.multipart(MultiPart::alternative_plain_html(text, html)).map_err(|error| error.to_string())
+}
+
+/// The path of the link with which a visitor unsubscribes.
+fn unsubscribe_path(key: &EmailKey, session: SessionId) -> String {
+    format!("/v1/unsubscribe/{session}?key={}", hex::encode(key.unsubscribe_key()))
+}
+
+/// The text that a confirmation link signs. Legacy links have no last day.
+pub fn confirmation(address: &str, last_day: Option<u16>) -> String {
+    last_day.map_or_else(|| address.to_owned(), |day| format!("confirm {address} {day}"))
+}
+
+fn file_label(name: &str) -> String {
+    format!("[{}]", one_line(name))
+}
+
+/// Everything that an email about these events can contain, so that it can be recognized in a reply.
+pub fn sent_text(
+    from: Option<&Address>,
+    site: &Site<'_>,
+    (session, events): (SessionId, &[Event]),
+    (reader, visitor): (&Reader, Option<&str>),
+) -> SentText {
+    let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
+    for texts in texts::ALL {
+        subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
+        paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
+    }
+    let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
+        let files: String = line.files.iter().map(|name| file_label(name)).collect();
+        let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.taken_back.to_owned()));
+        paragraphs.push(format!("{} {time}\n{body}\n{files}", line.name));
+    };
+    site.lines(events, reader, visitor).iter().for_each(|line| add(line, reader, line.plain_text()));
+    // Earlier releases used two languages, the site's name and clock, and agents' texts as they were typed.
+    for reader in [EmailLanguage::English, EmailLanguage::Chinese].map(|language| Reader::new(None, None, language)) {
+        for line in lines(events, false, names(&name, reader.texts.visitor)) {
+            add(&line, &reader, if line.bot.is_some() { line.plain_text() } else { line.text.clone() });
+        }
+    }
+    let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
+    SentText { address, name, session: session.to_string(), paragraphs, subjects }
+}
+
+pub(super) fn paragraph(text: &str) -> String {
+    format!("<p dir=\"auto\" style=\"white-space:pre-wrap\">{}</p>\n", escaped(text))
+}
+
+pub(super) fn link(about: &str, url: &str) -> String {
+    let url = escaped(url);
+    format!("<p>{} <a href=\"{url}\">{url}</a></p>\n", escaped(about))
+}
+
+/// A whole HTML page. `body` must be escaped already.
+pub fn page(lang: &str, body: &str) -> String {
+    document(lang, "", body)
+}
+
+/// A message's files as plain text and as HTML. They have links and previews if the site has a public URL.
+fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -> (String, String) {
+    let base = site.rules.base_url.trim_end_matches('/');
+    let (mut text, mut html) = (String::new(), String::new());
+    for file in &line.attachments {
+        let label = file_label(&file.name);
+        if base.is_empty() {
+            text.push_str(&format!("{label}\n"));
+            html.push_str(&paragraph(&label));
+            continue;
+        }
+        if let Some(preview) = preview_for_email(session, file, now_ms) {
+            let source = escaped(&format!("{base}{preview}"));
+            html.push_str(&format!("<p><img src=\"{source}\" alt=\"\" style=\"max-width:100%\"></p>\n"));
+        }
+        let url = format!("{base}{}", for_email(session, file, now_ms));
+        text.push_str(&format!("{label} {url}\n"));
+        html.push_str(&link(&label, &url));
+    }
+    (text, html)
+}
+
+/// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
+fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
+    let texts = reader.texts;
+    let files = |line: &Line| render_files(line, site, email.session, facts.now_ms);
+    let mut room = CHARS_MAX;
+    let mut kept = 0;
+    for line in lines.iter().rev().take(MESSAGES_MAX) {
+        let chars = files(line).0.len() + line.text.as_deref().map_or(0, |text| text.chars().count());
+        if chars > room {
+            break;
+        }
+        (room, kept) = (room - chars, kept + 1);
+    }
+    let cut = kept < lines.len() || facts.cut && email.kind == EmailKind::Transcript;
+    let (mut text, mut html) = (String::new(), String::new());
+    if cut {
+        text.push_str(&format!("{}\n\n", texts.cut));
+        html.push_str(&paragraph(texts.cut));
+    }
+    for line in &lines[lines.len() - kept..] {
+        let body = line.plain_text().unwrap_or_else(|| texts.taken_back.to_owned());
+        let (time, (files_text, files_html)) = (reader.time(line, site.clock), files(line));
+        text.push_str(&format!("{}, {time}\n{body}\n{files_text}\n", line.name));
+        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.name), escaped(&time)));
+        html.push_str(&line.markdown_html().unwrap_or_else(|| paragraph(&body)));
+        html.push_str(&files_html);
+    }
+    (text, html)
+}
+
+/// The messages of one side among the events of an email, without recalled ones.
+fn messages(site: &Site<'_>, email: &Email, facts: &Facts, reader: &Reader, of_agents: bool) -> Vec<Line> {
+    let is_theirs = |line: &Line| match line.party {
+        Party::Agent(_) | Party::Bot(_) => of_agents,
+        Party::Visitor => !of_agents,
+        Party::System => false,
+    };
+    let mut lines = site.lines(&facts.events, reader, facts.name());
+    lines.retain(|line| (email.first..=email.upto).contains(&line.seq) && is_theirs(line) && line.text.is_some());
+    lines
+}
+
+/// Writes an email that asks the receiver to confirm the address. This is needed when only the visitor's page reported the address,
+/// because anybody can be a visitor. It contains none of the messages.
+/// `None`: the address is proved already, or there is nothing to send.
+pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
+    let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
+    let texts = facts.reader(site).texts;
+    let address = missed.to.email.to_string();
+    let key = facts.key.as_ref()?;
+    let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(facts.now_ms).saturating_add(CONFIRM_DAYS));
+    let proof = hex::encode(key.sign(&confirmation(&address, last_day)));
+    let until = last_day.map(|day| format!("&until={day}")).unwrap_or_default();
+    let base = site.rules.base_url.trim_end_matches('/');
+    let at = url::form_urlencoded::byte_serialize(address.as_bytes()).collect::<String>();
+    let url = format!("{base}/v1/confirm/{}?key={proof}{until}&address={at}", email.session);
+    let text = format!("{}\n\n{}: {url}\n", texts.confirm_about, texts.confirm);
+    let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_about), link(texts.confirm, &url)));
+    let id = format!("{}.{}.{}.{}.ask", site.id, email.session, email.first, email.number);
+    Some(message(from, &site.sender_name(), &id, Parts { text, html, reply_to: None, ..missed }))
+}
+
+fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+    let to = Mailbox::new(None, facts.address()?);
+    let (reader, sender) = (facts.reader(site), site.sender());
+    let texts = reader.texts;
+    let mut messages = messages(site, email, facts, &reader, true);
+    messages.retain(|line| line.seq > facts.read);
+    if messages.is_empty() {
+        return None;
+    }
+    let key = facts.key.as_ref()?;
+    let base = site.rules.base_url.trim_end_matches('/');
+    let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session));
+    let reply_to = facts.reply_to(site, email.session, &to.email);
+    let (answer_text, answer_html) = match reply_to {
+        Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
+        None => (String::new(), String::new()),
+    };
+    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
+    let text = format!("{}\n\n{said_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
+    let stop_html = link(texts.unsubscribe, &unsubscribe);
+    let body = format!("{}{said_html}{answer_html}{stop_html}", paragraph(texts.missed_about));
+    let subject = format!("{} {sender}", texts.missed);
+    let html = page(texts.lang, &body);
+    Some(Parts { to, reply_to, subject, text, html, unsubscribe: Some(unsubscribe) })
+}
+
+fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+    let to = Mailbox::new(None, address(&site.rules.forms_to)?);
+    let reader = Reader::new(None, None, site.rules.language);
+    let (texts, [subject, about, details]) = (reader.texts, texts::of_form(site.rules.language));
+    let name = one_line(facts.name().unwrap_or(texts.visitor));
+    let messages = messages(site, email, facts, &reader, false);
+    if messages.is_empty() {
+        return None;
+    }
+    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
+    let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
+    let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
+    let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
+    let known = known.join("\n");
+    let text = format!("{about}\n\n{said_text}{details}\n{known}\n\n{}\n", email.session);
+    let session = paragraph(&email.session.to_string());
+    let body = [paragraph(about), said_html, paragraph(details), paragraph(&known), session].concat();
+    let subject = format!("{subject} {name}");
+    Some(Parts { to, reply_to: facts.address(), subject, text, html: page(texts.lang, &body), unsubscribe: None })
+}
+
+fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
+    let given = address(&email.to);
+    let to = Mailbox::new(None, given.or_else(|| facts.address().filter(|_| email.to.is_empty()))?);
+    let (reader, sender) = (facts.reader(site), site.sender());
+    let texts = reader.texts;
+    let all = site.lines(&facts.events, &reader, facts.name());
+    let whole: Vec<Line> = all.into_iter().filter(|line| line.seq <= email.upto).collect();
+    let (text, body) = render_messages(&whole, &reader, site, email, facts);
+    let subject = format!("{} {sender}", texts.transcript);
+    // Anybody else who gets a transcript must not be able to write as the visitor.
+    let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
+    let reply_to = own.and_then(|own| facts.reply_to(site, email.session, &own));
+    Some(Parts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
+}
+
+/// The default names of authors: agents appear under the site's name.
+fn names<'a>(sender: &'a str, visitor: &'a str) -> impl Fn(Party) -> String + 'a {
+    move |party| if party == Party::Visitor { visitor.to_owned() } else { sender.to_owned() }
+}
+
+/// A transcript as the visitor may read it.
+pub fn of_visitor(
+    site: &Site<'_>,
+    (session, events): (SessionId, &[Event]),
+    cut: bool,
+    (reader, visitor): (&Reader, Option<&str>),
+) -> Transcript {
+    let name = site.names.site.clone().unwrap_or_else(|| site.sender());
+    Transcript { site: site.sender(), name, session, cut, lines: site.lines(events, reader, visitor) }
+}
+
+#[cfg(test)]
+#[path = "compose_tests.rs"]
+mod tests;

@@ -1,0 +1,470 @@
+//! Handles the emails of one shard as long as this node leads it: finds messages in the feed that need an email, and sends what is due.
+//! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the server has accepted it.
+
+use super::compose::{self, Facts, MESSAGES_MAX, Site};
+use super::in_flight::InFlight;
+use super::presence;
+use super::refusals::Fault;
+use super::sender::{Mailer, SendError};
+use crate::transcript::ShownNames;
+use chat::{EmailKey, EmailProgress, SessionView};
+use cluster::meta::MetaState;
+use cluster::node::ClusterNode;
+use cluster::shard::{Shard, now_ms};
+use node_base::util::circuit_breaker::State;
+use node_sockets::push::Hub;
+use node_sockets::site::site_clock::SiteClock;
+use proto::ids::{Epoch, SiteId};
+use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
+use proto::model::email::{
+    AWAITING_CONFIRMATION_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailRules,
+    EmailStage, EmailStep,
+};
+use proto::peer::{ShardCall, ShardReply};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+/// Time between two checks when there was nothing to do.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Messages are checked only when they are this old. Most have been read by then, and need no entry in the log.
+const LOOKBACK_MS: u64 = 2_000;
+/// Entries of the feed that are read at a time.
+const SCAN_MAX: usize = 1_000;
+/// Entries of the feed that may be read before the progress is logged.
+const UNLOGGED_ENTRIES_MAX: u64 = 10_000;
+/// The longest time without logging the progress while a site sends emails. A new leader reads the entries since then again, and business
+/// hours may have changed.
+const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(30);
+/// Emails that are handled at the same time.
+const DUE_MAX: usize = 4;
+/// If the visitor has a page open, they are checked again after this time. Each check is an entry in the log.
+const PRESENT_RETRY_MS: u64 = 30_000;
+/// Pause for a site that has reached its limit per hour.
+const RATE_LIMIT_RETRY_MS: u64 = 60_000;
+/// The first version in which receivers are asked to confirm an address.
+const CONFIRMATION_SINCE: u16 = 2;
+/// How long they may take to confirm it. Missed messages are collected until then, and they are not asked again.
+const CONFIRMATION_TIMEOUT_MS: u64 = 7 * 86_400_000;
+/// Pause after the server refused the account instead of the email. Other emails are tried first.
+const ACCOUNT_RETRY_MS: u64 = 60_000;
+/// While the account is refused, an email that has been due for this long gets a new due time.
+const POSTPONE_MS: u64 = 3_600_000;
+/// Emails that get a new due time at once.
+const POSTPONED_MAX: usize = 200;
+/// Pause before the second attempt. Each further pause is twice as long.
+const PAUSE_MS_MIN: u64 = 4_000;
+/// The longest pause between two attempts.
+const PAUSE_MS_MAX: u64 = 3_600_000;
+/// An email that was due this long ago and never tried is dropped: no node was sending emails then.
+const STALE_MS: u64 = 2 * 86_400_000;
+/// Attempts to send an email stop after this time.
+const GIVE_UP_MS: u64 = 86_400_000;
+/// How long an email that was given up is kept.
+const DEAD_KEPT_MS: u64 = 7 * 86_400_000;
+/// Longest wait for a change to be logged.
+const LOGGED_WITHIN: Duration = Duration::from_secs(10);
+/// Longest wait for the newest state of the meta group.
+const META_WITHIN: Duration = Duration::from_secs(3);
+/// Longest wait for an answer of a site's desk.
+const DESK_WITHIN: Duration = Duration::from_secs(3);
+
+/// The sender of one shard's emails.
+struct EmailWorker {
+    shard: Arc<Shard>,
+    hub: Arc<Hub>,
+    node: Arc<ClusterNode>,
+    mailer: Arc<Mailer>,
+    /// The sites that send emails.
+    sites: BTreeMap<SiteId, Writes>,
+}
+
+/// The next step for an email.
+enum Next {
+    Told(EmailOutcome),
+    Send(Box<lettre::Message>),
+    /// Asks the receiver first to confirm the address.
+    Ask(Box<lettre::Message>),
+}
+
+/// The name and the email settings of a site that sends emails.
+type Writes = (String, EmailRules);
+
+/// How far the feed was read. The entries after the logged progress needed no email.
+struct FeedProgress {
+    /// The version of the last logged step.
+    version: u64,
+    upto: u64,
+    /// When this node learned of that step.
+    since: Instant,
+}
+
+/// Runs until it is dropped, or until this node no longer leads the shard.
+pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>) {
+    let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
+    let mut under_way = InFlight::default();
+    while shard.serving() == Some(epoch) {
+        let Some(hub) = hub.upgrade() else { return };
+        let Some(node) = hub.node() else { return };
+        let sites = sites(&node);
+        let postman = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
+        // Emails are sent even if the feed cannot be read now.
+        let (found, sent) = (postman.find(&mut read).await, postman.send_due(&mut under_way).await);
+        let mut goes_on = false;
+        for done in [found, sent] {
+            match done {
+                Ok(more) => goes_on |= more,
+                Err(error) => shard.unreadable(&error),
+            }
+        }
+        drop(postman);
+        if !goes_on {
+            under_way.wait(CHECK_INTERVAL).await;
+        }
+    }
+}
+
+/// The sites that send emails.
+fn sites(node: &ClusterNode) -> BTreeMap<SiteId, Writes> {
+    let read = |state: &MetaState| {
+        let all = state.site_emails.keys();
+        all.filter_map(|site| Some((*site, writes(state, *site)?))).collect()
+    };
+    node.with_meta(read).unwrap_or_default()
+}
+
+/// A site's name and settings, if it sends emails.
+fn writes(state: &MetaState, site: SiteId) -> Option<Writes> {
+    let row = state.site_emails.get(&site).filter(|row| row.rules.on)?;
+    Some((state.sites.get(&site)?.name.clone(), row.rules.clone()))
+}
+
+impl EmailWorker {
+    /// Reads a part of the feed. True when there may be more.
+    async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
+        let EmailProgress { position: stands, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
+        let Some((version, after)) = stands else {
+            // Start a little before the newest entry: a site may have switched emails on, and got messages, before this first check. Messages
+            // from before it did so are left out by their time.
+            let after = head.saturating_sub(SCAN_MAX as u64);
+            let step = EmailStep { version: 0, after, missed: 0, found: Vec::new() };
+            self.log(EmailChange::Step(Box::new(step))).await;
+            return Ok(false);
+        };
+        if read.version != version {
+            *read = FeedProgress { version, upto: after, since: Instant::now() };
+        }
+        let (next, missed, found) = match self.sites.is_empty() {
+            true => (head, 0, Vec::new()),
+            false => self.scan_feed_page(read.upto).await?,
+        };
+        let next = next.max(read.upto);
+        let is_behind = next >= read.upto + SCAN_MAX as u64 && next < head;
+        let is_late = !self.sites.is_empty() && next > after && read.since.elapsed() > PROGRESS_LOG_INTERVAL;
+        if found.is_empty() && missed == 0 && next.saturating_sub(after) < UNLOGGED_ENTRIES_MAX && !is_late {
+            read.upto = next;
+            return Ok(is_behind);
+        }
+        metrics::counter!("chat_email_missed_total").increment(missed);
+        let step = EmailStep { version, after: next, missed, found };
+        Ok(self.log(EmailChange::Step(Box::new(step))).await && is_behind)
+    }
+
+    /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages that need an email.
+    async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
+        let is_on = |site: SiteId| self.sites.contains_key(&site);
+        let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
+        let (missed, mut found) = (page.first.saturating_sub(after + 1), Vec::new());
+        for item in page.events {
+            let Some(event) = item.event else { continue };
+            if event.ts_ms + LOOKBACK_MS > now_ms() {
+                return Ok((item.number - 1, missed, found));
+            }
+            let Some((_, rules)) = self.sites.get(&item.site) else { continue };
+            let (from, seq) = match &event.body {
+                EventBody::Message { from, .. } => (from, event.seq),
+                EventBody::Encrypted(sent) if !sent.envelope.note => (&sent.from, event.seq),
+                // A question that a bot hands off is a message for the team from then on.
+                EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
+                    (&Party::Visitor, record.question_seq)
+                }
+                _ => continue,
+            };
+            if event.ts_ms < rules.since_ms {
+                continue;
+            }
+            let Some(view) = self.shard.peek(|state, rows| state.session(rows, item.session))? else { continue };
+            let (kind, after_s) = match from {
+                // The visitor gets the message through their channel.
+                Party::Agent(_) | Party::Bot(_) if view.link.is_some() => continue,
+                Party::Agent(_) | Party::Bot(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
+                    (EmailKind::Missed, rules.missed_after_s)
+                }
+                Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
+                    match self.is_closed(item.site).await {
+                        Some(true) => (EmailKind::Form, rules.form_after_s),
+                        Some(false) => continue,
+                        // The desk did not answer, so the message is checked again.
+                        None => return Ok((item.number - 1, missed, found)),
+                    }
+                }
+                _ => continue,
+            };
+            let (site, session, due_ms) = (item.site, item.session, event.ts_ms + u64::from(after_s) * 1_000);
+            found.push(EmailFound { site, session, kind, seq, due_ms });
+        }
+        Ok((page.next, missed, found))
+    }
+
+    /// Whether the site is outside its business hours. `None`: its desk did not answer.
+    async fn is_closed(&self, site: SiteId) -> Option<bool> {
+        let router = &self.node.router;
+        let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Hours { site });
+        match tokio::time::timeout(DESK_WITHIN, asked).await {
+            Ok(ShardReply::Hours { closed }) => Some(closed.is_some()),
+            _ => None,
+        }
+    }
+
+    /// Handles emails that are due. True when the log has stored a result. An email under way is not handled again before that.
+    async fn send_due(&self, under_way: &mut InFlight) -> Result<bool, chat::ApplyError> {
+        let told = under_way.ended();
+        if !told.is_empty() {
+            let is_taken = self.log_results(told).await;
+            if is_taken {
+                under_way.clear_finished();
+            }
+            return Ok(is_taken);
+        }
+        self.requeue().await;
+        if self.mailer.is_paused() && self.postpone().await? {
+            return Ok(true);
+        }
+        let (is_trial, limit) = match self.mailer.state() {
+            State::Open(_) => return Ok(false),
+            State::Trial => (true, 1),
+            State::Closed => (false, DUE_MAX),
+        };
+        let (now, count) = (now_ms(), under_way.count());
+        let room = limit.saturating_sub(count);
+        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, room + count))?;
+        let due: Vec<Email> = due.into_iter().filter(|email| !under_way.holds(email)).take(room).collect();
+        let seen_to = due.iter().map(|email| self.next_step(email, is_trial));
+        let mut told = Vec::new();
+        for (next, email) in futures_util::future::join_all(seen_to).await.into_iter().zip(due) {
+            match next {
+                None => {}
+                Some(Next::Told(fate)) => told.push(result_of(&email, fate)),
+                Some(Next::Send(message)) => self.send(under_way, email, *message, (is_trial, EmailOutcome::Over)),
+                Some(Next::Ask(message)) => {
+                    let asked = EmailOutcome::Asked { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
+                    self.send(under_way, email, *message, (is_trial, asked));
+                }
+            }
+        }
+        if told.is_empty() {
+            return Ok(false);
+        }
+        let is_taken = self.log_results(&told).await;
+        if !is_taken {
+            under_way.keep(told);
+        }
+        Ok(is_taken)
+    }
+
+    /// Sends an email in the background. `taken`: the result to log once the server has accepted it.
+    fn send(
+        &self,
+        under_way: &mut InFlight,
+        email: Email,
+        message: lettre::Message,
+        (is_trial, taken): (bool, EmailOutcome),
+    ) {
+        let sending = self.mailer.clone().send(message, Some((email.session, email.number)), is_trial);
+        under_way.begin(email.clone(), async move {
+            let sent = sending.await;
+            result_of(&email, if sent.is_ok() { taken } else { outcome_of(&email, sent) })
+        });
+    }
+
+    async fn log_results(&self, told: &[EmailResult]) -> bool {
+        let given_up = told.iter().filter(|told| matches!(told.fate, EmailOutcome::Dead { .. })).count();
+        let is_taken = self.log(EmailChange::Told(told.to_vec())).await;
+        if is_taken {
+            metrics::counter!("chat_email_given_up_total").increment(given_up as u64);
+        }
+        is_taken
+    }
+
+    /// Sends emails again that were given up although only the account was refused.
+    async fn requeue(&self) {
+        let router = &self.node.router;
+        for (session, number) in self.mailer.take_requeued() {
+            let again = Command::Email { change: EmailChange::Again { session, number } };
+            let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
+            if !matches!(tokio::time::timeout(LOGGED_WITHIN, call).await, Ok(ShardReply::Done)) {
+                tracing::warn!(%session, number, "failed to requeue an email after an SMTP account error: retry it with `POST /v1/mail/queue`");
+            }
+        }
+    }
+
+    /// Gives old emails a new due time while the account is refused, so that none expires because of that.
+    async fn postpone(&self) -> Result<bool, chat::ApplyError> {
+        let now = now_ms();
+        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
+        let is_old = |email: &&Email| email.stage != EmailStage::Dead && email.due_ms + POSTPONE_MS < now;
+        let later = |email: &Email| result_of(email, EmailOutcome::Later { due_ms: now });
+        let told: Vec<EmailResult> = due.iter().filter(is_old).map(later).collect();
+        Ok(!told.is_empty() && self.log_results(&told).await)
+    }
+
+    /// The site's name and settings, if it sends emails. The outer `None`: this cannot be found out now.
+    /// This node's state of the meta group may be older than the email, so it is updated before a site counts as unknown.
+    async fn site_of(&self, site: SiteId) -> Option<Option<Cow<'_, Writes>>> {
+        if let Some(known) = self.sites.get(&site) {
+            return Some(Some(Cow::Borrowed(known)));
+        }
+        let read = |state: &MetaState| writes(state, site).map(Cow::Owned);
+        self.node.meta_catch_up(META_WITHIN).await.then(|| self.node.with_meta(read).flatten())
+    }
+
+    /// Decides the next step for an email that is due. `None`: it must wait.
+    async fn next_step(&self, email: &Email, is_trial: bool) -> Option<Next> {
+        let told = |fate| Some(Next::Told(fate));
+        let mailer = &self.mailer;
+        let session = email.session;
+        let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
+        let stand = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
+        let Some(view) = view else { return told(EmailOutcome::Over) };
+        let Some(writes) = self.site_of(email.site).await? else { return told(EmailOutcome::Over) };
+        let (name, rules) = writes.as_ref();
+        let is_stale = email.tries == 0 && email.due_ms + STALE_MS < now_ms();
+        if email.stage == EmailStage::Dead || is_stale {
+            return told(EmailOutcome::Over);
+        }
+        if email.kind != EmailKind::Transcript && view.merged_into.is_some() {
+            // The visitor and the conversation have moved to another session.
+            return told(EmailOutcome::Over);
+        }
+        let is_missed = email.kind == EmailKind::Missed;
+        if is_missed && (view.visitor_cursor.read >= email.upto || stand.unsubscribed) {
+            return told(EmailOutcome::Over);
+        }
+        // The address was not confirmed in time.
+        if email.why == AWAITING_CONFIRMATION_TEXT {
+            return told(EmailOutcome::Over);
+        }
+        if email.stage == EmailStage::Gathers {
+            if email.kind == EmailKind::Form && !has_no_recipient(&view) {
+                return told(EmailOutcome::Over);
+            }
+            if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
+                return told(EmailOutcome::Later { due_ms: now_ms() + PRESENT_RETRY_MS });
+            }
+        }
+        // Sealing also gives the session a key. A transcript is the first to need one, or the last one was revoked.
+        if email.stage == EmailStage::Gathers || stand.key.is_none() {
+            let mut secret = vec![0; chat::limits::EMAIL_SECRET_BYTES];
+            getrandom::fill(&mut secret).ok()?;
+            return told(EmailOutcome::Sealed { secret: SecretBytes(secret) });
+        }
+        if !mailer.has_room(email.site) {
+            return told(EmailOutcome::Later { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
+        }
+        let clock = SiteClock::of(&self.node, email.site).await;
+        // The shards of version 1 cannot check the signature of an answer.
+        let replies_to =
+            mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
+        let Ok(facts) = self.facts(email, &view, stand.key) else {
+            return told(failed(email, "what was said cannot be read now".to_owned()));
+        };
+        let names = ShownNames::read(&self.node, email.site, ShownNames::authors(&facts.events)).await;
+        let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
+        // Builds of version 1 do not know the state `Asked`.
+        let is_asking = is_missed && self.node.version() >= CONFIRMATION_SINCE;
+        let asks = if is_asking { compose::ask(mailer.from(), &site, email, &facts) } else { None };
+        let is_ask = asks.is_some();
+        let message = match asks.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
+            None => return told(EmailOutcome::Over),
+            Some(Err(why)) => return told(dead(why)),
+            Some(Ok(message)) => message,
+        };
+        // Another task is already testing whether the server is back.
+        if is_trial && !mailer.try_once() {
+            return None;
+        }
+        Some(if is_ask { Next::Ask(Box::new(message)) } else { Next::Send(Box::new(message)) })
+    }
+
+    /// Reads what the shard knows about the conversation of an email.
+    fn facts(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Result<Facts, chat::ApplyError> {
+        // Read beyond the email's last event, because edits come after the message that they change. A transcript gets its newest events.
+        let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
+        let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
+        let mut events = Vec::new();
+        let mut next = first;
+        while next <= upto {
+            let page = self
+                .shard
+                .peek_in_place(|state, rows| state.events_between(rows, email.session, (next, upto), SCAN_MAX))?;
+            let page = page.map(|(_, events)| events).unwrap_or_default();
+            let Some(last) = page.last() else { break };
+            next = last.seq + 1;
+            events.extend(page);
+        }
+        // A visitor who answers has read the messages before, even if their page closed before it reported that.
+        let answer = events.iter().rev().find(|event| is_of_visitor(event)).map_or(0, |event| event.seq);
+        let read = view.visitor_cursor.read.max(answer);
+        let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
+        Ok(Facts { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
+    }
+
+    /// Logs a change. False when it was refused, or when the result is not known.
+    async fn log(&self, change: EmailChange) -> bool {
+        let reply = self.shard.propose_and_wait(&Command::Email { change });
+        matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
+    }
+}
+
+fn result_of(email: &Email, fate: EmailOutcome) -> EmailResult {
+    EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, fate }
+}
+
+/// The result of an attempt to send an email.
+fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
+    match sent {
+        Ok(()) => EmailOutcome::Over,
+        Err(SendError { why, fault: Fault::Email }) => dead(why),
+        // This does not count as a failure of the email.
+        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Later { due_ms: now_ms() + ACCOUNT_RETRY_MS },
+        Err(SendError { why, fault: Fault::Transient }) => failed(email, why),
+    }
+}
+
+fn is_of_visitor(event: &Event) -> bool {
+    event.body.message_author() == Some(Party::Visitor)
+}
+
+/// Whether neither an agent nor a bot has the conversation.
+fn has_no_recipient(view: &SessionView) -> bool {
+    view.bot.is_none() && view.open.is_none_or(|open| open.agent.is_none())
+}
+
+fn dead(why: String) -> EmailOutcome {
+    EmailOutcome::Dead { why, due_ms: now_ms() + DEAD_KEPT_MS }
+}
+
+fn failed(email: &Email, why: String) -> EmailOutcome {
+    let now = now_ms();
+    if email.since_ms > 0 && now.saturating_sub(email.since_ms) >= GIVE_UP_MS {
+        return dead(why);
+    }
+    EmailOutcome::Failed { why, due_ms: now + pause_ms(email) }
+}
+
+/// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together again.
+fn pause_ms(email: &Email) -> u64 {
+    let pause = PAUSE_MS_MIN.saturating_mul(1 << email.tries.min(20)).min(PAUSE_MS_MAX);
+    pause + pause / 4 * (email.number % 16) / 16
+}

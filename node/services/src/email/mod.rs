@@ -1,0 +1,86 @@
+//! Sends emails about missed messages, messages left outside business hours, and transcripts. Waiting emails are stored in the shards.
+//! `channels::email` reads the replies.
+//! Invariant: for each shard one delivery task runs, at the shard's leader, and all its progress is in the log.
+
+/// From the feed to waiting emails, and from there to the server.
+mod delivery;
+mod in_flight;
+
+/// The contents of emails.
+pub mod compose;
+mod link_email;
+pub mod texts;
+
+/// Answers of visitors.
+mod inbound_slots;
+
+/// The connection to the SMTP server.
+mod refusals;
+mod sender;
+mod smtp;
+
+/// Whether a visitor has a page open.
+pub mod presence;
+
+pub(crate) mod downloads;
+/// Requests of visitors and their browsers.
+pub use channels::email::address;
+pub use compose::{Site, sent_text, test};
+pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
+pub use link_email::{LinkEmail, LinkPurpose};
+pub use presence::on_this_node;
+pub use refusals::Fault;
+pub use sender::{Mailer, SmtpSettings};
+pub use smtp::{Failure as SmtpFailure, Server, Stage};
+
+use crate::app::App;
+use cluster::shard::Shard;
+use node_base::http::problem::Problem;
+use node_base::leader_tasks::LeaderTasks;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::push::Hub;
+use proto::ids::SiteId;
+use proto::model::email::EmailRules;
+use proto::peer::ShardReply;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// Time between two checks of which shards this node leads.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Emails in one answer.
+const LIST_MAX: usize = 1_000;
+
+/// Keeps a delivery task running for every shard that this node leads, until the node stops. Without a `mailer`, this node sends nothing.
+pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
+    let Some(mailer) = mailer else { return };
+    let mut tasks = LeaderTasks::default();
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(hub) = hub.upgrade() else { return };
+        let Some(node) = hub.node() else { continue };
+        tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
+        let (mut waiting, mut dead) = (0, 0);
+        for shard in node.router.led() {
+            if let Ok((more, gone)) = shard.peek(|state, rows| state.emails_count(rows)) {
+                (waiting, dead) = (waiting + more, dead + gone);
+            }
+        }
+        metrics::gauge!("chat_email_waiting").set(waiting as f64);
+        metrics::gauge!("chat_email_dead").set(dead as f64);
+    }
+}
+
+/// A site's waiting emails in the shard, with everything acknowledged before.
+pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
+    let limit = (limit as usize).min(LIST_MAX);
+    let reply = |(emails, total)| ShardReply::Emails { emails, total };
+    shard.read_or_halt(|state, rows| state.emails(rows, site, limit), reply).await
+}
+
+/// A site's name and email settings.
+pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
+    read_meta(app, |state| {
+        let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
+        (name, state.site_emails.get(&site).map(|row| row.rules.clone()).unwrap_or_default())
+    })
+}

@@ -1,0 +1,319 @@
+//! Sends emails through the operator's SMTP server.
+//! Invariant: the password appears nowhere. If the server does not answer or refuses the account, all senders pause.
+
+use super::refusals::{Fault, Refusals, Refused};
+use super::smtp::{Failure, Server};
+use channels::email::reply_address::{self, RepliesTo};
+use cluster::shard::now_ms;
+use lettre::{Address, Message};
+use node_base::telemetry::warnings::{self, Warning};
+use node_base::util::circuit_breaker::{Breaker, State};
+use node_base::util::saved_text::{password_hint, secret_of_file};
+use node_base::util::secrets::Secret;
+use parking_lot::Mutex;
+use proto::ids::SiteId;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+/// How long a test of a failing server may take. Nobody else tries it during that time.
+const TRY_WITHIN: Duration = Duration::from_secs(60);
+/// Connections to the server at the same time.
+const CONNECTIONS_MAX: usize = 4;
+/// Longest email in its encoded form, in bytes.
+const EMAIL_BYTES_MAX: usize = 2 << 20;
+const HOUR_MS: u64 = 3_600_000;
+/// The environment variable with the password. It is used when no password file is given.
+const PASSWORD_VARIABLE: &str = "EVERDESK_SMTP_PASSWORD";
+/// The results of attempts, as labels in `/metrics`.
+const RESULTS: [&str; 4] = ["sent", "failed", "refused", "account"];
+
+/// Settings for sending email.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct SmtpSettings {
+    /// SMTP server for outgoing email: smtp://USER@HOST:PORT (STARTTLS), smtps://USER@HOST:PORT (implicit TLS), or
+    /// smtp-plain://HOST:PORT (no TLS, for a relay on the same machine). If unset, this node sends no email. The
+    /// password is read from --smtp-password-file or the EVERDESK_SMTP_PASSWORD environment variable.
+    #[arg(long, env = "EVERDESK_SMTP_URL", value_name = "URL", requires = "mail_from")]
+    pub smtp_url: Option<String>,
+    /// File that contains the SMTP password.
+    #[arg(long, env = "EVERDESK_SMTP_PASSWORD_FILE", value_name = "FILE", requires = "smtp_url")]
+    pub smtp_password_file: Option<PathBuf>,
+    /// Sender address for outgoing email, e.g. chat@example.com.
+    #[arg(long, env = "EVERDESK_MAIL_FROM", value_name = "ADDRESS")]
+    pub mail_from: Option<String>,
+    /// Maximum number of emails that this node sends per site per hour. Emails over the limit stay queued.
+    #[arg(long, env = "EVERDESK_MAILS_PER_HOUR", default_value_t = 1_000)]
+    pub mails_per_hour: u32,
+    /// Reply address for emails about missed messages, e.g. reply@example.com for all sites, or shop=shop@example.com
+    /// for the site `shop` only. Its mail server must accept reply+ANYTHING@example.com and forward replies to Everdesk
+    /// (see docs/operate/email.md). If unset, email replies are not added to the conversation.
+    #[arg(
+        long,
+        env = "EVERDESK_MAIL_REPLIES_TO",
+        value_name = "ADDRESS",
+        value_delimiter = ',',
+        requires = "smtp_url"
+    )]
+    pub mail_replies_to: Vec<RepliesTo>,
+}
+
+/// Sends emails.
+pub struct Mailer {
+    server: Server,
+    runtime: Handle,
+    from: Address,
+    replies_to: Vec<RepliesTo>,
+    breaker: Mutex<Breaker>,
+    refusals: Mutex<Refusals>,
+    places: Semaphore,
+    per_hour: u32,
+    /// For each site the current hour, and how many emails were sent in it.
+    sent: Mutex<BTreeMap<SiteId, (u64, u32)>>,
+}
+
+/// Why an email was not sent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SendError {
+    /// The reason as text for people.
+    pub why: String,
+    pub fault: Fault,
+}
+
+impl Mailer {
+    /// `None`: no SMTP server is configured.
+    /// # Errors
+    /// A setting is not valid. The text names the flag.
+    pub fn new(settings: &SmtpSettings, runtime: &Handle) -> Result<Option<Arc<Mailer>>, String> {
+        let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
+        let from = super::address(from).ok_or("--mail-from must be a valid email address")?;
+        let password = match &settings.smtp_password_file {
+            Some(file) => match secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))? {
+                empty if empty.trim().is_empty() => {
+                    return Err(format!("--smtp-password-file: {} is empty: put the password in it", file.display()));
+                }
+                password => Some(password),
+            },
+            None => std::env::var(PASSWORD_VARIABLE).ok().map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
+        };
+        if let Some(hint) = password.as_deref().and_then(password_hint) {
+            tracing::warn!("SMTP: {hint}");
+        }
+        let password = password.map(Secret::new);
+        let server = Server::new(url, password, &from)?;
+        // Start all counters at zero: an alert that compares them needs series that exist.
+        RESULTS.iter().for_each(|result| metrics::counter!("chat_email_sent_total", "result" => *result).absolute(0));
+        Ok(Some(Arc::new(Mailer {
+            server,
+            runtime: runtime.clone(),
+            from,
+            replies_to: settings.mail_replies_to.clone(),
+            breaker: Mutex::new(Breaker::default().named("email")),
+            refusals: Mutex::default(),
+            places: Semaphore::new(CONNECTIONS_MAX),
+            per_hour: settings.mails_per_hour,
+            sent: Mutex::default(),
+        })))
+    }
+
+    /// The address that emails come from. Its domain is also used in Message-IDs.
+    pub fn from(&self) -> &Address {
+        &self.from
+    }
+
+    /// The address to which visitors of this site answer, without a signature. `None`: they cannot.
+    pub fn replies_to(&self, site: &str) -> Option<&Address> {
+        reply_address::of_site(&self.replies_to, site)
+    }
+
+    /// Whether the server may be used. `Trial`: only by the caller who reserves the attempt with [`Mailer::try_once`].
+    pub fn state(&self) -> State {
+        let now = Instant::now();
+        match self.refusals.lock().pause(now) {
+            Some(Duration::ZERO) => State::Trial,
+            Some(pause) => State::Open(pause),
+            None => self.breaker.lock().state(now),
+        }
+    }
+
+    /// Reserves the one attempt while the server is paused.
+    pub fn try_once(&self) -> bool {
+        let (now, mut refusals) = (Instant::now(), self.refusals.lock());
+        match refusals.pause(now) {
+            Some(_) => refusals.try_once(now, TRY_WITHIN),
+            None => self.breaker.lock().try_once(now, TRY_WITHIN),
+        }
+    }
+
+    /// Whether the account is refused, so that nothing can be sent until somebody corrects it.
+    pub fn is_paused(&self) -> bool {
+        self.refusals.lock().why().is_some()
+    }
+
+    /// The emails that were given up before it was known that the account is refused.
+    pub fn take_requeued(&self) -> Vec<Refused> {
+        self.refusals.lock().take_requeued(Instant::now())
+    }
+
+    /// Counts one more email of the site for this hour. False: the limit is reached.
+    pub fn has_room(&self, site: SiteId) -> bool {
+        let hour = now_ms() / HOUR_MS;
+        let mut sent = self.sent.lock();
+        sent.retain(|_, (of, _)| *of == hour);
+        let (_, count) = sent.entry(site).or_insert((hour, 0));
+        let has_room = *count < self.per_hour;
+        *count += u32::from(has_room);
+        has_room
+    }
+
+    /// Sends an email in a task of its own. So a caller who stops waiting does not interrupt an email that the server may have accepted
+    /// already. `email`: the email, if it waits in a shard.
+    /// # Errors
+    /// `SendError`.
+    pub async fn send(
+        self: Arc<Self>,
+        message: Message,
+        email: Option<Refused>,
+        is_trial: bool,
+    ) -> Result<(), SendError> {
+        if message.formatted().len() > EMAIL_BYTES_MAX {
+            return Err(SendError { why: "it is too long".to_owned(), fault: Fault::Email });
+        }
+        self.send_in_task(message, email, is_trial).await
+    }
+
+    /// Like [`Mailer::send`], for an email whose size the caller has limited.
+    /// # Errors
+    /// `SendError`.
+    pub async fn send_with_files(self: Arc<Self>, message: Message, is_trial: bool) -> Result<(), SendError> {
+        self.send_in_task(message, None, is_trial).await
+    }
+
+    async fn send_in_task(
+        self: Arc<Self>,
+        message: Message,
+        email: Option<Refused>,
+        is_trial: bool,
+    ) -> Result<(), SendError> {
+        let mailer = self.clone();
+        let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
+        let ended = || Err(SendError { why: "this node ends".to_owned(), fault: Fault::Transient });
+        sending.await.unwrap_or_else(|_| ended())
+    }
+
+    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
+        let _place = self.places.acquire().await;
+        let started = Instant::now();
+        let sent = self.server.deliver(&message).await;
+        let told = self.classify(sent, &message, email, is_trial);
+        let result = match &told {
+            Ok(()) => "sent",
+            Err(SendError { fault: Fault::Email, .. }) => "refused",
+            Err(SendError { fault: Fault::Account, .. }) => "account",
+            Err(SendError { fault: Fault::Transient, .. }) => "failed",
+        };
+        metrics::counter!("chat_email_sent_total", "result" => result).increment(1);
+        metrics::histogram!("chat_email_send_seconds").record(started.elapsed().as_secs_f64());
+        told
+    }
+
+    /// Finds out what an answer means for this email and for the following ones.
+    fn classify(
+        &self,
+        sent: Result<(), Failure>,
+        message: &Message,
+        email: Option<Refused>,
+        is_trial: bool,
+    ) -> Result<(), SendError> {
+        let now = Instant::now();
+        let Err(failure) = sent else {
+            self.breaker.lock().record_result(now, true, is_trial);
+            if self.refusals.lock().record_success() {
+                self.warn(None);
+            }
+            return Ok(());
+        };
+        let to = message.envelope().to().first().map(ToString::to_string).unwrap_or_default();
+        let fault = self.refusals.lock().classify(now, &failure, &to, email);
+        // A server that refuses one email may accept another.
+        self.breaker.lock().record_result(now, fault != Fault::Transient || is_healthy(failure.code), is_trial);
+        if fault == Fault::Account {
+            self.warn(Some(&failure.why));
+        }
+        Err(SendError { why: failure.why, fault })
+    }
+
+    /// Warns the operator that the account is refused, or removes the warning.
+    fn warn(&self, why: Option<&str>) {
+        metrics::gauge!("chat_email_account_refused").set(if why.is_some() { 1.0 } else { 0.0 });
+        let warning = why.map(|why| Warning::EmailAccount { why: why.to_owned() });
+        let is_about = |known: &Warning| matches!(known, Warning::EmailAccount { .. });
+        warnings::update(warning, is_about, "the SMTP server is accepting email again");
+    }
+}
+
+/// Whether a server with this answer would accept another email. That is not so if it is closing or cannot check accounts.
+fn is_healthy(code: Option<u16>) -> bool {
+    code.is_some_and(|code| !matches!(code, 421 | 454))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mailer(url: &str, per_hour: u32) -> Result<Option<Arc<Mailer>>, String> {
+        let mail_from = Some("chat@example.com".to_owned());
+        let smtp_url = Some(url.to_owned());
+        let settings = SmtpSettings { smtp_url, mail_from, mails_per_hour: per_hour, ..SmtpSettings::default() };
+        Mailer::new(&settings, &Handle::current())
+    }
+
+    #[tokio::test]
+    async fn a_server_is_named_without_a_password_and_settings_that_cannot_work_are_named() {
+        assert!(Mailer::new(&SmtpSettings::default(), &Handle::current()).unwrap().is_none());
+        for (url, part) in [
+            ("smtp://ada:secret@mail.example", "--smtp-password-file"),
+            ("smtp://ada@mail.example", "no password"),
+            ("http://mail.example", "must start with"),
+            ("smtp://", "must include a host"),
+            ("mail.example", "must be a valid URL"),
+        ] {
+            let error = mailer(url, 1).err().unwrap_or_default();
+            assert!(error.contains(part) && !error.contains("secret"), "{url}: {error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn an_empty_password_file_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\r\n").unwrap();
+        let settings = SmtpSettings {
+            smtp_url: Some("smtp://ada@mail.example".into()),
+            smtp_password_file: Some(file.path().into()),
+            mail_from: Some("chat@example.com".into()),
+            ..SmtpSettings::default()
+        };
+        assert!(Mailer::new(&settings, &Handle::current()).is_err_and(|error| error.contains("is empty")));
+    }
+
+    #[tokio::test]
+    async fn a_site_sends_so_many_in_an_hour_and_another_one_all_the_same() {
+        let mailer = mailer("smtp-plain://127.0.0.1:1", 2).unwrap().unwrap();
+        let room: Vec<bool> = (0..4).map(|_| mailer.has_room(SiteId(1))).collect();
+        // The hour may change during the test.
+        assert!(room[0] && room.iter().filter(|has| **has).count() <= 3, "{room:?}");
+        assert!(mailer.has_room(SiteId(2)));
+        assert_eq!(mailer.from().domain(), "example.com");
+    }
+
+    #[test]
+    fn a_mailer_may_go_when_its_runtime_is_gone() {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let made = runtime.block_on(async { mailer("smtp-plain://127.0.0.1:1", 1) }).unwrap();
+        drop(runtime);
+        assert_eq!(made.map(|mailer| mailer.per_hour), Some(1));
+    }
+}

@@ -1,0 +1,216 @@
+//! Talks to the SMTP server: opens one connection per email, and reports at which command a failure happened.
+//! Invariant: an answer always belongs to the last command, because a connection is never used for a second email.
+
+use channels::email::MailServer;
+use chat::percent;
+use lettre::transport::smtp::Error;
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
+use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
+use lettre::transport::smtp::extension::{ClientId, MailBodyParameter, MailParameter};
+use lettre::{Address, Message};
+use node_base::util::egress::Checked;
+use node_base::util::secrets::Secret;
+use std::time::Duration;
+use url::Url;
+
+/// Longest wait for a connection with TLS and greeting, and for each answer before the text. Giving up here is safe, because the server has
+/// not received the email yet.
+const ANSWER_WITHIN: Duration = Duration::from_secs(60);
+/// Longest wait for the answer to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section 4.5.3.2.6.
+const DATA_TIMEOUT: Duration = Duration::from_secs(600);
+/// Longest wait for the answer to `QUIT`.
+const QUIT_WITHIN: Duration = Duration::from_secs(2);
+
+/// The step of the SMTP dialogue in which an answer came.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// Everything up to the greeting, with TLS.
+    Connect,
+    /// `AUTH`.
+    Login,
+    /// `MAIL FROM`.
+    Sender,
+    /// `RCPT TO`.
+    Recipient,
+    /// `DATA`, and the text after it.
+    Text,
+}
+
+/// Why the server did not accept an email.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Failure {
+    pub stage: Stage,
+    /// The status code of the answer. `None`: there was no answer, or none that could be read.
+    pub code: Option<u16>,
+    /// The server does not support something that is needed, e.g. TLS.
+    pub is_unfit: bool,
+    /// The reason as text for people.
+    pub why: String,
+}
+
+enum Encryption {
+    /// TLS begins with `STARTTLS`, before the login.
+    StartTls(TlsParameters),
+    ImplicitTls(TlsParameters),
+    Never,
+}
+
+/// The SMTP server and how to connect to it.
+pub struct Server {
+    host: String,
+    port: u16,
+    /// Set if a user chose the server. Its name is then not resolved again.
+    checked: Option<Checked>,
+    encryption: Encryption,
+    credentials: Option<Credentials>,
+    hello: ClientId,
+}
+
+impl Server {
+    /// # Errors
+    /// A setting is not valid. The text names the flag.
+    pub fn new(url: &str, password: Option<Secret>, from: &Address) -> Result<Server, String> {
+        let wrong = |why: &str| format!("--smtp-url {why}");
+        let url: Url = url.parse().map_err(|_| wrong("must be a valid URL"))?;
+        if url.password().is_some() {
+            return Err(wrong("must not contain the password: use --smtp-password-file"));
+        }
+        let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| wrong("must include a host"))?;
+        // An error means that another part has installed it already.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let tls = || TlsParameters::new(host.to_owned()).map_err(|error| wrong(&error.to_string()));
+        let (encryption, port) = match url.scheme() {
+            "smtp" => (Encryption::StartTls(tls()?), 587),
+            "smtps" => (Encryption::ImplicitTls(tls()?), 465),
+            "smtp-plain" => (Encryption::Never, 25),
+            _ => return Err(wrong("must start with smtp://, smtps:// or smtp-plain://")),
+        };
+        let mut credentials = None;
+        if !url.username().is_empty() {
+            let user = String::from_utf8(percent::decoded(url.username()))
+                .map_err(|_| wrong("has a username that is not valid UTF-8"))?;
+            let password = password.ok_or_else(|| {
+                wrong("has a username but no password is set: use --smtp-password-file or EVERDESK_SMTP_PASSWORD")
+            })?;
+            credentials = Some(Credentials::new(user, password.expose().to_owned()));
+        }
+        let (host, port) = (host.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(port));
+        let hello = ClientId::Domain(from.domain().to_owned());
+        Ok(Server { host, port, checked: None, encryption, credentials, hello })
+    }
+
+    /// The server of an email channel.
+    /// # Errors
+    /// TLS cannot be set up.
+    pub fn of_mailbox(
+        server: &MailServer,
+        checked: Checked,
+        login: Option<(&str, &str)>,
+        from: &Address,
+    ) -> Result<Server, String> {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let tls = TlsParameters::new(server.host.clone()).map_err(|error| reason(&error))?;
+        Ok(Server {
+            host: server.host.clone(),
+            port: server.port,
+            checked: Some(checked),
+            encryption: if server.is_implicit_tls { Encryption::ImplicitTls(tls) } else { Encryption::StartTls(tls) },
+            credentials: login.map(|(user, password)| Credentials::new(user.to_owned(), password.to_owned())),
+            hello: ClientId::Domain(from.domain().to_owned()),
+        })
+    }
+
+    /// Connects and signs in, without sending an email.
+    /// # Errors
+    /// `Failure`.
+    pub async fn check(&self) -> Result<(), Failure> {
+        let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
+        let signed_in = self.sign_in(&mut connection).await;
+        let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
+        signed_in
+    }
+
+    /// Delivers an email. When this returns `Ok`, the server has accepted it.
+    /// # Errors
+    /// `Failure`.
+    pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
+        let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
+        let handed = self.send_message(&mut connection, message).await;
+        // The result of the email is known already, so the answer to `QUIT` does not matter.
+        let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
+        handed
+    }
+
+    async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {
+        let server = (self.host.as_str(), self.port);
+        let tls = match &self.encryption {
+            Encryption::ImplicitTls(tls) => Some(tls.clone()),
+            Encryption::StartTls(_) | Encryption::Never => None,
+        };
+        let within = Some(ANSWER_WITHIN / 2);
+        let mut connection = match &self.checked {
+            Some(to) => {
+                Box::pin(AsyncSmtpConnection::connect_tokio1(&to.addresses[..], within, &self.hello, tls, None)).await?
+            }
+            None => Box::pin(AsyncSmtpConnection::connect_tokio1(server, within, &self.hello, tls, None)).await?,
+        };
+        let stays_plain = !connection.can_starttls() && self.checked.as_ref().is_some_and(|to| to.allows_plain_text);
+        if let (Encryption::StartTls(tls), false) = (&self.encryption, stays_plain) {
+            connection.starttls(tls.clone(), &self.hello).await?;
+        }
+        Ok(connection)
+    }
+
+    async fn sign_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), Failure> {
+        if let Some(credentials) = &self.credentials {
+            within(Stage::Login, ANSWER_WITHIN, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
+        }
+        Ok(())
+    }
+
+    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
+        self.sign_in(connection).await?;
+        let text = message.formatted();
+        let envelope = message.envelope();
+        let parameters = match text.is_ascii() {
+            true => Vec::new(),
+            false => vec![MailParameter::Body(MailBodyParameter::EightBitMime)],
+        };
+        let sender = Mail::new(envelope.from().cloned(), parameters);
+        within(Stage::Sender, ANSWER_WITHIN, connection.command(sender)).await?;
+        for to in envelope.to() {
+            let recipient = Rcpt::new(to.clone(), Vec::new());
+            within(Stage::Recipient, ANSWER_WITHIN, connection.command(recipient)).await?;
+        }
+        within(Stage::Text, ANSWER_WITHIN, connection.command(Data)).await?;
+        within(Stage::Text, DATA_TIMEOUT, connection.message(&text)).await?;
+        Ok(())
+    }
+}
+
+async fn within<T>(stage: Stage, time: Duration, answer: impl Future<Output = Result<T, Error>>) -> Result<T, Failure> {
+    match tokio::time::timeout(time, answer).await {
+        Ok(Ok(answer)) => Ok(answer),
+        Ok(Err(error)) => {
+            let code = error.status().map(u16::from);
+            Err(Failure { stage, code, is_unfit: error.is_client(), why: reason(&error) })
+        }
+        Err(_) => {
+            let why = "the server did not answer in time".to_owned();
+            Err(Failure { stage, code: None, is_unfit: false, why })
+        }
+    }
+}
+
+/// The innermost error, because the outer ones say less.
+fn reason(error: &Error) -> String {
+    let mut inner: &dyn std::error::Error = error;
+    while let Some(deeper) = inner.source() {
+        inner = deeper;
+    }
+    match error.status() {
+        Some(code) => format!("{code} {inner}"),
+        None => inner.to_string(),
+    }
+}

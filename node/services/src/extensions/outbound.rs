@@ -1,0 +1,170 @@
+//! Sends the HTTP requests of extensions, with a circuit breaker for each site and receiver.
+
+use host::{FetchError, Request, Response, ViaProxy};
+use lru::LruCache;
+use node_base::util::circuit_breaker::{Breaker, State};
+use node_base::util::egress::{self, ANSWER_WITHIN, Allowed, Egress, Senders};
+use parking_lot::Mutex;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Receivers whose failures are remembered.
+const BREAKERS_MAX: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
+/// Largest response body, in bytes: a file that a platform delivers.
+const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
+
+/// The addresses that this node may call, and its clients for them.
+pub struct Outbound {
+    allowed: Arc<Allowed>,
+    senders: Mutex<Senders>,
+    proxy: Option<Arc<Egress>>,
+    response_bytes_max: usize,
+    /// By site name and origin.
+    breakers: Mutex<LruCache<(String, String), Breaker>>,
+}
+
+/// A request that the circuit breaker has let through.
+pub struct Attempt {
+    egress: Arc<Egress>,
+    request: reqwest::Request,
+    key: (String, String),
+    is_trial: bool,
+}
+
+impl Attempt {
+    /// Sends the request. `within` also limits the reading of the response.
+    pub async fn send(&self, within: Duration) -> Result<reqwest::Response, FetchError> {
+        let mut request = self.request.try_clone().expect("the body is in memory");
+        *request.timeout_mut() = Some(within);
+        self.egress.send(request).await
+    }
+}
+
+impl Outbound {
+    pub fn new(allowed: Arc<Allowed>) -> Outbound {
+        Outbound {
+            allowed,
+            senders: Mutex::default(),
+            proxy: None,
+            response_bytes_max: RESPONSE_BYTES_MAX,
+            breakers: Mutex::new(LruCache::new(BREAKERS_MAX)),
+        }
+    }
+
+    /// Plug-ins get smaller responses, and follow no redirect to a host that they do not list.
+    pub fn for_plugins(allowed: Arc<Allowed>) -> Outbound {
+        let senders = Mutex::new(Senders::without_redirects());
+        Outbound { senders, response_bytes_max: plugins::RESPONSE_BYTES_MAX, ..Outbound::new(allowed) }
+    }
+
+    /// Sets the proxy for the requests that ask for one.
+    /// # Errors
+    /// The URL is not that of a proxy.
+    pub fn with_proxy(self, url: Option<&str>) -> Result<Outbound, String> {
+        Ok(Outbound { proxy: url.map(Egress::through_proxy).transpose()?.map(Arc::new), ..self })
+    }
+
+    pub fn has_proxy(&self) -> bool {
+        self.proxy.is_some()
+    }
+
+    /// The addresses that a site may call.
+    pub fn allowed_for(&self, site: &str) -> Arc<Allowed> {
+        self.allowed.of_site(site).unwrap_or_else(|| self.allowed.clone())
+    }
+
+    pub async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
+        let attempt = self.admit(site, request)?;
+        let response =
+            async { egress::read_whole(attempt.send(ANSWER_WITHIN).await?, self.response_bytes_max).await }.await;
+        let is_healthy = match &response {
+            Ok(response) => !response.status().is_server_error(),
+            Err(error) => matches!(error, FetchError::Refused(_)),
+        };
+        self.record(&attempt, is_healthy);
+        response
+    }
+
+    /// Asks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
+    pub fn admit(&self, site: &str, request: Request) -> Result<Attempt, FetchError> {
+        let egress = match request.extensions().get::<ViaProxy>() {
+            Some(_) => self.proxy.clone().ok_or("this node was started without --channel-proxy"),
+            None => self.senders.lock().of_site(site, &self.allowed).ok_or("this node has no HTTP client"),
+        };
+        let egress = egress.map_err(|why| FetchError::Failed(why.into()))?;
+        let request =
+            reqwest::Request::try_from(request).map_err(|_| FetchError::Refused("the URL is invalid".into()))?;
+        let key = (site.to_owned(), request.url().origin().ascii_serialization());
+        let is_trial = self.with_breaker(&key, |breaker, now| match breaker.state(now) {
+            State::Open(pause) => Err(FetchError::Paused(pause)),
+            State::Trial => Ok(breaker.try_once(now, ANSWER_WITHIN)),
+            State::Closed => Ok(false),
+        })?;
+        Ok(Attempt { egress, request, key, is_trial })
+    }
+
+    pub fn record(&self, attempt: &Attempt, is_healthy: bool) {
+        self.with_breaker(&attempt.key, |breaker, now| breaker.record_result(now, is_healthy, attempt.is_trial));
+    }
+
+    fn with_breaker<T>(&self, key: &(String, String), work: impl FnOnce(&mut Breaker, Instant) -> T) -> T {
+        let new = || Breaker::default().named("external APIs");
+        work(self.breakers.lock().get_or_insert_mut_ref(key, new), Instant::now())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    /// Starts a server on loopback that answers every request alike. Returns a function that makes a request to it.
+    async fn receiver(status: u16, body_bytes: usize) -> impl Fn() -> Request {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let head = format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {body_bytes}\r\n\r\n");
+        let response = head + &"a".repeat(body_bytes);
+        let mut server = tokio::task::JoinSet::new();
+        server.spawn(async move {
+            while let Ok((mut socket, _)) = listener.accept().await {
+                let _ = socket.read(&mut [0; 4_096]).await;
+                let _ = socket.write_all(response.as_bytes()).await;
+            }
+        });
+        move || {
+            assert!(!server.is_empty(), "the server runs as long as this function exists");
+            let mut request = Request::default();
+            *request.uri_mut() = url.parse().unwrap();
+            request
+        }
+    }
+
+    fn outbound() -> Outbound {
+        Outbound::new(Allowed::new(vec!["shop=127.0.0.1/32".parse().unwrap()]))
+    }
+
+    #[tokio::test]
+    async fn only_a_site_that_may_call_an_address_gets_its_response() {
+        let request = receiver(404, 3).await;
+        let response = outbound().fetch("shop", request()).await.unwrap();
+        assert_eq!((response.status().as_u16(), response.body().as_slice()), (404, b"aaa".as_slice()));
+        assert!(matches!(outbound().fetch("other", request()).await, Err(FetchError::Refused(_))));
+    }
+
+    #[tokio::test]
+    async fn a_response_over_the_limit_is_refused() {
+        let request = receiver(200, RESPONSE_BYTES_MAX + 1).await;
+        assert!(matches!(outbound().fetch("shop", request()).await, Err(FetchError::Refused(_))));
+    }
+
+    #[tokio::test]
+    async fn a_failing_receiver_is_paused_and_others_are_not() {
+        let (outbound, failing, healthy) = (outbound(), receiver(500, 0).await, receiver(200, 0).await);
+        for _ in 0..8 {
+            outbound.fetch("shop", failing()).await.unwrap();
+        }
+        assert!(matches!(outbound.fetch("shop", failing()).await, Err(FetchError::Paused(_))));
+        assert!(outbound.fetch("shop", healthy()).await.is_ok());
+    }
+}

@@ -1,0 +1,66 @@
+//! Warns when the log waits long for this node's disk, and when the disk is almost full.
+//! It also passes the free space and the copy rate to the cluster, which limits held logs and snapshots by them.
+
+use crate::activity::recent_figures::{DiskSpace, disk_space};
+use cluster::node::ClusterNode;
+use cluster::raft::Disk;
+use node_base::settings::{COPY_RATE, FREE_PERCENT_MIN, number};
+use node_base::telemetry::warnings::{self, Debounce, Warning};
+use std::sync::Weak;
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+
+/// Time between two looks.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Slower syncs are reported: every message waits for one.
+const SYNC_MAX: Duration = Duration::from_millis(150);
+
+/// Watches the disk until the node is gone.
+pub async fn watch(weak: Weak<ClusterNode>) {
+    let mut syncs = Debounce::after_two();
+    // The first tick comes at once, so that the limits are set before a snapshot begins.
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let Some(node) = weak.upgrade() else { return };
+        let slowest = node.take_slowest_sync();
+        let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });
+        let slow = syncs.measured(slow, Instant::now());
+        warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "disk latency is back to normal");
+        let dir = node.data_dir().to_owned();
+        let percent = number(&node, FREE_PERCENT_MIN);
+        node.set_copy_rate(number(&node, COPY_RATE) << 20);
+        drop(node);
+        // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
+        let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
+        if let Some(node) = weak.upgrade() {
+            let DiskSpace { free_bytes, bytes } = space;
+            node.set_disk(Disk { bytes, free_bytes, reserved_bytes: bytes / 100 * percent });
+        }
+        let full = is_below(space, percent).then_some(Warning::DiskSpace { free_bytes: space.free_bytes });
+        warnings::update(
+            full,
+            |known| matches!(known, Warning::DiskSpace { .. }),
+            "the disk has enough free space again",
+        );
+    }
+}
+
+fn is_below(DiskSpace { free_bytes, bytes }: DiskSpace, percent: u64) -> bool {
+    free_bytes < bytes / 100 * percent
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_is_almost_full_below_its_share_of_free_space() {
+        let full = |free_gib: u64, gib: u64, percent| {
+            is_below(DiskSpace { free_bytes: free_gib << 30, bytes: gib << 30 }, percent)
+        };
+        assert!(full(0, 1, 5) && full(9, 250, 5));
+        assert!(!full(1, 10, 5) && !full(0, 1, 0));
+    }
+}

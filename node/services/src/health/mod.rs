@@ -1,0 +1,100 @@
+//! Answers health checks and serves the metrics.
+//! Invariant: live means that the process answers; ready means that it can serve clients now, on at least one shard.
+
+pub mod disk_watch;
+pub mod gauges;
+pub mod load_watch;
+pub mod memory;
+pub mod peer_watch;
+pub mod tcp_watch;
+
+use crate::app::App;
+use actix_web::web::Data;
+use actix_web::{HttpRequest, HttpResponse};
+use ipnet::IpNet;
+use node_base::http::refusal::{refuse, retry_after};
+use node_base::http::scheme::is_https;
+use node_base::util::client_address;
+use proto::client::ErrorCode;
+use std::net::IpAddr;
+use std::sync::atomic::Ordering;
+
+/// When to ask again while the node is not ready, in milliseconds.
+const RETRY_AFTER_MS: u64 = 1_000;
+
+pub async fn live() -> HttpResponse {
+    HttpResponse::Ok().json(serde_json::json!({ "live": true }))
+}
+
+/// Why clients cannot be served now; empty when they can. `all`: every group must be available.
+fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
+    let mut reasons = Vec::new();
+    if app.draining.load(Ordering::Acquire) {
+        reasons.push("this node is draining or shutting down");
+    }
+    if !(if all { app.cluster.is_ready() } else { app.cluster.reaches_any_shard() }) {
+        reasons.push(match all {
+            true => "at least one shard has no reachable leader with a quorum",
+            false => "no shard has a reachable leader with a quorum",
+        });
+    }
+    if !app.cluster.has_caught_up() {
+        reasons.push("this node has just started, and its replicas are catching up");
+    }
+    reasons
+}
+
+/// `GET /health/ready`, and with `?all=1` the check of every group.
+pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    let all = request.query_string().split('&').any(|pair| matches!(pair, "all" | "all=1" | "all=true"));
+    let reasons = not_ready_reasons(&app, all);
+    if reasons.is_empty() {
+        return HttpResponse::Ok().json(serde_json::json!({ "ready": true, "reasons": reasons }));
+    }
+    let body = serde_json::json!({ "ready": false, "reasons": reasons, "retry_after_ms": RETRY_AFTER_MS });
+    HttpResponse::ServiceUnavailable().insert_header(retry_after(RETRY_AFTER_MS)).json(body)
+}
+
+/// `GET /metrics` at the clients' listener: for everybody, or for the networks that the operator named.
+/// The HTTPS listener faces the internet, so it serves them only to named networks.
+pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    if app.metrics_allow.is_empty() && is_https(&request) {
+        return refuse(ErrorCode::NotFound, "no such path");
+    }
+    let peer = request.peer_addr().map(|address| address.ip().to_canonical());
+    let address = client_address::of(&request, &app.trusted_proxies);
+    // Behind a proxy that was not named to this node, the real address of the caller is unknown.
+    let is_hidden = address == peer && client_address::is_forwarded(&request);
+    if !may_read(&app.metrics_allow, address.filter(|_| !is_hidden)) {
+        return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
+    }
+    figures(app).await
+}
+
+fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
+    allowed.is_empty() || address.is_some_and(|address| allowed.iter().any(|network| network.contains(&address)))
+}
+
+/// All metrics, in the text format of Prometheus.
+pub async fn figures(app: Data<App>) -> HttpResponse {
+    // Reads the gauges now, so that they are current.
+    crate::health::gauges::refresh(&app).await;
+    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app, true).is_empty())));
+    let text = node_base::telemetry::metric_aliases::with_aliases(app.metrics.render())
+        + &node_base::telemetry::cpu_time::render();
+    HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_are_for_everybody_or_for_the_networks_that_are_named() {
+        let address = |text: &str| text.parse().ok();
+        assert!(may_read(&[], address("198.51.100.7")) && may_read(&[], None));
+        let allowed = ["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
+        assert!(may_read(&allowed, address("10.1.2.3")) && may_read(&allowed, address("fd00::7")));
+        assert!(!may_read(&allowed, address("198.51.100.7")) && !may_read(&allowed, None));
+    }
+}

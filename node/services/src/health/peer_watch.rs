@@ -1,0 +1,154 @@
+//! Asks the other nodes for their time, and warns when this node's clock differs from theirs, because a leader dates messages by its own clock, or when the
+//! network to them is slow. Invariant: a node calls its clock wrong only when it differs from most of the cluster. Of two nodes, both report the difference.
+
+use cluster::node::ClusterNode;
+use cluster::shard::now_ms;
+use futures_util::future::join_all;
+use node_base::peer_request::PeerRequest;
+use node_base::telemetry::warnings::{self, Debounce, Warning};
+use node_sockets::calls::ask::ask_node;
+use parking_lot::Mutex;
+use proto::ids::NodeId;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+
+/// Time between two questions.
+const PROBE_INTERVAL: Duration = Duration::from_millis(400);
+/// An answer that took longer is ignored: it says too little about the other clock.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
+/// Slower answers are reported: every message waits for one node at least. Between regions, an answer takes less.
+const SLOW: Duration = Duration::from_millis(150);
+/// Larger differences are reported, in milliseconds: people would see messages out of order.
+const CLOCK_SKEW_MAX_MS: i64 = 2_000;
+
+/// The probes of about a minute.
+const ROUND_TRIPS_MAX: usize = 150;
+
+/// The slowest answer of each recent probe, newest first.
+static ROUND_TRIPS: Mutex<VecDeque<Duration>> = Mutex::new(VecDeque::new());
+
+/// The round trip to the farthest node. It is the best of the last minute, so that it reflects distance rather than load.
+pub fn round_trip() -> Duration {
+    ROUND_TRIPS.lock().iter().copied().min().unwrap_or_default()
+}
+
+/// What another node answered.
+struct ProbeResult {
+    from: NodeId,
+    took: Duration,
+    /// How far this node's clock is ahead of the other; `None` when the answer took too long to say.
+    ahead_ms: Option<i64>,
+}
+
+/// Compares this node with the others until it is gone.
+pub async fn watch(node: Weak<ClusterNode>) {
+    let (mut clock, mut links) = (Debounce::after_one(), Debounce::after_two());
+    let mut ticks = tokio::time::interval(PROBE_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    loop {
+        ticks.tick().await;
+        let Some(node) = node.upgrade() else { return };
+        let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
+        let answers: Vec<ProbeResult> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
+        record_round_trip(&answers);
+        let off = clock.measured(clock_warning(&answers), Instant::now());
+        warnings::update(
+            off,
+            |known| matches!(known, Warning::Clock { .. }),
+            "the clock is in sync with the other nodes again",
+        );
+        // A node that stopped meanwhile is no slow link.
+        let answers = answers.into_iter().filter(|answer| node.is_reachable(answer.from)).collect();
+        let slow = links.measured(link_warning(node.me, answers), Instant::now());
+        warnings::update(
+            slow,
+            |known| matches!(known, Warning::SlowLink { .. }),
+            "network latency to the other nodes is back to normal",
+        );
+    }
+}
+
+async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
+    let (asked, asked_ms) = (Instant::now(), now_ms());
+    let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, ask_node(node, peer, &ClockRequest)).await.ok().flatten();
+    let took = asked.elapsed();
+    let then_ms = asked_ms + took.as_millis() as u64 / 2;
+    ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
+}
+
+fn record_round_trip(answers: &[ProbeResult]) {
+    // A probe that failed at once says nothing about the distance.
+    let timed = answers.iter().filter(|answer| answer.ahead_ms.is_some() || answer.took >= PROBE_TIMEOUT);
+    if let Some(slowest) = timed.map(|answer| answer.took).max() {
+        let mut recent = ROUND_TRIPS.lock();
+        recent.push_front(slowest);
+        recent.truncate(ROUND_TRIPS_MAX);
+    }
+}
+
+fn clock_warning(answers: &[ProbeResult]) -> Option<Warning> {
+    let mut ahead: Vec<i64> = answers.iter().filter_map(|answer| answer.ahead_ms).chain([0]).collect();
+    let (ahead_ms, of_two) = (median_offset(&mut ahead), ahead.len() == 2);
+    metrics::gauge!("chat_clock_ahead_seconds").set(ahead_ms as f64 / 1e3);
+    (ahead_ms.abs() > CLOCK_SKEW_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
+}
+
+/// Both ends of a link measure the same. The node with the lower number reports it.
+fn link_warning(me: NodeId, answers: Vec<ProbeResult>) -> Option<Warning> {
+    let slow: Vec<ProbeResult> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
+    let answer_ms = slow.iter().map(|answer| answer.took.as_millis() as u64).max()?;
+    Some(Warning::SlowLink { to: slow.into_iter().map(|answer| answer.from).collect(), answer_ms })
+}
+
+/// How far my clock is ahead of theirs.
+fn difference(mine_ms: u64, theirs_ms: u64) -> i64 {
+    i64::try_from(i128::from(mine_ms) - i128::from(theirs_ms)).unwrap_or(i64::MAX)
+}
+
+/// The median of how far this clock is ahead of each clock, itself included. With two nodes, the whole difference.
+fn median_offset(ahead_ms: &mut [i64]) -> i64 {
+    ahead_ms.sort_unstable();
+    match ahead_ms {
+        [one, other] => *if *one == 0 { other } else { one },
+        all => all.get(all.len() / 2).copied().unwrap_or(0),
+    }
+}
+
+/// Requests a node's time, in milliseconds since 1970.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ClockRequest;
+
+impl PeerRequest for ClockRequest {
+    const NAME: &str = "clock";
+    type Response = u64;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_clock_that_is_off_is_called_wrong() {
+        let off = 3 * 3_600_000;
+        // Three nodes: as seen by the one with the wrong clock, and by another.
+        assert_eq!(median_offset(&mut [0, off, off + 3]), off);
+        assert_eq!(median_offset(&mut [0, 2, -off]), 0);
+        assert_eq!(
+            (median_offset(&mut [0, off]), median_offset(&mut [0, -off]), median_offset(&mut [0])),
+            (off, -off, 0)
+        );
+    }
+
+    #[test]
+    fn a_slow_link_is_reported_by_one_of_its_ends() {
+        let answer =
+            |node: u32, ms| ProbeResult { from: NodeId(node), took: Duration::from_millis(ms), ahead_ms: None };
+        let slow = |me: u32, answers| link_warning(NodeId(me), answers);
+        let expected = Warning::SlowLink { to: vec![NodeId(2), NodeId(3)], answer_ms: 300 };
+        assert_eq!(slow(1, vec![answer(2, 200), answer(3, 300), answer(4, 3)]), Some(expected));
+        assert_eq!(slow(2, vec![answer(1, 200), answer(3, 3)]), None);
+    }
+}

@@ -1,0 +1,201 @@
+//! Limits how long request bodies may take, and how many of their bytes a node holds: in all and for each address.
+//! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the others.
+
+use crate::app::App;
+use actix_web::body::{BoxBody, MessageBody};
+use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
+use actix_web::error::PayloadError;
+use actix_web::http::header;
+use actix_web::middleware::Next;
+use actix_web::web::{Bytes, Data};
+use actix_web::{HttpMessage, HttpRequest};
+use futures_util::{Stream, StreamExt};
+use node_base::http::refusal::refuse_with;
+use node_base::util::client_address;
+use parking_lot::Mutex;
+use proto::client::{ErrorCode, ErrorInfo};
+use std::cell::Cell;
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+/// Longest pause within a body.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// Bodies up to this size pass even when the budget is used up, so that a flood does not stop logins and chat messages.
+const SMALL_BYTES_MAX: usize = 8 << 10;
+
+/// Who sends a body. Each kind has a budget of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Sender {
+    Anonymous,
+    /// A visitor with a valid token, who uploads a file.
+    Visitor,
+    /// An agent, an API key or an operator.
+    Member,
+}
+
+impl Sender {
+    /// Bytes at the same time: for the node, and for one public address.
+    fn bytes_max(self) -> (usize, usize) {
+        match self {
+            Sender::Anonymous => (32 << 20, 4 << 20),
+            Sender::Visitor => (192 << 20, 96 << 20),
+            Sender::Member => (256 << 20, 160 << 20),
+        }
+    }
+
+    /// Time limit for a whole body.
+    fn time_max(self) -> Duration {
+        Duration::from_secs(if self == Sender::Anonymous { 30 } else { 120 })
+    }
+
+    /// The error for a late body. Mail servers drop an e-mail after a 4xx, and deliver it again after a 503.
+    fn late_code(self) -> ErrorCode {
+        if self == Sender::Member { ErrorCode::Unavailable } else { ErrorCode::BadRequest }
+    }
+}
+
+/// The bytes that bodies hold now, by sender and network. The entry without a network is the node's total.
+#[derive(Default)]
+pub struct BodyBudget(Mutex<HashMap<(Sender, Option<IpAddr>), usize>>);
+
+impl BodyBudget {
+    /// Counts bytes. Returns false if that exceeds a limit; they are counted in any case.
+    fn add(&self, sender: Sender, network: Option<IpAddr>, bytes: usize) -> bool {
+        let (node_max, address_max) = sender.bytes_max();
+        let mut used = self.0.lock();
+        let mut add = |network| *used.entry((sender, network)).and_modify(|sum| *sum += bytes).or_insert(bytes);
+        (add(None) <= node_max) & (network.is_none() || add(network) <= address_max)
+    }
+
+    fn release(&self, sender: Sender, network: Option<IpAddr>, bytes: usize) {
+        let mut used = self.0.lock();
+        for key in std::iter::once(None).chain(network.map(Some)).map(|network| (sender, network)) {
+            let Some(sum) = used.get_mut(&key) else { continue };
+            *sum -= bytes;
+            if *sum == 0 {
+                used.remove(&key);
+            }
+        }
+    }
+}
+
+/// Reads the request's body through the budget, and refuses the request when the body is late or does not fit.
+/// # Errors
+/// Those of the routes.
+pub async fn limit_body<B: MessageBody + 'static>(
+    app: Data<App>,
+    mut request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    // The body of a WebSocket's request is its connection, which has limits of its own.
+    if request.match_info().as_str() == "/v1/ws" {
+        return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
+    }
+    let charge = Rc::new(Charge {
+        network: client_address::of(request.request(), &app.trusted_proxies).and_then(client_address::public_network),
+        app,
+        sender: Cell::new(Sender::Anonymous),
+        bytes: Cell::new(0),
+        refusal: Cell::new(None),
+    });
+    let payload = Box::pin(metered(request.take_payload(), charge.clone()));
+    request.set_payload(Payload::Stream { payload });
+    request.extensions_mut().insert(charge.clone());
+    let response = next.call(request).await?.map_into_boxed_body();
+    let Some(refusal) = charge.refusal.take() else { return Ok(response) };
+    let mut refused = refuse_with(refusal);
+    // A page of another origin must be able to read the refusal.
+    for name in [header::ACCESS_CONTROL_ALLOW_ORIGIN, header::ACCESS_CONTROL_EXPOSE_HEADERS, header::VARY] {
+        if let Some(value) = response.headers().get(&name) {
+            refused.headers_mut().insert(name, value.clone());
+        }
+    }
+    Ok(response.into_response(refused))
+}
+
+/// Moves the request to the budget of an authenticated sender. Call it before the body is read.
+pub fn set_sender(request: &HttpRequest, sender: Sender) {
+    if let Some(charge) = request.extensions().get::<Rc<Charge>>().filter(|charge| charge.bytes.get() == 0) {
+        charge.sender.set(sender);
+    }
+}
+
+/// The part of the budget that one request holds until it has ended.
+struct Charge {
+    app: Data<App>,
+    network: Option<IpAddr>,
+    sender: Cell<Sender>,
+    bytes: Cell<usize>,
+    refusal: Cell<Option<ErrorInfo<'static>>>,
+}
+
+impl Charge {
+    fn add(&self, part: Bytes) -> Result<Bytes, PayloadError> {
+        self.bytes.set(self.bytes.get() + part.len());
+        if self.app.bodies.add(self.sender.get(), self.network, part.len()) || self.bytes.get() <= SMALL_BYTES_MAX {
+            return Ok(part);
+        }
+        Err(self.refuse(ErrorCode::Overloaded, "too many request bodies are being uploaded: try again in a moment"))
+    }
+
+    fn refuse(&self, code: ErrorCode, message: &'static str) -> PayloadError {
+        metrics::counter!("chat_http_bodies_refused_total").increment(1);
+        self.refusal.set(Some(ErrorInfo::new(code, message)));
+        PayloadError::Incomplete(None)
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        if self.bytes.get() > 0 {
+            self.app.bodies.release(self.sender.get(), self.network, self.bytes.get());
+        }
+    }
+}
+
+fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<Bytes, PayloadError>> {
+    let started = Instant::now();
+    let parts = futures_util::stream::unfold((payload, charge), move |(mut payload, charge)| async move {
+        if charge.bytes.get() > SMALL_BYTES_MAX {
+            // A fast sender always has more bytes ready. The other connections of this thread must not wait for all of them.
+            tokio::task::yield_now().await;
+        }
+        let sender = charge.sender.get();
+        let left = sender.time_max().saturating_sub(started.elapsed());
+        let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
+            Ok(part) => part?.and_then(|part| charge.add(part)),
+            Err(_) => {
+                Err(charge.refuse(sender.late_code(), "timed out waiting for the request body: send the request again"))
+            }
+        };
+        Some((part, (payload, charge)))
+    });
+    parts.fuse()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_and_anonymous_senders_use_only_their_own_budget() {
+        let budget = BodyBudget::default();
+        let (one, other) = ("192.0.2.1".parse().ok(), "192.0.2.2".parse().ok());
+        let charges = [
+            (Sender::Anonymous, one, 4 << 20, true),
+            (Sender::Anonymous, one, 1, false),
+            (Sender::Anonymous, other, 1, true),
+            (Sender::Anonymous, None, 28 << 20, false),
+            (Sender::Member, one, 40 << 20, true),
+        ];
+        for (sender, network, bytes, fits) in charges {
+            assert_eq!(budget.add(sender, network, bytes), fits, "{sender:?} {network:?} {bytes}");
+        }
+        for (sender, network, bytes, _) in charges {
+            budget.release(sender, network, bytes);
+        }
+        assert!(budget.0.lock().is_empty());
+    }
+}

@@ -1,0 +1,202 @@
+//! Lets pages of other origins use the routes for visitors, as far as the site allows, and the nodes' own pages all routes of the other nodes.
+//! Invariant: people are known by a token that the page sends itself, never by a cookie. So an allowed origin gains no access that it did not have.
+//! Source: the Fetch standard, "CORS protocol".
+
+use crate::app::App;
+use crate::attachments::bearer;
+use actix_web::body::{BoxBody, MessageBody};
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::Method;
+use actix_web::http::header::{self, HeaderMap, HeaderValue};
+use actix_web::middleware::Next;
+use actix_web::web::{Data, Path};
+use actix_web::{FromRequest, HttpRequest, HttpResponse};
+use futures_util::future::BoxFuture;
+use node_base::http::problem::Problem;
+use node_base::util::secrets::{self, Bearer};
+use node_sockets::calls::meta::site_named;
+use node_sockets::calls::sessions::of;
+use node_sockets::connection::OriginCheck;
+use proto::ids::{SessionId, SiteId};
+use std::sync::Arc;
+
+/// Methods of the routes for visitors.
+const METHODS: &str = "GET, POST";
+/// Methods of the APIs for agents and operators.
+const ALL_METHODS: &str = "GET, POST, PUT, DELETE";
+/// Request headers that pages may send, beside those that CORS always allows.
+const REQUEST_HEADERS: &str = "authorization, content-type, everdesk-code, idempotency-key, if-match, if-none-match";
+/// Response headers that pages may read, beside those that CORS always allows.
+const RESPONSE_HEADERS: &str = "date, etag, retry-after";
+/// How long browsers may remember the answer to a preflight, in seconds.
+const PREFLIGHT_S: &str = "600";
+
+/// Runs before each route for visitors: answers preflights, and says which pages may read the answer.
+/// # Errors
+/// Those of the route.
+pub async fn allow<B: MessageBody + 'static>(
+    app: Data<App>,
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    let allowed = match other_origin(&request) {
+        // The chat's own page goes on with the other nodes, whatever pages the site lets embed it.
+        Some(origin) if is_member(&app, &origin) || is_allowed(&app, &request, &origin).await => Some(origin),
+        _ => None,
+    };
+    answer(request, next, METHODS, allowed).await
+}
+
+/// Runs before the routes for agents: the console goes on with the other nodes when its own one dies, so their pages are allowed.
+/// # Errors
+/// Those of the route.
+pub async fn allow_members<B: MessageBody + 'static>(
+    app: Data<App>,
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    let allowed = other_origin(&request).filter(|origin| is_member(&app, origin));
+    answer(request, next, ALL_METHODS, allowed).await
+}
+
+/// Runs before the routes for operators: the page about the cluster goes on with the other nodes in the same way.
+/// # Errors
+/// Those of the route.
+pub async fn allow_operators_pages<B: MessageBody + 'static>(
+    app: Data<App>,
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    let is_known =
+        |origin: &HeaderValue| operators_origins(&app).iter().any(|known| known.as_bytes() == origin.as_bytes());
+    let allowed = other_origin(&request).filter(is_known);
+    answer(request, next, ALL_METHODS, allowed).await
+}
+
+/// A page of another origin that has opened a socket.
+pub struct ForeignPage {
+    app: Data<App>,
+    origin: String,
+}
+
+impl ForeignPage {
+    /// Returns `None` for the cluster's own pages, and for clients that are no browsers.
+    pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<dyn OriginCheck>> {
+        let origin = request.headers().get(header::ORIGIN).filter(|origin| !is_member(app, origin))?;
+        let origin = String::from_utf8_lossy(origin.as_bytes()).into_owned();
+        let host = origin.split_once("://").map_or("", |(_, host)| host);
+        // Proxies may drop the port from `Host`, or pass the public name in a header of their own.
+        let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
+        let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| request.headers().get(name));
+        let is_own = own.any(|own| names.iter().any(|name| own == name));
+        (!is_own).then(|| Arc::new(ForeignPage { app: app.clone(), origin }) as _)
+    }
+}
+
+impl OriginCheck for ForeignPage {
+    fn is_allowed(&self, site: SiteId) -> BoxFuture<'_, Option<bool>> {
+        Box::pin(
+            async move { Some(self.app.public_sites.appearance(&self.app, site).await.ok()?.allows(&self.origin)) },
+        )
+    }
+}
+
+/// The origin of the page that asks, unless this listener served it.
+fn other_origin(request: &ServiceRequest) -> Option<HeaderValue> {
+    request.headers().get(header::ORIGIN).filter(|origin| !is_own(origin, request.headers())).cloned()
+}
+
+/// Whether the page came from a node of this cluster, at the address that clients use.
+fn is_member(app: &App, origin: &HeaderValue) -> bool {
+    let host = origin.to_str().ok().and_then(|origin| origin.split_once("://")).map(|(_, host)| host);
+    let is_known = |host| app.cluster.with_meta(|state| state.members().any(|(_, row)| row.address.client == host));
+    host.and_then(is_known).unwrap_or(false)
+}
+
+/// The origins of all members' pages about the cluster.
+pub fn operators_origins(app: &App) -> Vec<String> {
+    let origins = app
+        .cluster
+        .with_meta(|state| state.members().map(|(_, row)| format!("http://{}", row.address.admin)).collect::<Vec<_>>());
+    origins.unwrap_or_default()
+}
+
+/// `allowed`: the origin of a page that may read the answer.
+async fn answer<B: MessageBody + 'static>(
+    request: ServiceRequest,
+    next: Next<B>,
+    methods: &'static str,
+    allowed: Option<HeaderValue>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    let asks_before = request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+    let mut response = if request.method() == Method::OPTIONS && asks_before && other_origin(&request).is_some() {
+        let mut response = request.into_response(HttpResponse::NoContent().finish());
+        let headers = response.headers_mut();
+        headers.insert(header::ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static(methods));
+        headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, HeaderValue::from_static(REQUEST_HEADERS));
+        headers.insert(header::ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static(PREFLIGHT_S));
+        response
+    } else {
+        next.call(request).await?.map_into_boxed_body()
+    };
+    let headers = response.headers_mut();
+    headers.append(header::VARY, HeaderValue::from_static("origin"));
+    if let Some(origin) = allowed {
+        headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+        headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(RESPONSE_HEADERS));
+    }
+    Ok(response)
+}
+
+/// Whether the page came from this listener: CORS does not apply then.
+fn is_own(origin: &HeaderValue, headers: &HeaderMap) -> bool {
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    let origin = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
+    origin.map(|(_, host)| host) == host && host.is_some()
+}
+
+async fn is_allowed(app: &Data<App>, request: &ServiceRequest, origin: &HeaderValue) -> bool {
+    let Ok(origin) = origin.to_str() else { return false };
+    let appearance = match site_of(app, request).await {
+        Ok(Some(site)) => app.public_sites.appearance(app, site).await,
+        // A preflight has no token, so the site is not known yet. The request itself will have one.
+        Ok(None) => return true,
+        Err(problem) => Err(problem),
+    };
+    // When the site's settings cannot be read just now, the page is refused and asks again.
+    appearance.is_ok_and(|appearance| appearance.allows(origin))
+}
+
+/// The site that a request is about: named by its path, or by the visitor's session or token.
+async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<SiteId>, Problem> {
+    if request.match_info().get("site").is_some() {
+        // Decoded in the same way as by the route itself.
+        let Ok(name) = Path::<String>::extract(request.request()).await else { return Ok(None) };
+        return Ok(site_named(app, name.into_inner()).await.ok());
+    }
+    let named = request.match_info().get("session").and_then(|session| session.parse::<SessionId>().ok());
+    let of_token = || match secrets::parse_token(bearer(request.headers())?)? {
+        (Bearer::Visitor { session, .. }, _) => Some(session),
+        _ => None,
+    };
+    let Some(session) = named.or_else(of_token) else { return Ok(None) };
+    match of(app, session).await {
+        Ok(view) => Ok(Some(view.site)),
+        Err(problem) if problem.status == 404 => Ok(None),
+        Err(problem) => Err(problem),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_page_of_the_same_listener_is_our_own() {
+        let mut headers = HeaderMap::new();
+        headers.insert(header::HOST, HeaderValue::from_static("chat.example:8080"));
+        let is_own = |origin| is_own(&HeaderValue::from_static(origin), &headers);
+        assert!(is_own("http://chat.example:8080") && is_own("https://chat.example:8080"));
+        assert!(!is_own("http://chat.example") && !is_own("null") && !is_own("https://shop.example"));
+    }
+}

@@ -1,0 +1,243 @@
+//! Lets clients repeat a write safely with an `Idempotency-Key`, at any node.
+//! Invariant: a repetition under the same key and token gets the first answer, or learns why not.
+//! Source: the IETF draft "The Idempotency-Key HTTP Header Field". An answer that holds a secret is not stored.
+
+use super::body::restore_body;
+use super::route::{Content, Route};
+use crate::app::App;
+use crate::auth::access::Caller;
+use actix_web::body::{BoxBody, MessageBody, to_bytes_limited};
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::header::HeaderMap;
+use actix_web::middleware::Next;
+use actix_web::web::{Bytes, Data};
+use actix_web::{HttpMessage, HttpResponse, ResponseError};
+use cluster::meta::{MetaState, ONCE_BODY_BYTES_MAX};
+use node_base::http::problem::{Problem, too_large};
+use node_sockets::calls::meta::{propose, unexpected};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{MetaCommand, OnceAnswer, OnceState, TokenHash};
+use proto::peer::MetaReply;
+use sha2::{Digest, Sha256};
+
+/// Answers that describe a conversation and its visitor: only the session's id of them is stored.
+#[derive(Debug, Clone, Copy)]
+enum View {
+    OfSite,
+    OfOperators,
+}
+
+impl View {
+    fn of(answer: &Content) -> Option<View> {
+        let Content::Json(shape) = answer else { return None };
+        match shape.name.as_str() {
+            "Conversation" => Some(View::OfSite),
+            "SessionView" => Some(View::OfOperators),
+            _ => None,
+        }
+    }
+}
+
+const HEADER: &str = "idempotency-key";
+/// Longest key, in bytes.
+pub const KEY_BYTES_MAX: usize = 255;
+/// Largest answer that can be read, in bytes. No write has a larger one.
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+
+/// Passes a request to its route. A write with a key runs only once. `bearer` is the hash of the caller's credential.
+/// # Errors
+/// Those of the routes.
+pub async fn pass_on<A, B: MessageBody + 'static>(
+    app: &Data<App>,
+    route: &Route<A>,
+    bearer: &TokenHash,
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    if route.method.is_write() && !route.is_once && request.headers().contains_key(HEADER) {
+        let view = View::of(&route.success.1);
+        return execute_once(app, (route.is_secret, view), bearer, request, next).await;
+    }
+    next.call(request).await.map(ServiceResponse::map_into_boxed_body)
+}
+
+/// Carries out a write that has a key. `is_secret`: the answer holds a secret, so it is not stored. `bearer`: the hash of the caller's credential.
+/// # Errors
+/// Those of the routes.
+async fn execute_once<B: MessageBody + 'static>(
+    app: &Data<App>,
+    (is_secret, view): (bool, Option<View>),
+    bearer: &TokenHash,
+    mut request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+    let started = match begin(app, bearer, &mut request).await {
+        Ok(started) => started,
+        Err(problem) => return Ok(request.into_response(problem.error_response())),
+    };
+    let (key, holder) = match started {
+        BeginOutcome::Go { key, holder } => (key, holder),
+        BeginOutcome::Answered(answer) => {
+            let body = match view {
+                Some(view) => refresh_view(app, view, answer.body).await,
+                None => answer.body,
+            };
+            return Ok(request.into_response(replay_response(OnceAnswer { body, ..answer })));
+        }
+    };
+    let (request, response) = match next.call(request).await {
+        Ok(response) => response.map_into_boxed_body().into_parts(),
+        Err(error) => {
+            let end = MetaCommand::EndOnce { key, holder, answer: None };
+            // If this cannot be logged, the key becomes free again after a minute.
+            let _ = propose(app, end).await;
+            return Err(error);
+        }
+    };
+    let status = response.status();
+    let (head, body) = response.into_parts();
+    let bytes = match to_bytes_limited(body, ANSWER_BYTES_MAX).await {
+        Ok(Ok(bytes)) => bytes,
+        _ => {
+            return Ok(ServiceResponse::new(
+                request,
+                Problem::fault("the response could not be read").error_response(),
+            ));
+        }
+    };
+    // A text that is too long to be stored is repeated as an empty body.
+    let text = std::str::from_utf8(&bytes).ok().map(|text| if text.len() <= ONCE_BODY_BYTES_MAX { text } else { "" });
+    let is_told_once = is_secret && status.is_success();
+    let id = text.filter(|_| view.is_some() && status.is_success()).map(id_of_view);
+    let text = id.as_deref().or(text);
+    // A server error is not stored, so that a repetition tries again.
+    let answer = (!status.is_server_error())
+        .then(|| OnceAnswer { status: status.as_u16(), body: text.filter(|_| !is_told_once).map(str::to_owned) });
+    // The write itself is done: failing to store its answer must not turn it into a failure.
+    if let Err(error) = propose(app, MetaCommand::EndOnce { key, holder, answer }).await {
+        tracing::warn!(%error, "failed to store the response to an idempotent request");
+    }
+    Ok(ServiceResponse::new(request, head.set_body(BoxBody::new(bytes))))
+}
+
+/// What is stored of a conversation's view: only its id, so that nothing of the visitor stays here after an erasure.
+fn id_of_view(view: &str) -> String {
+    let read: Option<StoredViewId> = serde_json::from_str(view).ok();
+    read.and_then(|id| serde_json::to_string(&id).ok()).unwrap_or_default()
+}
+
+#[derive(serde::Serialize, serde::Deserialize)]
+struct StoredViewId {
+    session: SessionId,
+}
+
+/// The current view of the stored conversation, or only its id when it cannot be read.
+async fn refresh_view(app: &Data<App>, view: View, kept: Option<String>) -> Option<String> {
+    let kept = kept?;
+    let Ok(StoredViewId { session }) = serde_json::from_str(&kept) else { return Some(kept) };
+    let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(kept) };
+    let text = match view {
+        View::OfSite => serde_json::to_string(&now.shown),
+        View::OfOperators => serde_json::to_string(&now),
+    };
+    Some(text.unwrap_or(kept))
+}
+
+/// The key of a write, if it has one.
+/// # Errors
+/// The header is not a valid key.
+pub fn key_of(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
+    let Some(value) = headers.get(HEADER) else { return Ok(None) };
+    let is_key =
+        |text: &&str| (1..=KEY_BYTES_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
+    let wrong = || Problem::bad_request("Idempotency-Key must be 1 to 255 printable characters with no spaces");
+    value.to_str().ok().filter(is_key).map(Some).ok_or_else(wrong)
+}
+
+enum BeginOutcome {
+    Go { key: TokenHash, holder: u128 },
+    Answered(OnceAnswer),
+}
+
+async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest) -> Result<BeginOutcome, Problem> {
+    let text = key_of(request.headers())?.unwrap_or_default();
+    let site = request.extensions().get::<Caller>().map_or(SiteId(0), |caller| caller.site);
+    let key = hash(&[bearer, text.as_bytes()]);
+    // A write that began before version 2 is stored under the plain hash of its key.
+    let has_share = |state: &MetaState| state.version() >= 2 && !state.has_idempotency_key(&key);
+    let key = if app.cluster.with_meta(has_share) == Some(true) { of_site(site, key) } else { key };
+    let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
+    let what = request.uri().path_and_query().map_or("", |path| path.as_str());
+    let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", what.as_bytes(), b"\n", &body]);
+    restore_body(request, body);
+    let mut holder = [0; 16];
+    getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let holder = u128::from_le_bytes(holder);
+    match propose(app, MetaCommand::BeginOnce { key, request: fingerprint, holder }).await? {
+        MetaReply::Once(OnceState::Go) => Ok(BeginOutcome::Go { key, holder }),
+        MetaReply::Once(OnceState::Held) => {
+            Err(Problem::conflict("a request with this Idempotency-Key is already in progress").of_kind("in-progress"))
+        }
+        MetaReply::Once(OnceState::Other) => {
+            Err(Problem::refused("this Idempotency-Key was already used for a different request").of_kind("key-reused"))
+        }
+        MetaReply::Once(OnceState::Answered(answer)) => Ok(BeginOutcome::Answered(answer)),
+        _ => Err(unexpected()),
+    }
+}
+
+/// Answers a repetition with the first answer.
+fn replay_response(answer: OnceAnswer) -> HttpResponse {
+    let Some(body) = answer.body else {
+        let detail = "this request already succeeded, and its secret is returned only once: revoke \
+            what it created and create a new one";
+        return Problem::conflict(detail).of_kind("told-once").error_response();
+    };
+    let status = actix_web::http::StatusCode::from_u16(answer.status).unwrap_or_default();
+    let mut response = HttpResponse::build(status);
+    response.insert_header(("idempotent-replayed", "true"));
+    if body.is_empty() {
+        return response.finish();
+    }
+    let is_problem = status.is_client_error();
+    response
+        .content_type(if is_problem { node_base::http::problem::PROBLEM_JSON } else { "application/json" })
+        .body(body)
+}
+
+/// Puts the site's id into the first bytes, or 0 for operators, so that each site has its own share of the stored answers.
+fn of_site(site: SiteId, mut key: TokenHash) -> TokenHash {
+    key[..4].copy_from_slice(&site.0.to_be_bytes());
+    key
+}
+
+fn hash(parts: &[&[u8]]) -> TokenHash {
+    let mut hash = Sha256::new();
+    parts.iter().for_each(|part| hash.update(part));
+    hash.finalize().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use node_base::util::secrets::same_hash;
+
+    #[test]
+    fn a_key_belongs_to_one_token() {
+        assert!(!same_hash(&hash(&[&[1; 32], b"k"]), &hash(&[&[2; 32], b"k"])));
+    }
+
+    #[test]
+    fn of_a_conversation_only_its_id_is_kept() {
+        let view = r#"{"session":"4f1c2b7a90de4c31a5b6c7d8e9f00112","facts":[{"name":"phone","value":"555"}]}"#;
+        assert_eq!(id_of_view(view), r#"{"session":"4f1c2b7a90de4c31a5b6c7d8e9f00112"}"#);
+    }
+
+    #[test]
+    fn a_secret_is_not_told_again() {
+        let response = replay_response(OnceAnswer { status: 200, body: None });
+        assert_eq!(response.status().as_u16(), 409);
+        let response = replay_response(OnceAnswer { status: 422, body: Some("{}".into()) });
+        assert_eq!(response.headers().get("content-type").unwrap(), node_base::http::problem::PROBLEM_JSON);
+    }
+}

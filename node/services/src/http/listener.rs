@@ -1,0 +1,131 @@
+//! Sets up the two HTTP listeners of a node: how many connections they accept, and which security headers each answer has.
+//! Invariant: a client that finds the node full gets an answer that says so, and the admin listener still answers.
+
+use actix_web::body::MessageBody;
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
+use actix_web::middleware::Next;
+use node_sockets::push::SOCKETS_MAX;
+use std::net::{SocketAddr, TcpListener};
+use std::time::Duration;
+
+/// How long an idle connection stays open: longer than the 60 s of nginx and of the load balancers in clouds. The proxy must close first. Otherwise
+/// a request that is just being sent gets a 502.
+pub const KEEP_ALIVE: Duration = Duration::from_secs(75);
+/// Most connections beside the sockets: requests, and connections that proxies keep open.
+const REQUESTS_MAX: usize = 16_384;
+/// Open files that are reserved for databases, search indexes, peers and administration.
+const FILES_KEPT_MAX: u64 = 8_192;
+
+/// How many clients a node accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Capacity {
+    /// Most connections of the clients' listener. Further ones wait in the kernel, without an answer.
+    pub connections: usize,
+    /// Most WebSockets among them. This is less, so that the next client can be told that the node is full.
+    pub sockets: usize,
+}
+
+impl Capacity {
+    /// Computes the capacity. `files`: how many files this process may open.
+    pub fn of(files: u64) -> Capacity {
+        let free = usize::try_from(files - FILES_KEPT_MAX.min(files / 4)).unwrap_or(usize::MAX);
+        let connections = free.min(SOCKETS_MAX + REQUESTS_MAX);
+        Capacity { connections, sockets: SOCKETS_MAX.min(connections - connections / 16) }
+    }
+
+    /// The connections of each thread, if there are so many threads.
+    pub fn per_worker(self, workers: usize) -> usize {
+        self.connections.div_ceil(workers.max(1))
+    }
+}
+
+/// The Content-Security-Policy of answers without their own: a browser may show them, and nothing else.
+const POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
+
+/// Pages below this path stand in frames on customers' sites. Their own policy says which sites may frame them.
+const FRAMED: &str = "/widget";
+
+/// Adds the security headers that an answer does not set itself. Runs before all routes of both listeners.
+/// # Errors
+/// Those of the routes.
+pub async fn protect<B: MessageBody>(
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<B>, actix_web::Error> {
+    let is_below =
+        |path: &str| request.path().strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    let may_be_framed = is_below(FRAMED);
+    let mut response = next.call(request).await?;
+    complete(response.headers_mut(), may_be_framed);
+    Ok(response)
+}
+
+fn complete(headers: &mut HeaderMap, may_be_framed: bool) {
+    let usual: [(HeaderName, &'static str); 4] = [
+        // Browsers must not guess the type of what somebody uploaded or wrote.
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        // Tokens and conversations must not stay in caches.
+        (header::CACHE_CONTROL, "no-store"),
+        (header::REFERRER_POLICY, "no-referrer"),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+    ];
+    for (name, value) in usual {
+        if !headers.contains_key(&name) {
+            headers.insert(name, HeaderValue::from_static(value));
+        }
+    }
+    let own = headers.get(header::CONTENT_SECURITY_POLICY).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    if !may_be_framed
+        && !own.contains("frame-ancestors")
+        && let Ok(whole) = HeaderValue::from_str(&format!("{own}; frame-ancestors 'none'"))
+    {
+        headers.insert(header::CONTENT_SECURITY_POLICY, whole);
+    }
+}
+
+/// Opens a port.
+/// # Errors
+/// The address is in use or not allowed.
+pub fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    cluster::transport::listen(address).map_err(|error| {
+        let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
+        let hint = if is_denied { " (ports below 1024 require the capability CAP_NET_BIND_SERVICE)" } else { "" };
+        anyhow::Error::new(error).context(format!("cannot listen on {address}{hint}"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_keeps_what_it_says_of_itself_and_gets_the_rest() {
+        let told = |headers: &HeaderMap, name: HeaderName| headers.get(name).unwrap().to_str().unwrap().to_owned();
+        let mut headers = HeaderMap::new();
+        complete(&mut headers, false);
+        assert_eq!((headers.len(), told(&headers, header::CACHE_CONTROL).as_str()), (4, "no-store"));
+        for (own, may_be_framed, whole) in [
+            ("sandbox", false, "sandbox; frame-ancestors 'none'"),
+            ("default-src 'self'", true, "default-src 'self'"),
+            ("frame-ancestors https://shop.example", false, "frame-ancestors https://shop.example"),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=3600"));
+            headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(own));
+            complete(&mut headers, may_be_framed);
+            assert_eq!(told(&headers, header::CONTENT_SECURITY_POLICY), whole);
+            assert_eq!(told(&headers, header::CACHE_CONTROL), "private, max-age=3600");
+        }
+    }
+
+    #[test]
+    fn a_full_node_has_connections_left_to_say_so() {
+        for files in [256, 1_024, 65_536, 1 << 20, u64::MAX] {
+            let Capacity { connections, sockets } = Capacity::of(files);
+            assert!(sockets < connections && (connections as u64) < files, "{files}: {sockets} of {connections}");
+        }
+        assert_eq!(Capacity::of(1 << 20).sockets, SOCKETS_MAX, "as many as the node is built for");
+        assert!(Capacity::of(1 << 20).per_worker(2) * 2 > SOCKETS_MAX, "a node of few cores takes as many");
+    }
+}

@@ -1,0 +1,128 @@
+//! Reads the queries of requests. Invariant: a refusal names the parameter or its value, and says what to send.
+
+use actix_web::HttpRequest;
+use actix_web::error::QueryPayloadError;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use node_base::http::problem::Problem;
+use serde::{Deserialize, Deserializer};
+use std::collections::BTreeSet;
+use std::str::FromStr;
+use utoipa::openapi::path::Parameter;
+
+/// A time in a query: milliseconds since 1970, a time with its offset from UTC, or a date or time of a time zone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum QueryTime {
+    /// Milliseconds since 1970.
+    At(u64),
+    Local(DateTime),
+}
+
+impl QueryTime {
+    /// The time in milliseconds since 1970. `zone`: whose clocks a date or a time without an offset means.
+    pub fn ms(self, zone: &TimeZone) -> u64 {
+        match self {
+            QueryTime::At(ms) => ms,
+            QueryTime::Local(time) => time.to_zoned(zone.clone()).map_or(0, |at| since_1970(at.timestamp())),
+        }
+    }
+}
+
+/// Times before 1970 count as 1970.
+fn since_1970(at: Timestamp) -> u64 {
+    u64::try_from(at.as_millisecond()).unwrap_or(0)
+}
+
+impl FromStr for QueryTime {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<QueryTime, String> {
+        // A plus sign that nobody escaped arrives as a blank.
+        let with_offset = || text.parse::<Timestamp>().or_else(|_| text.replace(' ', "+").parse());
+        let time = text.parse().map(QueryTime::At).ok();
+        let time = time.or_else(|| with_offset().ok().map(|at| QueryTime::At(since_1970(at))));
+        time.or_else(|| text.parse().ok().map(QueryTime::Local)).ok_or_else(|| {
+            format!(
+                "`{text}` is not a valid time: use a date like 2026-12-17, a time like \
+                2026-12-17T08:00:00Z, or milliseconds since 1970"
+            )
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for QueryTime {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<QueryTime, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+/// The names of a path's query parameters that are whole numbers.
+pub(super) struct NumberParameters(BTreeSet<String>);
+
+impl NumberParameters {
+    pub(super) fn of<'a>(parameters: impl Iterator<Item = &'a Parameter>) -> NumberParameters {
+        NumberParameters(parameters.filter(|one| is_number(one)).map(|one| one.name.clone()).collect())
+    }
+}
+
+fn is_number(parameter: &Parameter) -> bool {
+    serde_json::to_value(parameter).is_ok_and(|one| one["schema"]["type"] == "integer")
+}
+
+/// The refusal for a query that cannot be read.
+pub fn refusal(error: &QueryPayloadError, request: &HttpRequest) -> Problem {
+    Problem::bad_request(reason(error, request.app_data(), request.query_string()))
+}
+
+fn reason(error: &QueryPayloadError, numbers: Option<&NumberParameters>, query: &str) -> String {
+    let told = match error {
+        QueryPayloadError::Deserialize(error) => error.to_string(),
+        other => other.to_string(),
+    };
+    // These errors name neither the parameter nor its value.
+    if !["invalid digit", "parse integer", "number too"].iter().any(|part| told.contains(part)) {
+        return told;
+    }
+    let is_wrong = |value: &str| value.parse::<u64>().is_err() && value.parse::<QueryTime>().is_err();
+    let mut given = url::form_urlencoded::parse(query.as_bytes());
+    let wrong =
+        given.find(|(name, value)| is_wrong(value) && numbers.is_some_and(|numbers| numbers.0.contains(name.as_ref())));
+    wrong.map_or(told, |(name, value)| format!("{name} must be a whole number, not `{value}`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use actix_web::web::Query;
+    use std::collections::BTreeMap;
+
+    #[test]
+    fn times_are_taken_as_people_write_them() {
+        let berlin = TimeZone::get("Europe/Berlin").unwrap();
+        for (written, meant) in [
+            ("1797462000000", "2026-12-16T23:00:00Z"),
+            ("2026-12-17", "2026-12-16T23:00:00Z"),
+            ("2026-12-17T08:30", "2026-12-17T07:30:00Z"),
+            ("2026-12-17T08:30:00Z", "2026-12-17T08:30:00Z"),
+            ("2026-12-17T08:30:00+08:00", "2026-12-17T00:30:00Z"),
+            ("2026-12-17T08:30:00 08:00", "2026-12-17T00:30:00Z"),
+            ("1969-12-31", "1970-01-01T00:00:00Z"),
+        ] {
+            let ms = written.parse::<QueryTime>().unwrap().ms(&berlin);
+            assert_eq!(ms, since_1970(meant.parse().unwrap()), "{written}");
+        }
+        for wrong in ["", "yesterday", "17.12.2026", "-1", "2026-13-01"] {
+            assert!(wrong.parse::<QueryTime>().unwrap_err().contains("2026-12-17"), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_refusal_names_the_number_that_is_none() {
+        let error = Query::<BTreeMap<String, u32>>::from_query("limit=ten").unwrap_err();
+        let numbers = NumberParameters(["limit".to_owned()].into());
+        let told = reason(&error, Some(&numbers), "q=a&from=2026-12-17&limit=ten");
+        assert_eq!(told, "limit must be a whole number, not `ten`");
+        assert!(reason(&error, None, "limit=ten").contains("digit"), "the parameter is not known");
+    }
+}

@@ -1,0 +1,22 @@
+//! The features that both the routes and the actors use: authentication, attachments, bots, email, channels, webhooks and plug-ins.
+//! `app` has the state that all request handlers share.
+
+pub mod activity;
+pub mod app;
+pub mod appearance;
+pub mod attachments;
+pub mod audit;
+pub mod auth;
+pub mod bots;
+pub mod channels;
+pub mod email;
+pub mod experiments;
+pub mod extensions;
+pub mod health;
+pub mod http;
+pub mod passwords;
+pub mod plugins;
+pub mod resources;
+pub mod transcript;
+pub mod transports;
+pub mod webhooks;

@@ -1,0 +1,127 @@
+//! Checks and hashes new passwords. Stored passwords are not checked again, so they stay valid.
+//! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
+
+use crate::app::App;
+use crate::auth::login_limit::Queue;
+use node_base::http::problem::Problem;
+use node_base::util::secrets;
+use node_sockets::calls::meta::read_meta;
+
+/// Shortest new password, in characters.
+const CHARS_MIN: usize = 8;
+/// Longest password, in bytes.
+const BYTES_MAX: usize = 1024;
+/// Common passwords in lowercase, one per line. See `common.LICENSE` for their source.
+const COMMON: &str = include_str!("common.txt");
+/// Common words that the list lacks or has only with digits in the middle.
+const MORE_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
+/// A common word with up to this many digits and symbols around it is still easy to guess.
+const AFFIX_CHARS_MAX: usize = 6;
+/// The same for symbols in and around the name of the site or the account.
+const NAME_SYMBOLS_MAX: usize = 6;
+
+/// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be that site's name either.
+/// # Errors
+/// 422: the password is not allowed. 503: too many passwords are waiting.
+pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> Result<String, Problem> {
+    let site = match queue {
+        Queue::Site(site) => read_meta(app, |state| state.sites.get(&site).map(|row| row.name.clone()))?,
+        _ => None,
+    };
+    hash_for_site(app, queue, (&site.unwrap_or_default(), name), password).await
+}
+
+/// Like [`hash_new`], for a site that is known only by its name and may not exist yet.
+/// # Errors
+/// Those of [`hash_new`].
+pub async fn hash_for_site(
+    app: &App,
+    queue: Queue,
+    (site, name): (&str, &str),
+    password: String,
+) -> Result<String, Problem> {
+    let (site, name) = (site.to_owned(), name.to_owned());
+    let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
+    // The check scans the list of common passwords, which is too slow for an HTTP thread.
+    let hash = turn.run(move || check(&password, [&site, &name]).map(|()| secrets::hash_password(&password))).await;
+    let hash = hash.transpose().map_err(Problem::refused)?;
+    hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
+}
+
+/// The response when there is no turn.
+pub fn busy() -> Problem {
+    Problem::unavailable("too many concurrent password checks: try again")
+}
+
+fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
+    if password.len() > BYTES_MAX || password.chars().count() < CHARS_MIN {
+        return Err("a password must have at least 8 characters and at most 1024 bytes");
+    }
+    let lowercase = password.trim().to_lowercase();
+    let chars: Vec<char> = lowercase.chars().collect();
+    // The list lacks most repetitions such as `abababab`, and runs such as `23456789`.
+    let repeats = (1..=chars.len() / 2).take(CHARS_MIN).any(|period| chars[period..] == chars[..chars.len() - period]);
+    let is_run = chars.windows(2).all(|pair| u32::from(pair[0]).abs_diff(u32::from(pair[1])) <= 1);
+    let word = without_affixes(&lowercase);
+    let is_decorated_word = !word.is_empty()
+        && chars.len() - word.chars().count() <= AFFIX_CHARS_MAX
+        && COMMON.lines().chain(MORE_WORDS).any(|known| without_affixes(known) == word);
+    // A name counts with any number of digits, and however its words are separated.
+    let letters = |text: &str| text.to_lowercase().chars().filter(|c| c.is_alphabetic()).collect::<String>();
+    let symbols = chars.iter().filter(|c| !c.is_alphanumeric()).count();
+    let is_decorated_name = !word.is_empty()
+        && symbols <= NAME_SYMBOLS_MAX
+        && [names[0], names[1], &names.concat()].iter().any(|name| letters(name) == letters(word));
+    if repeats
+        || is_run
+        || is_decorated_word
+        || is_decorated_name
+        || names.iter().any(|name| lowercase == name.to_lowercase())
+        || COMMON.lines().any(|common| common == lowercase)
+    {
+        return Err("this password is too easy to guess: choose a less common one");
+    }
+    Ok(())
+}
+
+fn without_affixes(text: &str) -> &str {
+    text.trim_matches(|c: char| !c.is_alphabetic())
+}
+
+#[cfg(test)]
+mod tests {
+    fn check(password: &str) -> Result<(), &'static str> {
+        super::check(password, ["pine-moss", "Lin.Wang"])
+    }
+
+    #[test]
+    fn a_common_word_or_the_username_with_digits_is_refused() {
+        for weak in ["admin1234", "letmein123", "Password123!", "woaini1314", "everdesk", "lin.wang", "Lin.Wang2026"] {
+            assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
+        }
+        assert_eq!(check("admin-73#90/512"), Ok(()));
+    }
+
+    #[test]
+    fn site_name_with_digits_is_refused() {
+        for weak in ["pine-moss1", "PineMoss2026!", "pinemoss20261227", "2026 pine moss", "pinemoss.linwang1"] {
+            assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
+        }
+        assert_eq!(check("pinemoss sells lamps"), Ok(()));
+    }
+
+    #[test]
+    fn short_and_common_passwords_are_refused() {
+        for short in ["", "s3cr3t!", "密码好", &"é1".repeat(400)] {
+            assert!(check(short).is_err_and(|reason| reason.contains("8 characters")), "{short}");
+        }
+        for common in
+            ["password", "PassWord1", "12345678", "qwertyuiop", "passwordpassword", "xyxyxyxyx", "cdefghij", "        "]
+        {
+            assert!(check(common).is_err_and(|reason| reason.contains("easy to guess")), "{common}");
+        }
+        for good in ["a long password", "correct horse battery staple", "k7#pq2vz", "春眠不觉晓处处闻"] {
+            assert_eq!(check(good), Ok(()), "{good}");
+        }
+    }
+}

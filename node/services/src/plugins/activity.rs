@@ -1,0 +1,90 @@
+//! Remembers how a plug-in's runs on this node went. Invariant: memory is bounded, and nothing is written to disk.
+
+use node_base::util::circuit_breaker::{Breaker, State};
+use parking_lot::Mutex;
+use plugins::Input;
+use proto::ids::SessionId;
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Instant;
+use utoipa::ToSchema;
+
+const ERRORS_MAX: usize = 50;
+/// Failures in a row that pause a hook.
+const FAILURES_MAX: usize = 3;
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PluginError {
+    /// When it occurred, as a Unix timestamp in milliseconds.
+    pub at_ms: u64,
+    /// `event`, `question` or `filter`.
+    pub hook: String,
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    pub message: String,
+}
+
+/// A plug-in's runs since a node started.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Activity {
+    pub calls: u64,
+    pub failures: u64,
+    pub is_paused: bool,
+    /// Newest first.
+    pub errors: Vec<PluginError>,
+}
+
+impl Activity {
+    pub fn merge(&mut self, other: Activity) {
+        self.calls += other.calls;
+        self.failures += other.failures;
+        self.is_paused |= other.is_paused;
+        self.errors.extend(other.errors);
+        self.errors.sort_by_key(|error| Reverse(error.at_ms));
+        self.errors.truncate(ERRORS_MAX);
+    }
+}
+
+/// The filter has no circuit breaker: a visitor who can make it fail could otherwise turn it off for everybody.
+pub struct Health {
+    pub events: Arc<Mutex<Breaker>>,
+    pub questions: Mutex<Breaker>,
+    activity: Mutex<Activity>,
+}
+
+impl Default for Health {
+    fn default() -> Health {
+        let breaker = || Mutex::new(Breaker::after_failures(FAILURES_MAX).named("plug-ins"));
+        Health { events: Arc::new(breaker()), questions: breaker(), activity: Mutex::default() }
+    }
+}
+
+impl Health {
+    pub fn count_run(&self) {
+        self.activity.lock().calls += 1;
+    }
+
+    pub fn count_failure(&self, input: &Input, message: String) {
+        metrics::counter!("chat_plugin_failures_total").increment(1);
+        let (at_ms, hook) = (cluster::shard::now_ms(), input.hook.name().to_owned());
+        let errors = vec![PluginError { at_ms, hook, session: input.session.id, message }];
+        self.activity.lock().merge(Activity { failures: 1, errors, ..Activity::default() });
+    }
+
+    pub fn close_breakers(&self) {
+        for breaker in [&*self.events, &self.questions] {
+            *breaker.lock() = Breaker::after_failures(FAILURES_MAX).named("plug-ins");
+        }
+    }
+
+    pub fn activity(&self) -> Activity {
+        let is_open = |breaker: &Mutex<Breaker>| breaker.lock().state(Instant::now()) != State::Closed;
+        Activity { is_paused: is_open(&self.events) || is_open(&self.questions), ..self.activity.lock().clone() }
+    }
+}
+
+/// The start of a text that a plug-in wrote, without control characters.
+pub fn one_line(text: &str, bytes_max: usize) -> String {
+    text[..text.floor_char_boundary(bytes_max)].replace(char::is_control, " ")
+}

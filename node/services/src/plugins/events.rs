@@ -1,0 +1,128 @@
+//! Runs a plug-in for an event, and applies its actions. The webhooks' delivery tasks bring the events and retry them.
+//! Invariant: each action is identified by its event and position, so a retried event applies it once.
+
+use super::Plugin;
+use chat::SessionView;
+use cluster::node::ClusterNode;
+use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
+use node_sockets::calls::shards::done;
+use node_sockets::connection::client_event;
+use node_sockets::push::Hub;
+use node_sockets::site::label_names::with_site_spelling;
+use plugins::{Action, Hook, Input};
+use proto::ids::SessionId;
+use proto::log::command::{Command, Event, Party, Target};
+use proto::model::action::Act;
+use proto::peer::feed::event_id;
+use proto::peer::{ShardCall, ShardReply};
+use std::sync::Arc;
+
+/// The start of the device name under which a plug-in writes.
+const DEVICE_PREFIX: &str = "plugin:";
+const UNAVAILABLE: &str = "the conversation's shard is unavailable";
+
+/// Applies the actions for one event.
+struct Writer<'a> {
+    plugin: &'a Plugin,
+    node: Arc<ClusterNode>,
+    hub: &'a Arc<Hub>,
+    session: SessionId,
+    view: SessionView,
+    seq: u64,
+}
+
+impl Plugin {
+    /// # Errors
+    /// The event must be retried.
+    pub async fn handle_event(&self, hub: &Arc<Hub>, session: SessionId, event: &Event) -> Result<(), String> {
+        // Otherwise a plug-in that replies to messages would reply to its own without end.
+        if matches!(event.body.sent_by(), Some((Party::System, device, _)) if device.starts_with(DEVICE_PREFIX)) {
+            return Ok(());
+        }
+        let node = hub.node().ok_or(UNAVAILABLE)?;
+        let shard = node.router.local(node.router.shard_of(Target::Session(session))).ok_or(UNAVAILABLE)?;
+        let Some(view) = shard.peek(|state, rows| state.session(rows, session)).map_err(|_| UNAVAILABLE)? else {
+            return Ok(());
+        };
+        let hook = Hook::Event(serde_json::json!(client_event(session, view.visitor, event, true)));
+        let input = Input { id: event_id(session, event.seq), hook, session: self.session(session, Some(&view)) };
+        let writer = Writer { plugin: self, node, hub, session, view, seq: event.seq };
+        for (number, action) in (1..).zip(self.run(&input).await?) {
+            match done(writer.apply(number, action).await).map_err(host::Error::from) {
+                Ok(_) => {}
+                Err(error) if error.is_temporary() => return Err(UNAVAILABLE.into()),
+                // A retry would get the same refusal.
+                Err(error) => {
+                    self.health.count_failure(&input, format!("action {number} was skipped: {}", error.detail))
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The act for an action that adds a note or changes a label.
+pub fn act_of(action: Action) -> Option<Act> {
+    match action {
+        Action::Note(text) => Some(Act::Note { text, mentions: Vec::new() }),
+        Action::Label(label) => Some(Act::Label { label, on: true }),
+        Action::Unlabel(label) => Some(Act::Label { label, on: false }),
+        _ => None,
+    }
+}
+
+impl Writer<'_> {
+    async fn apply(&self, number: u32, action: Action) -> ShardReply {
+        let (session, site, from) = (self.session, self.view.site, Party::System);
+        let (device, cid) =
+            (format!("{DEVICE_PREFIX}{}", self.plugin.row.id).into(), format!("{}-{number}", self.seq).into());
+        let recipient = match action {
+            Action::Handoff { .. } if self.view.bot.is_none() => None,
+            Action::Transfer { agent: Some(agent), .. } => Some(Recipient::Agent(agent)),
+            Action::Transfer { team, .. } | Action::Handoff { team } => {
+                Some(team.map_or(Recipient::Queue, Recipient::Team))
+            }
+            _ => None,
+        };
+        let act = match action {
+            Action::Say(text) => {
+                let (text, attachments) = (text.into(), Vec::new());
+                return self
+                    .propose(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments })
+                    .await;
+            }
+            Action::Close(reason) => {
+                return self.propose(Command::CloseSeen { session, by: from, seen: self.seq, reason }).await;
+            }
+            Action::Snooze(seconds) => {
+                let until_ms = cluster::shard::now_ms() + u64::from(seconds) * 1_000;
+                Some(Act::Snooze { conversation: self.view.conversations, until_ms })
+            }
+            _ if recipient.is_some() => {
+                act_of(Action::Note(format!("The plug-in {} requested a transfer.", self.plugin.key.name)))
+            }
+            other => act_of(other).map(|act| with_site_spelling(self.hub, site, act)),
+        };
+        let Some(act) = act else { return ShardReply::Done };
+        match (self.propose(Command::Act { session, site: Some(site), from, device, n: 0, cid, act }).await, recipient)
+        {
+            // A retry gets the same seq for the note, and is refused if the conversation has moved since then.
+            (ShardReply::Sent { seq, .. }, Some(to)) => {
+                let actor = Actor { site, agent: None, may_all: true, may_overfill: false };
+                let moved = conversation_actions::transfer((&self.node, self.hub), actor, session, to, seq).await;
+                moved.err().unwrap_or(ShardReply::Done)
+            }
+            (reply, _) => reply,
+        }
+    }
+
+    async fn propose(&self, command: Command) -> ShardReply {
+        let shard = self.node.router.shard_of(Target::Session(self.session));
+        let reply = self.node.router.call(shard, ShardCall::Propose(command)).await.without_text();
+        if let ShardReply::Sent { seq, .. } = reply {
+            // The leader does not push an event to the node that proposed it.
+            self.hub.heard(self.session, seq);
+        }
+        reply
+    }
+}

@@ -1,0 +1,212 @@
+//! Reads and writes the texts and settings that a site stores at its desk, such as macros, labels and views.
+//! Invariant: entries that this build cannot read are left out, and not changed.
+
+use crate::app::App;
+use cluster::node::UPGRADE_PENDING_TEXT;
+use node_base::http::problem::Problem;
+use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::shards::{call_shard, done};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{Command, Target};
+use proto::model::bot::BOTS_SINCE;
+use proto::model::resources::{Item, ItemKind};
+use proto::peer::{ShardCall, ShardReply};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// Longest name that people give. With an agent's id before it, it must fit what a shard takes.
+const TITLE_BYTES_MAX: usize = 100;
+
+/// A command with many resources ends after this many bytes, or this many resources.
+const BATCH_BYTES: usize = 128 << 10;
+const BATCH_ITEMS_MAX: usize = 256;
+
+/// All entries of a kind, by name.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn all<T: DeserializeOwned>(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<(String, T)>, Problem> {
+    let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|value| (name, value));
+    Ok(items(app, site, kind).await?.into_iter().filter_map(read).collect())
+}
+
+pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match done(call_shard(app, shard, ShardCall::Resources { site, kind }).await)? {
+        ShardReply::Resources(items) => Ok(items),
+        _ => Err(node_sockets::calls::meta::unexpected()),
+    }
+}
+
+/// The name that people gave, without the agent or team before it.
+pub fn own_name(stored: &str) -> String {
+    stored.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+/// Stores an entry; `None` removes it. Returns the name as it is stored.
+/// # Errors
+/// The entry is too large, or the site cannot store any more.
+pub async fn put<T: Serialize>(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    name: String,
+    value: Option<&T>,
+) -> Result<String, Problem> {
+    let fault = |_| Problem::fault("the item could not be encoded");
+    let text = value.map(serde_json::to_string).transpose().map_err(fault)?;
+    if text.as_ref().is_some_and(|text| text.len() > chat::limits::RESOURCE_ITEM_BYTES_MAX) {
+        return Err(Problem::refused("the item must be at most 16384 bytes in total"));
+    }
+    if kind.version() > app.cluster.version() {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let stored = remove_orphans(app, site, kind).await?;
+    let name =
+        chat::text::find_name(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
+    if let Some(text) = text.clone() {
+        chat::check_personal_limits(kind, &stored, &Item { name: name.clone(), text }).map_err(Problem::refused)?;
+    }
+    write(app, site, kind, name.clone(), text).await.map(|()| name)
+}
+
+async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Option<String>) -> Result<(), Problem> {
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    let command = Command::PutResource { site, kind, name, text };
+    done(call_shard(app, shard, ShardCall::Propose(command)).await).map(drop)
+}
+
+/// Deletes the picture and the personal entries of an agent who was removed.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_of_agent(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    write(app, site, ItemKind::Picture, agent.to_string(), None).await?;
+    remove_orphans(app, site, ItemKind::Canned).await?;
+    remove_orphans(app, site, ItemKind::View).await.map(drop)
+}
+
+/// Deletes the personal entries of all removed agents, and returns the other entries of the kind.
+async fn remove_orphans(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
+    let stored = items(app, site, kind).await?;
+    let (orphans, kept): (Vec<Item>, Vec<Item>) = read_meta(app, |state| {
+        let is_orphan =
+            |item: &Item| chat::resource_owner(kind, &item.name).is_some_and(|agent| state.is_removed(agent));
+        stored.into_iter().partition(is_orphan)
+    })?;
+    for Item { name, .. } in orphans {
+        write(app, site, kind, name, None).await?;
+    }
+    Ok(kept)
+}
+
+/// Removes everything of every kind.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
+    for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
+        if kind.version() >= BOTS_SINCE {
+            remove_where(app, site, kind, |_| true).await?;
+            continue;
+        }
+        for Item { name, .. } in items(app, site, kind).await? {
+            write(app, site, kind, name, None).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes the resources of a large kind whose names `is_gone` accepts.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_where(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    is_gone: impl Fn(&str) -> bool,
+) -> Result<(), Problem> {
+    let (shard, mut next) = (app.cluster.router.shard_of(Target::Desk(site)), Some(0));
+    while let Some(from) = next {
+        let ShardReply::ResourcePage(page) =
+            done(call_shard(app, shard, ShardCall::ResourcePage { site, kind, from }).await)?
+        else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        let gone = page.items.into_iter().filter(|item| is_gone(&item.name));
+        write_many(app, site, kind, gone.map(|item| (item.name, None)).collect()).await?;
+        next = page.next;
+    }
+    Ok(())
+}
+
+/// Stores or removes many resources, in commands that are small enough not to delay messages.
+/// # Errors
+/// The site cannot store any more, or the shard of its desk has no leader. Earlier resources stay stored.
+pub async fn write_many(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    all: Vec<(String, Option<String>)>,
+) -> Result<(), Problem> {
+    if app.cluster.version() < BOTS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let (shard, mut all) = (app.cluster.router.shard_of(Target::Desk(site)), all.into_iter().peekable());
+    while all.peek().is_some() {
+        let (mut items, mut bytes) = (Vec::new(), 0);
+        while let Some(item) = all.next_if(|_| bytes < BATCH_BYTES && items.len() < BATCH_ITEMS_MAX) {
+            bytes += item.1.as_ref().map_or(0, String::len);
+            items.push(item);
+        }
+        done(call_shard(app, shard, ShardCall::Propose(Command::PutResources { site, kind, items })).await)?;
+    }
+    Ok(())
+}
+
+/// Checks a name that stands in a path. Names of dots alone are refused, because clients read them as steps in the path.
+/// # Errors
+/// It is not a valid name.
+pub fn checked_name(name: &str) -> Result<&str, Problem> {
+    let is_name = (1..=64).contains(&name.len())
+        && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'))
+        && !name.chars().all(|c| c == '.');
+    if is_name {
+        Ok(name)
+    } else {
+        Err(Problem::refused(
+            "the name must be 1 to 64 bytes of letters, digits or -_. and cannot consist only of dots",
+        ))
+    }
+}
+
+/// Checks a name that people give and read, of a saved view or a macro: it may have blanks and any sign but a slash, because it stands in a path.
+/// Blanks around it are dropped.
+/// # Errors
+/// It is not a valid name.
+pub fn checked_title(name: &str) -> Result<&str, Problem> {
+    let name = name.trim();
+    let is_title = (1..=TITLE_BYTES_MAX).contains(&name.len())
+        && !name.chars().any(|c| c.is_control() || c == '/')
+        && !name.chars().all(|c| c == '.');
+    if is_title {
+        Ok(name)
+    } else {
+        Err(Problem::refused(
+            "the name must be 1 to 100 bytes with no slashes or line breaks, and cannot consist only of dots",
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_for_people_have_blanks_and_signs() {
+        for (name, kept) in [("  Refunds & returns ", "Refunds & returns"), ("退款 🎉", "退款 🎉"), ("a.b", "a.b")]
+        {
+            assert_eq!(checked_title(name).unwrap(), kept);
+        }
+        for wrong in ["", "  ", "..", "a/b", "a\nb", &"ü".repeat(51)] {
+            assert!(checked_title(wrong).is_err(), "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! Makes transcripts of sessions, to keep or to print.
+//! Invariant: what people wrote adds no markup beyond the Markdown subset, and notes between agents appear only on request.
+
+mod page;
+pub mod reader;
+
+pub use page::{document, escaped};
+pub use reader::{Reader, ShownNames, clock_and_names, fact, visitor_name};
+
+use crate::app::App;
+use actix_web::HttpResponse;
+use actix_web::web::Data;
+use jiff::Timestamp;
+use knowledge::markdown::{Backslash, to_html_with, to_plain_with};
+use node_base::http::problem::Problem;
+use node_sockets::calls::sessions::SessionView;
+use node_sockets::calls::shards::call_session;
+use node_sockets::site::site_clock::SiteClock;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::attachment::Attachment;
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+/// Most events in one transcript. Of a longer session, it holds the newest.
+const EVENTS_MAX: u64 = 20_000;
+/// Approximate limit for the size of these events, in bytes.
+const BYTES_MAX: usize = 4 << 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Format {
+    /// A printable web page.
+    Html,
+    Json,
+}
+
+/// The transcript of a session.
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Transcript {
+    /// Name of the site.
+    pub site: String,
+    /// The site's name as visitors see it.
+    pub name: String,
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// Whether older messages were omitted because the session is too long.
+    pub cut: bool,
+    pub lines: Vec<Line>,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Line {
+    pub seq: u64,
+    /// When it was written (RFC 3339).
+    pub at: String,
+    /// The author: an agent's name, `visitor` or `system`.
+    pub from: String,
+    /// The name to show for the author.
+    pub name: String,
+    /// The text after the last edit, or null if the message was unsent.
+    pub text: Option<String>,
+    /// The names of the attached files.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<String>,
+    /// Whether this is a private note.
+    pub note: bool,
+    /// The name of the bot that wrote the message. Its text is Markdown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bot: Option<String>,
+    /// Whether the text is Markdown, as it is for agents and bots.
+    pub markdown: bool,
+    #[serde(skip)]
+    pub party: Party,
+    #[serde(skip)]
+    pub attachments: Vec<Attachment>,
+}
+
+impl Line {
+    /// The text as HTML, if it is Markdown.
+    pub fn markdown_html(&self) -> Option<String> {
+        let text = self.text.as_deref().filter(|_| self.markdown)?;
+        Some(format!("<div dir=\"auto\">{}</div>\n", to_html_with(text, self.backslash())))
+    }
+
+    /// The text without formatting. `None` if the message was unsent.
+    pub fn plain_text(&self) -> Option<String> {
+        let text = self.text.as_deref()?;
+        Some(if self.markdown { to_plain_with(text, self.backslash()) } else { text.to_owned() })
+    }
+
+    fn backslash(&self) -> Backslash {
+        if self.bot.is_some() { Backslash::Escape } else { Backslash::Literal }
+    }
+}
+
+/// The messages among the events, oldest first. `name` gives the name of a party.
+pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String) -> Vec<Line> {
+    let edits: BTreeMap<u64, &str> = events
+        .iter()
+        .filter_map(|event| match &event.body {
+            EventBody::Act { act: Act::Edit { seq, text }, .. } => Some((*seq, text.as_str())),
+            _ => None,
+        })
+        .collect();
+    let line = |event: &Event| {
+        let (party, text, note, speaks_as): (_, &str, _, _) = match (&event.body, event.body.act()) {
+            (EventBody::Message { from, text, .. }, _) => (*from, text, false, None),
+            (EventBody::Encrypted(sent), _) if with_notes || !sent.envelope.note => {
+                (sent.from, sent.envelope.placeholder(), sent.envelope.note, None)
+            }
+            (_, Some((from, Act::Prompt { text, name, .. }))) => (from, text, false, name.clone()),
+            (_, Some((from, Act::Invite { text, .. } | Act::Ask { text, .. }))) => (from, text, false, None),
+            (_, Some((from, Act::Note { text, .. }))) if with_notes => (from, text, true, None),
+            _ => return None,
+        };
+        // Nobody could open an encrypted file from a transcript or an email.
+        let is_encrypted = matches!(event.body, EventBody::Encrypted(_));
+        let attachments = if is_encrypted { Vec::new() } else { event.body.attachments().to_vec() };
+        let files: Vec<String> = attachments.iter().map(|file| file.name.clone()).collect();
+        // A recalled message has an empty text. Its edits no longer count.
+        let text = (!text.is_empty() || !files.is_empty())
+            .then(|| edits.get(&event.seq).map_or(text, |edited| *edited).to_owned());
+        if note && text.is_none() {
+            return None;
+        }
+        let at = i64::try_from(event.ts_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+        let at = at.map(|at| at.to_string()).unwrap_or_default();
+        let bot = event.body.sent_by().filter(|_| matches!(party, Party::Bot(_))).map(|(_, name, _)| name.to_owned());
+        let (from, markdown) = (name(party), matches!(party, Party::Agent(_)) || bot.is_some() && !note);
+        let name = bot.clone().or(speaks_as).unwrap_or_else(|| from.clone());
+        Some(Line { seq: event.seq, at, from, name, text, files, note, bot, markdown, party, attachments })
+    };
+    events.iter().filter_map(line).collect()
+}
+
+/// The first and last event of a conversation. `wanted` counts within the session from 1; without it, the last conversation is found. `None` when
+/// there is no such conversation.
+pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)> {
+    let mut parts: Vec<(u64, u64, u64)> = Vec::new();
+    // A message after the end begins the next conversation. Other acts there, such as a rating, belong to the one that ended.
+    let mut open: Option<(u64, u64)> = None;
+    for event in events {
+        match (&event.body, open, parts.last_mut()) {
+            (EventBody::Closed { conversation, .. }, first, _) => {
+                parts.push((*conversation, first.map_or(event.seq, |(_, first)| first), event.seq));
+                open = None;
+            }
+            (_, Some(_), _) => {}
+            (body, None, last) if body.message_author().is_some() => {
+                open = Some((last.map_or(1, |last| last.0 + 1), event.seq))
+            }
+            (_, None, Some(last)) => last.2 = event.seq,
+            (_, None, None) => {}
+        }
+    }
+    if let (Some((number, first)), Some(last)) = (open, events.last()) {
+        parts.push((number, first, last.seq));
+    }
+    let found = match wanted {
+        Some(number) => parts.iter().find(|(of, _, _)| *of == number),
+        None => parts.last(),
+    };
+    found.map(|(_, first, upto)| (*first, *upto))
+}
+
+/// The newest events of a session, oldest first, and whether older ones are missing.
+pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool), Problem> {
+    let (session, site) = (view.session, Some(view.site));
+    let (mut before, mut bytes, mut pages) = (view.head + 1, 0, Vec::new());
+    let lowest = view.head.saturating_sub(EVENTS_MAX);
+    while before > lowest + 1 && bytes < BYTES_MAX {
+        let call = ShardCall::History { session, page: Page::Before(before), limit: HISTORY_LIMIT_MAX as u32, site };
+        let ShardReply::History { events, .. } = call_session(app, session, call).await? else {
+            return Err(node_sockets::calls::meta::unexpected());
+        };
+        let Some(first) = events.first() else { break };
+        before = first.seq;
+        bytes += proto::codec::encode_bare(&events).len();
+        pages.push(events);
+    }
+    Ok((pages.into_iter().rev().flatten().collect(), before > 1))
+}
+
+/// The response in the format that was asked for.
+pub async fn answer(
+    app: &Data<App>,
+    transcript: &Transcript,
+    (reader, clock): (&Reader, &SiteClock),
+    format: Option<Format>,
+) -> HttpResponse {
+    match format {
+        Some(Format::Json) => HttpResponse::Ok().json(transcript),
+        Some(Format::Html) | None => page::respond(app, transcript, reader, clock).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::ids::AgentId;
+
+    fn said(seq: u64, body: EventBody) -> Event {
+        Event { seq, ts_ms: 1_795_420_800_000 + seq, body }
+    }
+
+    pub fn message(seq: u64, from: Party, text: &str) -> Event {
+        let (device, cid) = ("".into(), "".into());
+        said(
+            seq,
+            EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() },
+        )
+    }
+
+    fn act(seq: u64, act: Act) -> Event {
+        let (from, device, cid) = (Party::Agent(AgentId(4)), "".into(), "".into());
+        said(seq, EventBody::Act { from, device, n: 0, cid, act })
+    }
+
+    fn name(party: Party) -> String {
+        format!("{party:?}")
+    }
+
+    #[test]
+    fn a_transcript_has_what_was_said_last_and_notes_only_when_they_are_asked_for() {
+        let agent = Party::Agent(AgentId(4));
+        let events = [
+            message(1, Party::Visitor, "helo"),
+            act(2, Act::Note { text: "an old friend".into(), mentions: Vec::new() }),
+            message(3, agent, "first"),
+            act(4, Act::Edit { seq: 3, text: "second".into() }),
+            act(5, Act::Edit { seq: 3, text: "third".into() }),
+            message(6, Party::Visitor, ""),
+            said(7, EventBody::Closed { by: agent, conversation: 1, reason: "between us".into() }),
+        ];
+        let texts = |notes: bool| {
+            let lines = lines(&events, notes, name);
+            lines.into_iter().map(|line| (line.seq, line.text.unwrap_or_else(|| "-".into()))).collect::<Vec<_>>()
+        };
+        let without = [(1, "helo".to_owned()), (3, "third".to_owned()), (6, "-".to_owned())];
+        assert_eq!(texts(false), without);
+        assert_eq!(texts(true)[1], (2, "an old friend".to_owned()));
+        let first = &lines(&events, false, name)[0];
+        assert_eq!((first.at.as_str(), first.from.as_str()), ("2026-11-23T08:00:00.001Z", "Visitor"));
+    }
+}

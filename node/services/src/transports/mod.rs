@@ -1,0 +1,5 @@
+//! Carries the socket protocol over a WebSocket, or over plain HTTP requests where WebSockets are blocked.
+
+pub mod http;
+mod negotiation;
+pub mod websocket;

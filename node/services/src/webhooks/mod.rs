@@ -1,0 +1,150 @@
+//! Delivers a site's events to webhooks and plug-ins. Which event is sent next is decided by `chat::delivery::webhook_delivery`, from the replicated state.
+//! Invariant: for each webhook and shard one delivery task runs, at the shard's leader.
+
+/// Delivery to one webhook from one shard.
+mod delivery;
+pub mod delivery_log;
+/// The signature that proves where a delivery comes from.
+mod signature;
+
+pub use delivery::is_subscribed;
+pub(crate) use delivery_log::DeliveryLog;
+pub use signature::{SECRET_BYTES, secret_text, sign};
+
+use crate::plugins::{Plugin, Plugins};
+use cluster::meta::WebhookRow;
+use cluster::node::ClusterNode;
+use cluster::router::ReplyTo;
+use cluster::shard::Shard;
+use node_base::leader_tasks::LeaderTasks;
+use node_base::util::circuit_breaker::Breaker;
+use node_base::util::egress::{Allowed, Egress, Senders};
+use node_sockets::push::Hub;
+use parking_lot::Mutex;
+use proto::ids::{Epoch, ShardId, WebhookId};
+use proto::log::command::Command;
+use proto::model::webhook::{WebhookChange, WebhookRules};
+use proto::peer::ShardReply;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::Semaphore;
+
+/// Time between two checks of the webhooks and of the shards that this node leads.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Deliveries from this node to one webhook at the same time.
+const IN_FLIGHT_MAX: usize = 8;
+/// How long to wait for the newest state of the meta group before a webhook counts as removed.
+const META_WITHIN: Duration = Duration::from_secs(3);
+
+/// A webhook or a plug-in, shared by the delivery tasks of all shards on this node.
+struct Target {
+    id: WebhookId,
+    row: WebhookRow,
+    site: String,
+    /// Gives access to the current secrets.
+    node: Weak<ClusterNode>,
+    /// Set for a plug-in.
+    plugins: Option<(Arc<Plugins>, Weak<Hub>)>,
+    breaker: Arc<Mutex<Breaker>>,
+    in_flight: Semaphore,
+    egress: Arc<Egress>,
+    log: Arc<DeliveryLog>,
+}
+
+/// A webhook or a plug-in that has subscribed to events.
+struct Subscriber {
+    row: WebhookRow,
+    site: String,
+    is_active: bool,
+    plugin: Option<Arc<Plugin>>,
+}
+
+fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<WebhookId, Subscriber>> {
+    let mut all: BTreeMap<_, _> = node.with_meta(|state| {
+        let subscriber = |(id, row): (&WebhookId, &WebhookRow)| {
+            let site = state.sites.get(&row.site)?.name.clone();
+            let is_active = row.rules.on && state.webhook_secrets.contains_key(id);
+            Some((*id, Subscriber { row: row.clone(), site, is_active, plugin: None }))
+        };
+        state.webhooks.iter().filter_map(subscriber).collect()
+    })?;
+    for plugin in plugins.refresh(node).into_iter().filter(|plugin| !plugin.settings.events.is_empty()) {
+        let plugins::Settings { on, give_up_s, ref events, .. } = plugin.settings;
+        let rules = WebhookRules { url: String::new(), kinds: events.clone(), give_up_s, on };
+        let row = WebhookRow { site: plugin.key.site, name: plugin.key.name.clone(), rules };
+        all.insert(
+            plugin.row.id,
+            Subscriber { row, site: plugin.site_name.clone(), is_active: on, plugin: Some(plugin) },
+        );
+    }
+    Some(all)
+}
+
+/// Starts and ends the delivery tasks of all webhooks, until the node stops.
+pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>, deliveries: Arc<DeliveryLog>) {
+    let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
+    let mut senders = Senders::default();
+    let mut forgotten = None;
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(hub) = hub.upgrade() else { return };
+        let Some(node) = hub.node() else { continue };
+        let Some(known) = subscribers(&node, &plugins) else { continue };
+        deliveries.keep(|id| known.contains_key(id));
+        // Reading what the shards know of webhooks is expensive, so it is done only after a change.
+        let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
+        let now: Standing = (known.keys().copied().collect(), epochs);
+        if forgotten.as_ref() != Some(&now) {
+            forgotten = forget_removed(&node, &plugins, &now.0).await.then_some(now);
+        }
+        targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
+        for (id, Subscriber { row, site, is_active, plugin }) in known {
+            if is_active && !targets.contains_key(&id) {
+                let of_webhook = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
+                let breaker = plugin.as_ref().map_or_else(of_webhook, |plugin| plugin.health.events.clone());
+                let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
+                let in_flight = Semaphore::new(IN_FLIGHT_MAX);
+                let Some(egress) = senders.of_site(&site, &allowed) else { continue };
+                let (node, log) = (Arc::downgrade(&node), deliveries.clone());
+                let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
+                targets.insert(id, (Arc::new(target), LeaderTasks::default()));
+            }
+        }
+        for (target, tasks) in targets.values_mut() {
+            tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, target.clone()));
+        }
+    }
+}
+
+/// How far a shard has delivered its events to a webhook, with everything acknowledged before.
+pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
+    let reply = |(state, head)| ShardReply::Webhook { state, head };
+    shard.read_or_halt(|state, rows| state.webhook(rows, webhook), reply).await
+}
+
+/// The existing webhooks, and the epochs of the shards that this node leads.
+type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
+
+/// Removes the state of deleted webhooks from the shards. True when there was nothing to remove.
+async fn forget_removed(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {
+    let (mut gone, mut is_clear) = (Vec::new(), true);
+    for shard in node.router.led() {
+        match shard.peek(|state, rows| state.webhooks(rows)) {
+            Ok(held) => gone.extend(held.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id))),
+            Err(_) => is_clear = false,
+        }
+    }
+    // A webhook that is not known here may be new.
+    if gone.is_empty() || !node.meta_catch_up(META_WITHIN).await {
+        return is_clear && gone.is_empty();
+    }
+    let Some(known) = subscribers(node, plugins) else { return false };
+    for (shard, webhook) in gone {
+        if !known.contains_key(&webhook) {
+            shard.propose(&Command::Webhook { webhook, change: WebhookChange::End }, ReplyTo::Nobody);
+        }
+    }
+    // The next check shows whether the shards have removed it.
+    false
+}

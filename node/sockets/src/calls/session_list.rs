@@ -1,0 +1,139 @@
+//! Lists sessions across all shards.
+//! Invariant: one call reads a limited number of sessions.
+
+use super::client::ClusterClient;
+use super::sessions::SessionState;
+use crate::calls::ask::ask_all;
+use chat::SessionBrief;
+use cluster::node::ClusterNode;
+use node_base::http::paging::LIMIT_MAX;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, VisitorId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use utoipa::ToSchema;
+
+/// Most sessions of a shard that one call reads.
+const SCAN_MAX: usize = 2_000;
+
+/// Sessions that are read in one go, while the shard waits.
+const SLICE: usize = 100;
+
+/// A search that is sent to each node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SessionsRequest {
+    pub site: Option<SiteId>,
+    pub state: Option<SessionState>,
+    pub agent: Option<AgentId>,
+    pub visitor: Option<VisitorId>,
+    pub after: Option<SessionId>,
+    pub limit: usize,
+}
+
+/// A session in a list.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SessionLine {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    #[schema(value_type = String, example = "g1")]
+    pub shard: ShardId,
+    #[schema(value_type = String, example = "site1")]
+    pub site: SiteId,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    pub state: SessionState,
+    /// The current or last assigned agent.
+    #[schema(value_type = Option<String>)]
+    pub agent: Option<AgentId>,
+    /// The sequence number of the latest event.
+    pub head: u64,
+}
+
+/// What one node found in the shards that it leads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionsResponse {
+    shards: Vec<ShardId>,
+    lines: Vec<SessionLine>,
+    /// The lowest id at which the search of a shard stopped.
+    next: Option<SessionId>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Sessions {
+    pub sessions: Vec<SessionLine>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<SessionId>,
+    /// The shards that currently have no leader. Their sessions are missing.
+    #[schema(value_type = Vec<String>)]
+    pub missing: Vec<ShardId>,
+}
+
+/// Searches all nodes that lead a shard.
+pub async fn find_in_shard(client: &ClusterClient, asked: SessionsRequest) -> Sessions {
+    let limit = asked.limit;
+    let found: Vec<(NodeId, SessionsResponse)> = ask_all(client, &asked).await;
+    let mut missing: BTreeSet<ShardId> = (1..=client.cluster.shards).map(ShardId).collect();
+    let (mut sessions, mut next) = (Vec::new(), None::<SessionId>);
+    for (_, found) in found {
+        for shard in found.shards {
+            missing.remove(&shard);
+        }
+        sessions.extend(found.lines);
+        next = [next, found.next].into_iter().flatten().min();
+    }
+    // A shard whose search stopped may have more sessions with later ids, so those wait for the next page.
+    sessions.retain(|line: &SessionLine| next.is_none_or(|next| line.session <= next));
+    sessions.sort_by_key(|line| line.session);
+    if sessions.len() > limit {
+        sessions.truncate(limit);
+        next = sessions.last().map(|line| line.session);
+    }
+    Sessions { sessions, next, missing: missing.into_iter().collect() }
+}
+
+/// Searches the shards that this node leads.
+/// # Errors
+/// Rows of a shard cannot be read.
+pub fn find(node: &ClusterNode, ask: &SessionsRequest) -> Result<SessionsResponse, Problem> {
+    let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
+    for shard in node.router.led() {
+        let wanted = |brief: &SessionBrief| {
+            ask.site.is_none_or(|site| brief.site == site)
+                && ask.state.is_none_or(|state| SessionState::from(brief.standing) == state)
+                && ask.agent.is_none_or(|agent| brief.agent == Some(agent))
+                && ask.visitor.is_none_or(|visitor| brief.visitor == visitor)
+        };
+        let limit = ask.limit.min(LIMIT_MAX);
+        let (mut lines, mut next) = (Vec::<SessionLine>::new(), ask.after);
+        for _ in 0..SCAN_MAX / SLICE {
+            let page = shard.peek(|state, rows| state.find_sessions(rows, next, SLICE, wanted));
+            let page = page.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?;
+            lines.extend(page.sessions.iter().map(|brief| line(shard.id, brief)));
+            next = page.next;
+            if next.is_none() || lines.len() > limit {
+                break;
+            }
+        }
+        if lines.len() > limit {
+            lines.truncate(limit);
+            next = lines.last().map(|line| line.session);
+        }
+        found.next = [found.next, next].into_iter().flatten().min();
+        found.lines.extend(lines);
+        found.shards.push(shard.id);
+    }
+    Ok(found)
+}
+
+fn line(shard: ShardId, brief: &SessionBrief) -> SessionLine {
+    let SessionBrief { session, site, visitor, head, agent, .. } = *brief;
+    SessionLine { session, shard, site, visitor, state: SessionState::from(brief.standing), agent, head }
+}
+
+impl PeerRequest for SessionsRequest {
+    const NAME: &str = "sessions";
+    type Response = SessionsResponse;
+}

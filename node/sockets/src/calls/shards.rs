@@ -1,0 +1,64 @@
+//! Calls the leader of a shard, and reads a shard that this node leads.
+
+use super::client::ClusterClient;
+use actix_web::http::StatusCode;
+use cluster::node::ClusterNode;
+use cluster::shard::Shard;
+use node_base::http::problem::Problem;
+use proto::ids::{SessionId, ShardId};
+use proto::log::command::Target;
+use proto::peer::{Refused, ShardCall, ShardReply};
+use std::sync::Arc;
+
+/// Sends a call to the leader of a shard, wherever that is.
+pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall) -> ShardReply {
+    let router = client.cluster.router.clone();
+    client.on_raft(async move { router.call(shard, call).await }).await.unwrap_or(ShardReply::Unknown)
+}
+
+/// The shard of a session, agent or desk, if this node leads it. `kind` names it in the refusal.
+/// # Errors
+/// This node does not lead it.
+pub fn led(node: &ClusterNode, target: Target, kind: &str) -> Result<Arc<Shard>, Problem> {
+    let shard = node.router.local(node.router.shard_of(target));
+    shard.ok_or_else(|| Problem::unavailable(format!("that node no longer leads the shard of this {kind}: try again")))
+}
+
+/// Reads a shard's state with everything that was acknowledged before.
+/// # Errors
+/// This node no longer leads the shard, or the rows cannot be read.
+pub async fn read_as_leader<T>(
+    shard: &Shard,
+    kind: &str,
+    read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> Result<T, chat::ApplyError>,
+) -> Result<T, Problem> {
+    let read = shard.read(read).await;
+    let read = read
+        .map_err(|_| Problem::unavailable(format!("that node no longer leads the shard of this {kind}: try again")))?;
+    read.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))
+}
+
+/// Sends a call to the leader of a session. A refusal becomes a problem.
+pub async fn call_session(client: &ClusterClient, session: SessionId, call: ShardCall) -> Result<ShardReply, Problem> {
+    let shard = client.cluster.router.shard_of(Target::Session(session));
+    done(call_shard(client, shard, call).await)
+}
+
+/// Turns a refusal into a problem for HTTP.
+/// # Errors
+/// The reply is a refusal.
+pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
+    match reply {
+        ShardReply::Refused(refused) => Err(refusal(&refused)),
+        ShardReply::NotLeader { .. } | ShardReply::Overloaded { .. } | ShardReply::Unknown => {
+            Err(Problem::unavailable("the session's shard has no leader right now: try again in a moment"))
+        }
+        other => Ok(other),
+    }
+}
+
+/// The problem that tells an HTTP client why a shard refused a call.
+pub fn refusal(refused: &Refused) -> Problem {
+    let (_, status, text) = refused.told();
+    Problem::new(StatusCode::from_u16(status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY), text)
+}

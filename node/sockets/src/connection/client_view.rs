@@ -1,0 +1,105 @@
+//! Turns stored events into the form that clients see. Invariant: visitors see nothing that is internal to agents.
+
+use crate::push::Hub;
+use proto::client::{Act, Bot, Event, EventKind};
+use proto::ids::{AgentId, SessionId, VisitorId};
+use proto::log::command::{EventBody, Party};
+use proto::model::attachment::Attachment;
+use std::borrow::Cow;
+
+pub fn client_party(party: Party, visitor: VisitorId) -> proto::client::Party {
+    match party {
+        Party::Visitor => proto::client::Party::Visitor(visitor),
+        Party::Agent(agent) => proto::client::Party::Agent(agent),
+        // Released clients know only three kinds of author.
+        Party::System | Party::Bot(_) => proto::client::Party::System,
+    }
+}
+
+/// A stored event as agents (`for_agents`) or visitors see it.
+pub fn client_event(
+    session: SessionId,
+    visitor: VisitorId,
+    event: &proto::log::command::Event,
+    for_agents: bool,
+) -> Event<'_> {
+    let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    let kind = match &event.body {
+        body if body.is_internal() && !for_agents => EventKind::Hidden,
+        EventBody::Message { from, cid, text, reply_to, attachments, .. } => EventKind::Message {
+            from: client_party(*from, visitor),
+            text: Cow::Borrowed(text),
+            attachments: client_attachments(session, attachments),
+            reply_to: *reply_to,
+            cid: (!cid.is_empty()).then_some(Cow::Borrowed(cid.as_str())),
+        },
+        EventBody::Act { from, cid, act, .. } => {
+            EventKind::Act { from: client_party(*from, visitor), act: act.clone(), cid: some(cid).map(Cow::Owned) }
+        }
+        EventBody::Private(private) => {
+            let cid = some(&private.cid).map(Cow::Owned);
+            EventKind::Act { from: client_party(private.from, visitor), act: private.act.clone(), cid }
+        }
+        EventBody::Encrypted(sent) => {
+            let author = (client_party(sent.from, visitor), Some(Cow::Borrowed(sent.cid.as_str())));
+            let (envelope, files) = (Box::new(sent.envelope.clone()), client_attachments(session, &sent.attachments));
+            return Event::of_envelope((session, event.seq, event.ts_ms), author, envelope, files);
+        }
+        EventBody::Assigned { agent, .. } => EventKind::Assigned { agent: *agent, name: None },
+        EventBody::Closed { by, reason, .. } => {
+            let reason = some(reason).filter(|_| for_agents).map(Cow::Owned);
+            EventKind::Closed { by: client_party(*by, visitor), reason }
+        }
+        EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
+        EventBody::Gone => EventKind::Gone,
+        EventBody::Delivery(_) => EventKind::Hidden,
+        EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
+        // Clients that do not know bots show the record as a note.
+        EventBody::BotRecord { record, .. } => {
+            let act = Act::Note { text: record.text(), mentions: Vec::new() };
+            EventKind::Act { from: proto::client::Party::System, act, cid: None }
+        }
+    };
+    let bot = if kind == EventKind::Hidden { None } else { bot_of(&event.body) };
+    let note_files = match &event.body {
+        EventBody::Private(private) if for_agents => client_attachments(session, &private.attachments),
+        _ => Vec::new(),
+    };
+    let delivery = match &event.body {
+        EventBody::Delivery(delivery) if for_agents => Some(delivery.clone()),
+        _ => None,
+    };
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files, delivery, encrypted: None }
+}
+
+fn bot_of(body: &EventBody) -> Option<Box<Bot>> {
+    let (id, name, record) = match body {
+        EventBody::BotRecord { bot, name, record } => (*bot, &**name, Some((**record).clone())),
+        body => match body.sent_by()? {
+            (Party::Bot(bot), name, _) => (bot, name, None),
+            _ => return None,
+        },
+    };
+    Some(Box::new(Bot { id, name: name.to_owned(), record }))
+}
+
+/// Adds the names under which visitors know agents. Only the meta group has these names; a session stores agent ids.
+pub fn with_names<'a>(hub: &Hub, mut event: Event<'a>) -> Event<'a> {
+    if let EventKind::Assigned { agent, name } = &mut event.kind {
+        *name = display_name(hub, *agent).map(Cow::Owned);
+    }
+    event
+}
+
+fn display_name(hub: &Hub, agent: AgentId) -> Option<String> {
+    hub.node()?.with_meta(|state| state.display_name(agent).map(str::to_owned)).flatten()
+}
+
+/// Attachments with download addresses whose validity starts now.
+fn client_attachments(session: SessionId, attachments: &[Attachment]) -> Vec<proto::client::Attachment<'_>> {
+    if attachments.is_empty() {
+        return Vec::new();
+    }
+    let now_ms = cluster::shard::now_ms();
+    attachments.iter().map(|attachment| crate::attachment_urls::for_client(session, attachment, now_ms)).collect()
+}

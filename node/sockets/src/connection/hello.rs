@@ -1,0 +1,237 @@
+//! Handles a client's hello: checks who it is, attaches its sessions, and writes the welcome.
+//! Invariant: the welcome is written before any event of its sessions.
+
+use super::socket::{Socket, Who, error_of};
+use crate::connection::watch;
+use crate::identity::keys::{LoginStatus, login_status};
+use crate::push::Hub;
+use futures_util::future::BoxFuture;
+use node_base::util::secrets::{Bearer, IdentityKey};
+use proto::client::limits::PING_EVERY;
+use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, SessionHead, Welcome};
+use proto::ids::{AgentId, SessionId, SiteId};
+use proto::log::command::{AgentRole, Target, TokenHash};
+use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
+use proto::testing::mutants::Mutant;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a hello may wait until this node knows the newest accounts.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+
+/// The contents of a hello.
+pub struct HelloRequest {
+    pub id: u64,
+    pub bearer: Bearer,
+    pub token: TokenHash,
+    /// For each session the last seq that the client has, and whether it watches the session.
+    pub resume: HashMap<SessionId, (u64, bool)>,
+}
+
+/// Handles a hello. Runs on the cluster's runtime.
+pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloRequest) {
+    let id = ask.id;
+    let done = match ask.bearer {
+        Bearer::Visitor { session, proven_by } => visitor(&hub, &socket, (session, proven_by), &ask).await,
+        Bearer::Agent { agent, generation } => self::agent(&hub, &socket, (agent, generation), &ask).await,
+    };
+    match done.and_then(|found| hub.on_hello(&socket, &ask.token).map(|()| found)) {
+        Ok(found) => {
+            welcome(&hub, &socket, id, found);
+            if let Bearer::Agent { agent, .. } = ask.bearer {
+                hub.send_seat(&socket, agent);
+                hub.follow_open(&socket, agent);
+                hub.attach_agent_missed(agent);
+            }
+            // The account, the site or the login may have changed during the hello.
+            match (hub.node(), ask.bearer) {
+                (Some(node), Bearer::Agent { agent, .. }) => hub.check_socket(&node, agent, &socket),
+                (Some(node), Bearer::Visitor { .. }) => hub.check_visitor_socket(&node, &socket),
+                (None, _) => {}
+            }
+        }
+        Err(error) => {
+            // The client may say hello again, after waiting or with a new token.
+            hub.forget(&socket);
+            socket.with(|state| (state.hello_said, state.who) = (false, None));
+            socket.error(Some(id), error);
+        }
+    }
+    if socket.with(|state| state.closed) {
+        // The client disconnected during the hello.
+        hub.forget(&socket);
+        if let Bearer::Agent { agent, .. } = ask.bearer {
+            hub.leave_agent_if_gone(agent);
+        }
+    }
+}
+
+/// The sessions that a welcome lists.
+#[derive(Default)]
+struct Sessions {
+    attached: Vec<SessionHead>,
+    /// Resumed sessions whose shard has no quorum, each with the client's own seq.
+    deferred: Vec<SessionHead>,
+}
+
+fn refused(reply: &ShardReply) -> ErrorInfo<'static> {
+    match reply {
+        ShardReply::Refused(Refused::UnknownSession) => {
+            ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")
+        }
+        other => error_of(other),
+    }
+}
+
+async fn visitor(
+    hub: &Arc<Hub>,
+    socket: &Arc<Socket>,
+    (session, proven_by): (SessionId, Option<IdentityKey>),
+    ask: &HelloRequest,
+) -> Result<Sessions, ErrorInfo<'static>> {
+    if proven_by.is_some() {
+        let Some(node) = hub.node() else { return Err(error_of(&ShardReply::Unknown)) };
+        match login_status(&node, proven_by).await {
+            LoginStatus::Valid => {}
+            LoginStatus::Ended => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
+            LoginStatus::Unknown => return Err(error_of(&ShardReply::Unknown)),
+        }
+    }
+    let skipped = u64::from(Mutant::CursorSkips.is_on());
+    let after = ask.resume.get(&session).map(|(seq, _)| seq + skipped);
+    let found =
+        hub.attach_session(socket, session, Some(ask.token), after, false).await.map_err(|reply| refused(&reply))?;
+    if let Some(page) = socket.with(|state| state.page.clone())
+        && !page.is_allowed(found.site).await.ok_or_else(|| error_of(&ShardReply::Unknown))?
+    {
+        return Err(ErrorInfo::new(ErrorCode::Forbidden, "the site does not allow this page's origin"));
+    }
+    if let Some(node) = hub.node() {
+        let (list, hold) = hub.blocklists.hold(&node, found.site).await;
+        socket.with(|state| state.site_list = hold);
+        if socket.address.is_some_and(|address| list.has_address(address)) {
+            return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
+        }
+    }
+    if hub.node().and_then(|node| node.with_meta(|state| state.is_closed(found.site))) == Some(true) {
+        return Err(ErrorInfo::new(ErrorCode::Forbidden, "this site is closed"));
+    }
+    let (visitor, site, is_identified, token) = (found.visitor, found.site, found.is_identified, ask.token);
+    let who = Who::Visitor { session, visitor, site, is_identified, token };
+    socket.with(|state| (state.who, state.proven_by) = (Some(who), proven_by));
+    Ok(Sessions { attached: vec![SessionHead { session, head: found.head }], deferred: Vec::new() })
+}
+
+async fn agent(
+    hub: &Arc<Hub>,
+    socket: &Arc<Socket>,
+    (agent, generation): (AgentId, u32),
+    ask: &HelloRequest,
+) -> Result<Sessions, ErrorInfo<'static>> {
+    let (Some(router), Some(node)) = (hub.router(), hub.node()) else { return Err(error_of(&ShardReply::Unknown)) };
+    let look = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
+    if look().is_none() {
+        // This node may have just started, or be behind: it refuses an agent only once it knows the newest accounts.
+        if !node.meta_catch_up(CATCH_UP_WITHIN).await {
+            return Err(error_of(&ShardReply::Unknown));
+        }
+    }
+    match look() {
+        None => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
+        Some(AgentRole::Viewer) => {
+            return Err(ErrorInfo::new(
+                ErrorCode::Unauthorized,
+                "viewers cannot open a real-time connection: use the REST API",
+            ));
+        }
+        Some(_) => {}
+    }
+    socket.with(|state| state.login = Some((ask.token, generation)));
+    hub.add_agent(socket, agent);
+    let shard = router.shard_of(Target::Agent(agent));
+    let reply = router.call(shard, ShardCall::AttachAgent { agent, token: Some(ask.token) }).await;
+    let ShardReply::AgentAttached(state) = reply else { return Err(refused(&reply)) };
+    let site = state.site;
+    socket.with(|state| state.who = Some(Who::Agent { agent, site }));
+    let (_, hold) = hub.labels.hold(&node, site).await;
+    socket.with(|state| state.site_list = hold);
+    let own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
+    let sessions: BTreeSet<SessionId> = own.iter().chain(ask.resume.keys()).copied().collect();
+    hub.agent_changed(agent, state);
+    let may_watch = watch::may(hub, agent);
+    let watches = |session: SessionId| may_watch && ask.resume.get(&session).is_some_and(|(_, watch)| *watch);
+    // A shard without a quorum must not keep the agent from the conversations in other shards.
+    let is_stopped = |session: &SessionId| !node.missing_for(router.shard_of(Target::Session(*session))).is_empty();
+    let (stopped, sessions): (Vec<SessionId>, Vec<SessionId>) = sessions.into_iter().partition(is_stopped);
+    let attaches = sessions.into_iter().map(|session| async move {
+        let after = ask.resume.get(&session).map(|(seq, _)| *seq);
+        let found = hub.attach_session(socket, session, None, after, watches(session)).await;
+        (session, found)
+    });
+    let mut found = Sessions::default();
+    for (session, attached) in futures_util::future::join_all(attaches).await {
+        match attached {
+            Ok(state) if may_follow(socket, session, &state, ask.resume.contains_key(&session)) => {
+                found.attached.push(SessionHead { session, head: state.head });
+            }
+            // It was closed or given to another agent since the agent's row was read, or it belongs to another site.
+            Ok(_) => hub.detach(socket, session),
+            Err(ShardReply::Done | ShardReply::Refused(_)) => {}
+            Err(reply) => return Err(refused(&reply)),
+        }
+    }
+    // `follow_open` attaches those that the client does not resume.
+    for session in stopped {
+        if let Some(&(head, _)) = ask.resume.get(&session)
+            && hub.reserve(socket, session, watches(session))
+        {
+            if own.contains(&session) {
+                // The subscription then outlasts the end of a watch.
+                socket.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.agent = Some(agent)));
+            }
+            found.deferred.push(SessionHead { session, head });
+        }
+    }
+    Ok(found)
+}
+
+/// Whether an agent may follow an attached session. It also ends the subscription early if they may see only what they missed.
+fn may_follow(socket: &Socket, session: SessionId, found: &SessionState, is_resumed: bool) -> bool {
+    socket.with(|state| {
+        let (Some(Who::Agent { agent, site }), Some(sub)) = (state.who, state.subscription(session)) else {
+            return false;
+        };
+        // A supervisor who watches gets everything, whoever has the conversation.
+        if found.agent == Some(agent) || found.site == site && sub.watching {
+            return true;
+        }
+        // The agent no longer has this conversation, and gets only what they missed until somebody else took it.
+        // A conversation without an agent may come back to them, e.g. after a snooze: then the subscription continues.
+        if found.agent.is_some() {
+            sub.end_at_head();
+        }
+        found.site == site && is_resumed
+    })
+}
+
+fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
+    let node = hub.node().map(|node| node.me.to_string()).unwrap_or_default();
+    let sessions = [found.attached.as_slice(), &found.deferred].concat();
+    let welcome = Welcome { node: node.into(), ping_s: PING_EVERY.as_secs(), sessions };
+    socket.write(&ServerFrame { id: Some(id), body: Reply::Welcome(welcome) });
+    metrics::counter!("chat_connections_opened_total").increment(1);
+    socket.with(|state| state.welcomed = true);
+    for SessionHead { session, .. } in found.attached {
+        hub.settle(socket, session);
+    }
+    for SessionHead { session, head } in found.deferred {
+        hub.attach_later(socket, session, head, move |socket, found| may_follow(socket, session, found, true));
+    }
+}
+
+/// A page of another origin that has opened a socket. CORS does not apply to WebSockets, so the hello checks it.
+pub trait OriginCheck: Send + Sync {
+    /// Whether the site allows this page. Returns `None` if the site's list of origins cannot be read now.
+    fn is_allowed(&self, site: SiteId) -> BoxFuture<'_, Option<bool>>;
+}

@@ -1,0 +1,29 @@
+//! Handles one client's WebSocket: the hello, the requests after it, and the frames written back.
+//! Invariant: each event of a session is written to a socket at most once, in order of seq and without gaps.
+
+mod client_view;
+mod delivery;
+pub mod frame_limit;
+/// The same connection over plain HTTP requests, for clients without a WebSocket.
+pub mod http_connection;
+mod moderation;
+mod page_visit;
+mod read_marks;
+pub mod requests;
+mod watch;
+
+mod hello;
+mod sent;
+pub mod socket;
+#[cfg(test)]
+mod socket_tests;
+
+pub use client_view::{client_event, client_party, with_names};
+pub use delivery::{Pumped, Subscription, WAITING_BYTES_MAX};
+pub use hello::OriginCheck;
+pub use http_connection::{HttpConnections, ReceiveOutcome};
+pub use moderation::passes_moderation;
+pub use page_visit::{SeenPage, Visited};
+pub use requests::take;
+pub use socket::{Socket, Who, error_of};
+pub(crate) use watch::stop_watching;

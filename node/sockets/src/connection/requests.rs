@@ -1,0 +1,445 @@
+//! Handles the requests of a client that has said hello. Invariant: every request gets one answer.
+
+/// Requests of agents about the queue and offers, and what a page says about its visitor.
+mod agent;
+mod limits;
+/// Which page a visitor is on, and the triggers that fire there.
+mod visitor;
+
+use super::hello::{HelloRequest, hello};
+use super::sent::Sent;
+use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
+use crate::calls::ask::ask_node;
+use crate::calls::sessions::{SessionRequest, SessionView};
+use crate::connection::client_view::{client_event, with_names};
+use crate::connection::{moderation, watch};
+use crate::push::Hub;
+use crate::site::label_names;
+use cluster::router::{ReplyTo, Router};
+use node_base::shedding::message_size;
+use node_base::telemetry::cpu_time::FrameSample;
+use node_base::util::secrets;
+use proto::client::limits::{FAULTS_IN_A_ROW_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
+use proto::client::{
+    ClientFrame, Close, CloseCode, Content, Cursor, CursorState, ErrorCode, ErrorInfo, FrameError, Hello, History,
+    HistoryFrom, HistoryPage, Ping, Pong, Reply, Send, ServerFrame, SessionHead, Verb,
+};
+use proto::ids::{SessionId, ShardId, VisitorId};
+use proto::log::command::{Command, Target};
+use proto::model::bot::{BOTS_SINCE, HandoffReason};
+use proto::model::end_to_end::{END_TO_END_SINCE, EncryptedContent};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::testing::failpoints::FailPoint;
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Handles one frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
+pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
+    let sample = FrameSample::begin();
+    let parsed = socket.format().parse(bytes);
+    let parsed_at = Instant::now();
+    socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
+    match parsed {
+        Ok(frame) => dispatch(socket, frame, parsed_at),
+        Err(error) => send_frame_error(socket, error),
+    }
+    if let Some(sample) = sample {
+        match socket.with(|state| state.who) {
+            Some(Who::Visitor { site, .. }) => sample.end((site, None)),
+            Some(Who::Agent { site, agent }) => sample.end((site, Some(agent))),
+            None => {}
+        }
+    }
+}
+
+fn send_frame_error(socket: &Socket, error: FrameError) {
+    let faults = socket.with(|state| {
+        state.faults_in_a_row += 1;
+        state.faults_in_a_row
+    });
+    socket.write(&error.into_reply());
+    if faults >= FAULTS_IN_A_ROW_MAX {
+        socket.close(CloseCode::Policy);
+    }
+}
+
+fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
+    let id = frame.id;
+    let (who, hello_said) = socket.with(|state| {
+        state.faults_in_a_row = 0;
+        (state.who, state.hello_said)
+    });
+    if let Verb::Hello(ask) = frame.verb {
+        return handle_hello(socket, id, ask, hello_said);
+    }
+    if !hello_said {
+        return socket.error(Some(id), ErrorInfo::new(ErrorCode::HelloExpected, "the first frame must be hello"));
+    }
+    let Some(who) = who else {
+        let wait = Duration::from_millis(50);
+        return socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Unavailable, "wait for the welcome frame before sending requests", wait),
+        );
+    };
+    if let Err(limited) = limits::count(socket, who, &frame.verb) {
+        // A typing indicator is not worth sending again.
+        let body = if matches!(frame.verb, Verb::Typing(_)) { Reply::Ok } else { Reply::Error(limited.into()) };
+        return socket.write(&ServerFrame { id: Some(id), body });
+    }
+    if let Who::Agent { agent, .. } = who
+        && is_work(&frame.verb)
+    {
+        socket.hub.notices.acts(agent);
+    }
+    match frame.verb {
+        Verb::Hello(_) => {}
+        Verb::Send(ask) => send(socket, who, id, ask, now),
+        Verb::History(ask) => history(socket, who, id, ask),
+        Verb::Cursor(ask) => cursor(socket, who, id, ask),
+        Verb::Typing(ask) => {
+            let draft = draft_of(socket, who, ask.draft);
+            let call = ShardCall::Typing { session: ask.session, party: who.party(), on: ask.on, draft };
+            ask_shard(socket, who, id, ask.session, call, |_| Reply::Ok);
+        }
+        Verb::Close(ask) => close(socket, who, id, ask),
+        Verb::Ping(ask) => ping(socket, id, &ask),
+        Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
+            agent::dispatch(socket, who, id, &frame.verb);
+        }
+        Verb::About(ask) => agent::about(socket, who, id, ask),
+        Verb::Visit(ask) => visitor::visit(socket, who, id, ask),
+        Verb::Trigger(ask) => visitor::trigger(socket, who, id, ask),
+        Verb::Handoff(ask) => handoff(socket, who, id, ask.session),
+        Verb::Transfer(ask) => agent::transfer(socket, who, id, ask),
+        Verb::Watch(ask) => watch::watch(socket, who, id, ask),
+        Verb::Inbox(ask) => follow_inbox(socket, who, id, ask.on),
+    }
+}
+
+/// Whether an agent does this only with the page in front. Pages ask for the rest by themselves.
+fn is_work(verb: &Verb<'_>) -> bool {
+    match verb {
+        Verb::Cursor(ask) => ask.read.is_some(),
+        Verb::Hello(_) | Verb::History(_) | Verb::Ping(_) | Verb::Queue(_) | Verb::Watch(_) | Verb::Inbox(_) => false,
+        _ => true,
+    }
+}
+
+fn follow_inbox(socket: &Arc<Socket>, who: Who, id: u64, on: bool) {
+    let Who::Agent { site, .. } = who else { return socket.error(Some(id), forbidden()) };
+    let socket = socket.clone();
+    socket.hub.clone().spawn(async move {
+        match on {
+            true => socket.hub.follow_inbox(&socket, site).await,
+            false => socket.hub.inboxes.set(&socket, false),
+        }
+        socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
+    });
+}
+
+fn close(socket: &Arc<Socket>, who: Who, id: u64, ask: Close<'_>) {
+    let session = ask.session;
+    let seen = ask.seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
+    if let Who::Agent { agent, site } = who {
+        let reason = ask.reason.unwrap_or_default().into_owned();
+        return agent::close(socket, (agent, site), id, (session, seen, reason));
+    }
+    let close = Command::CloseSeen { session, by: who.party(), seen, reason: String::new() };
+    ask_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
+}
+
+fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
+    if matches!(who, Who::Agent { .. }) {
+        return socket.error(Some(id), forbidden());
+    }
+    // Before the upgrade is finalized, no bot has a conversation.
+    if socket.hub.node().is_some_and(|node| node.version() < BOTS_SINCE) {
+        return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
+    }
+    let (seen, reason) = (socket.with(|state| state.known(session)), HandoffReason::Requested);
+    ask_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| Reply::Ok);
+}
+
+fn handle_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
+    if hello_said {
+        return socket
+            .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
+    }
+    let Some((bearer, token)) = secrets::parse_token(&ask.token) else {
+        return socket.error(Some(id), ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid"));
+    };
+    socket.with(|state| {
+        state.hello_said = true;
+        state.device = ask.device.into();
+    });
+    let resume = ask.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
+    let hub = socket.hub.clone();
+    let socket = socket.clone();
+    socket.hub.clone().spawn(async move { hello(hub, socket, HelloRequest { id, bearer, token, resume }).await });
+}
+
+/// A visitor may ask only about their own session. An agent's rights are checked by the session's leader.
+fn may_access(who: Who, session: SessionId) -> bool {
+    match who {
+        Who::Visitor { session: own, .. } => own == session,
+        Who::Agent { .. } => true,
+    }
+}
+
+pub(super) fn forbidden() -> ErrorInfo<'static> {
+    ErrorInfo::new(ErrorCode::Forbidden, "this session is not yours")
+}
+
+fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant) {
+    if !may_access(who, ask.session) {
+        return socket.error(Some(id), forbidden());
+    }
+    let Some(router) = socket.hub.router() else {
+        return socket.error(Some(id), error_of(&ShardReply::Unknown));
+    };
+    let device = socket.with(|state| state.device.clone());
+    let (session, from, n, cid) = (ask.session, who.party(), ask.n.unwrap_or(0), ask.cid.into());
+    let is_message = ask.content.is_message();
+    let command = match ask.content {
+        ref content if !passes_moderation(socket, who, content) => Command::Bar { session, from, device, n, cid },
+        Content::Text { text, reply_to, attachments } => {
+            Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
+        }
+        Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| node.version() < END_TO_END_SINCE) => {
+            Command::Bar { session, from, device, n, cid }
+        }
+        Content::Encrypted { envelope, attachments } => {
+            let (Who::Agent { site, .. } | Who::Visitor { site, .. }) = who;
+            let content = Box::new(EncryptedContent { envelope: *envelope, attachments, is_current: false });
+            Command::SendEncrypted { session, site, from, device, n, cid, content }
+        }
+        Content::Act(act) => {
+            let (site, act) = match who {
+                Who::Agent { site, .. } => (Some(site), label_names::with_site_spelling(&socket.hub, site, act)),
+                Who::Visitor { .. } => (None, act),
+            };
+            Command::Act { session, site, from, device, n, cid, act }
+        }
+    };
+    let (command, is_too_large) = message_size::limit(command);
+    let call = Arc::new(ShardCall::Propose(command));
+    let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, is_too_large, started })
+    else {
+        let wait = Duration::from_millis(200);
+        return socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Overloaded, "too many pending requests on this connection", wait),
+        );
+    };
+    FailPoint::SendTaken.pass();
+    let shard = router.shard_of(Target::Session(session));
+    router.send(shard, call, ReplyTo::Sink { sink: socket.clone(), key });
+    socket.hub.metrics.route.record(started.elapsed().as_secs_f64());
+}
+
+/// Whether what the visitor sends is accepted.
+fn passes_moderation(socket: &Socket, who: Who, content: &Content<'_>) -> bool {
+    let Who::Visitor { site, is_identified, .. } = who else { return true };
+    moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, limits::text_of(content))
+}
+
+/// The text that a visitor is typing, for the agents. Empty if it would not be accepted as a message.
+fn draft_of(socket: &Socket, who: Who, draft: Option<Cow<'_, str>>) -> String {
+    let Who::Visitor { site, is_identified, .. } = who else { return String::new() };
+    let passes_moderation =
+        |draft: &Cow<'_, str>| moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, draft);
+    draft.filter(passes_moderation).unwrap_or_default().into_owned()
+}
+
+/// Answers a request with the result of the future that `work` returns, within the socket's limit of requests.
+/// `work` itself runs now, so that its calls keep their order among the socket's requests.
+fn ask<F>(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, work: impl FnOnce(Arc<Router>, ShardId) -> F)
+where
+    F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
+{
+    if !may_access(who, session) {
+        return socket.error(Some(id), forbidden());
+    }
+    ask_target(socket, id, Target::Session(session), work);
+}
+
+/// As `ask`, for any actor. The caller must check whether the socket may ask this.
+pub(super) fn ask_target<F>(socket: &Arc<Socket>, id: u64, target: Target, work: impl FnOnce(Arc<Router>, ShardId) -> F)
+where
+    F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
+{
+    let Some(router) = socket.hub.router() else {
+        return socket.error(Some(id), error_of(&ShardReply::Unknown));
+    };
+    if !admit(socket, id) {
+        return;
+    }
+    let shard = router.shard_of(target);
+    let answer = work(router, shard);
+    answer_admitted(socket, id, async move { answer.await.map_err(|reply| error_of(&reply)) });
+}
+
+/// Counts a request that begins. False: the socket has too many, and got an error.
+fn admit(socket: &Socket, id: u64) -> bool {
+    let admitted = socket.with(|state| {
+        let admitted = state.asking < REQUESTS_MAX;
+        state.asking += usize::from(admitted);
+        admitted
+    });
+    if !admitted {
+        let wait = Duration::from_millis(200);
+        socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Overloaded, "too many pending requests on this connection", wait),
+        );
+    }
+    admitted
+}
+
+/// Answers a request that [`admit`] has counted.
+fn answer_admitted(
+    socket: &Arc<Socket>,
+    id: u64,
+    answer: impl Future<Output = Result<Reply<'static>, ErrorInfo<'static>>> + std::marker::Send + 'static,
+) {
+    let socket = socket.clone();
+    socket.hub.clone().spawn(async move {
+        let answer = answer.await;
+        socket.with(|state| state.asking -= 1);
+        match answer {
+            Ok(body) => socket.respond(ServerFrame { id: Some(id), body }).await,
+            Err(error) => socket.error(Some(id), error),
+        }
+    });
+}
+
+/// Asks the session's leader, and answers with what `ok` makes of the reply.
+fn ask_shard(
+    socket: &Arc<Socket>,
+    who: Who,
+    id: u64,
+    session: SessionId,
+    call: ShardCall,
+    ok: impl FnOnce(&ShardReply) -> Reply<'static> + std::marker::Send + 'static,
+) {
+    ask(socket, who, id, session, |router, shard| {
+        let asked = router.call(shard, call);
+        async move {
+            match asked.await {
+                reply @ (ShardReply::Done | ShardReply::Cursor { .. } | ShardReply::History { .. }) => Ok(ok(&reply)),
+                other => Err(other),
+            }
+        }
+    });
+}
+
+fn history(socket: &Arc<Socket>, who: Who, id: u64, ask: History) {
+    let page = match ask.from {
+        HistoryFrom::After(seq) => Page::After(seq),
+        HistoryFrom::Before(seq) => Page::Before(seq),
+        HistoryFrom::Latest => Page::Latest,
+    };
+    let limit = ask.limit.unwrap_or(HISTORY_LIMIT_DEFAULT).min(HISTORY_LIMIT_MAX) as u32;
+    let site = match who {
+        Who::Visitor { .. } => None,
+        Who::Agent { site, .. } => Some(site),
+    };
+    let (session, hub) = (ask.session, socket.hub.clone());
+    let call = ShardCall::History { session, page, limit, site };
+    if let Who::Visitor { session: own, is_identified, .. } = who
+        && own != session
+    {
+        return earlier_history(socket, id, is_identified.then_some(own), session, call);
+    }
+    if let Who::Visitor { visitor, .. } = who {
+        return ask_shard(socket, who, id, session, call, move |reply| {
+            history_page(&hub, session, visitor, reply, false)
+        });
+    }
+    // An agent may read a session that the socket does not follow. Its visitor is then not known here and must be asked for.
+    let known = socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor));
+    match known {
+        Some(visitor) => {
+            ask_shard(socket, who, id, session, call, move |reply| history_page(&hub, session, visitor, reply, true));
+        }
+        None => unfollowed_history(socket, who, id, session, call),
+    }
+}
+
+fn history_page(
+    hub: &Hub,
+    session: SessionId,
+    visitor: VisitorId,
+    reply: &ShardReply,
+    for_agents: bool,
+) -> Reply<'static> {
+    let ShardReply::History { events, head } = reply else { return Reply::Ok };
+    let event = |event| with_names(hub, client_event(session, visitor, event, for_agents)).into_owned();
+    let events = events.iter().map(event).collect();
+    Reply::History(HistoryPage { session, events, head: *head })
+}
+
+/// History of a session that was merged into `own`. That is `None` for an unverified visitor, who may only have claimed to be that customer.
+fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
+    let hub = socket.hub.clone();
+    ask_target(socket, id, Target::Session(earlier), move |router, shard| async move {
+        let node = hub.node().ok_or(ShardReply::Unknown)?;
+        let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
+        let asked: Option<SessionView> = ask_node(&node, leader, &SessionRequest { session: earlier }).await;
+        let view = asked.filter(|view| own.is_some() && view.merged_into == own);
+        let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
+        match router.call(shard, call).await {
+            page @ ShardReply::History { .. } => Ok(history_page(&hub, earlier, view.visitor, &page, false)),
+            other => Err(other),
+        }
+    });
+}
+
+/// History of a session that this socket does not follow: a second call tells who its visitor is.
+fn unfollowed_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, call: ShardCall) {
+    let hub = socket.hub.clone();
+    ask(socket, who, id, session, |router, shard| {
+        let page = router.call(shard, call);
+        async move {
+            let page = page.await;
+            let ShardReply::History { .. } = page else { return Err(page) };
+            let state = router.call(shard, ShardCall::Attach { session, token: None, after: Some(u64::MAX) }).await;
+            let ShardReply::Attached(state) = state else { return Err(state) };
+            if !hub.follows(session) {
+                hub.unfollow(session);
+            }
+            Ok(history_page(&hub, session, state.visitor, &page, true))
+        }
+    });
+}
+
+fn cursor(socket: &Arc<Socket>, who: Who, id: u64, ask: Cursor) {
+    let session = ask.session;
+    let (received, read) = (ask.received.unwrap_or(0), ask.read.unwrap_or(0));
+    // The leader decides whose conversation this is. The socket may not follow it yet.
+    let from = match who {
+        Who::Visitor { visitor, .. } => proto::client::Party::Visitor(visitor),
+        Who::Agent { agent, .. } => proto::client::Party::Agent(agent),
+    };
+    let call = ShardCall::Propose(Command::Cursor { session, party: who.party(), received, read });
+    ask_shard(socket, who, id, session, call, move |reply| {
+        let ShardReply::Cursor { received, read } = *reply else { return Reply::Ok };
+        Reply::Cursor(CursorState { session, from, received, read })
+    });
+}
+
+fn ping(socket: &Arc<Socket>, id: u64, ask: &Ping) {
+    let heads = socket.with(|state| {
+        let wanted =
+            |session: &SessionId| ask.heads.is_empty() || ask.heads.iter().any(|head| head.session == *session);
+        state
+            .sessions
+            .iter()
+            .filter(|sub| sub.cursor.is_some() && wanted(&sub.session))
+            .map(|sub| SessionHead { session: sub.session, head: sub.head })
+            .collect()
+    });
+    socket.write(&ServerFrame { id: Some(id), body: Reply::Pong(Pong { heads }) });
+}

@@ -1,0 +1,66 @@
+//! What a socket remembers of a send until its ack.
+//! Invariant: the text is not copied for this: the socket shares the call with the router, which keeps it for repeats.
+
+use super::socket::error_of;
+use node_base::shedding::message_size;
+use proto::client::{ErrorCode, ErrorInfo};
+use proto::ids::SessionId;
+use proto::log::command::{Command, EventBody};
+use proto::model::action::Act;
+use proto::model::end_to_end::EncryptedEvent;
+use proto::peer::{Refused, ShardCall, ShardReply};
+use std::sync::Arc;
+use std::time::Instant;
+
+/// A send that waits for its ack.
+pub struct Sent {
+    /// The id of the client's frame.
+    pub id: u64,
+    pub session: SessionId,
+    /// Proposes a `Send`, a `SendEncrypted`, an `Act` or a `Bar`.
+    pub call: Arc<ShardCall>,
+    /// False for an act.
+    pub is_message: bool,
+    /// The `Bar` stands for a text above the setting `message_bytes_max`.
+    pub is_too_large: bool,
+    pub started: Instant,
+}
+
+impl Sent {
+    pub fn cid(&self) -> &str {
+        match self.call.as_ref() {
+            ShardCall::Propose(Command::Send { cid, .. } | Command::Act { cid, .. } | Command::Bar { cid, .. }) => cid,
+            ShardCall::Propose(Command::SendEncrypted { cid, .. }) => cid,
+            _ => unreachable!("a send is one of these commands"),
+        }
+    }
+
+    /// The error for a reply that is no ack.
+    pub fn error(&self, reply: &ShardReply) -> ErrorInfo<'static> {
+        match reply {
+            ShardReply::Refused(Refused::Blocked) if self.is_too_large => {
+                ErrorInfo::new(ErrorCode::TooLarge, message_size::error_text())
+            }
+            _ => error_of(reply),
+        }
+    }
+
+    /// The event that this send created, for the other sockets of this node.
+    /// `None` if only the leader knows it: the details of attachments, how the conversation spells a label, and whether an edit or a recall
+    /// is of a note and therefore private.
+    pub fn body(&self) -> Option<EventBody> {
+        let ShardCall::Propose(command) = self.call.as_ref() else { return None };
+        match command.clone() {
+            Command::Send { from, device, n, cid, text, reply_to, attachments, .. } if attachments.is_empty() => {
+                Some(EventBody::Message { from, device, n, cid, text, reply_to, attachments: Vec::new() })
+            }
+            Command::Act { act: Act::Label { .. } | Act::Edit { .. } | Act::Recall { .. }, .. } => None,
+            Command::Act { from, device, n, cid, act, .. } => Some(EventBody::Act { from, device, n, cid, act }),
+            Command::SendEncrypted { from, device, n, cid, content, .. } if content.attachments.is_empty() => {
+                let (envelope, attachments) = (content.envelope, Vec::new());
+                Some(EventBody::Encrypted(Box::new(EncryptedEvent { from, device, n, cid, envelope, attachments })))
+            }
+            _ => None,
+        }
+    }
+}

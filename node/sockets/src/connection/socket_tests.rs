@@ -1,0 +1,54 @@
+//! Tests of a socket without its actor.
+
+use super::delivery::{Subscription, WAITING_BYTES_MAX};
+use super::socket::{Socket, Who};
+use crate::push::Hub;
+use node_base::util::geo::Place;
+use proto::client::{CloseCode, ErrorCode, ErrorInfo, Reply, ServerFrame};
+use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::log::command::Party;
+use tokio::runtime::Handle;
+
+#[tokio::test]
+async fn a_socket_that_does_not_read_answers_is_told_so_once_and_closed_as_one_that_does_not_read_events() {
+    let socket = Socket::new(Hub::new(Handle::current()), None, None, Place::default());
+    let message = "x".repeat(WAITING_BYTES_MAX / 4);
+    let answer = || {
+        let error = ErrorInfo::new(ErrorCode::NotFound, message.clone());
+        socket.write(&ServerFrame { id: Some(7), body: Reply::Error(error) });
+    };
+    for _ in 0..3 {
+        answer();
+    }
+    assert_eq!(socket.with(|state| state.close), None);
+    for _ in 0..5 {
+        answer();
+    }
+    let (frames, close) = socket.with(|state| {
+        let frames: Vec<String> = std::iter::from_fn(|| state.frames.pop()).collect();
+        (frames, state.close)
+    });
+    assert_eq!(close, Some(CloseCode::TryAgain));
+    let told: Vec<bool> = frames.iter().map(|frame| frame.contains("too_slow")).collect();
+    assert_eq!(told, [false, false, false, false, true], "what comes behind that is not queued");
+}
+
+#[tokio::test]
+async fn an_agent_who_comes_back_to_a_session_is_not_told_the_cursor_of_a_late_push() {
+    let session = SessionId(1);
+    let socket = Socket::new(Hub::new(Handle::current()), None, None, Place::default());
+    socket.with(|state| {
+        state.who = Some(Who::Agent { agent: AgentId(4), site: SiteId(0) });
+        state.sessions.push(Subscription::new(session, false));
+        let sub = state.subscription(session).expect("it was just pushed");
+        sub.visitor = Some(VisitorId(2));
+        sub.start_after(16);
+    });
+    socket.update_cursor(session, Party::Visitor, 16, 16);
+    socket.with(|state| state.subscription(session).expect("it is still here").settle());
+    socket.update_cursor(session, Party::Visitor, 15, 13);
+    socket.send_other_cursor(session);
+    let frames: Vec<String> = socket.with(|state| std::iter::from_fn(|| state.frames.pop()).collect());
+    assert_eq!(frames.len(), 1, "{frames:?}");
+    assert!(frames[0].contains(r#""received":16,"read":16"#), "{frames:?}");
+}

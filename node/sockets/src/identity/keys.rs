@@ -1,0 +1,40 @@
+//! Checks that a site still has the identity key that verified a visitor.
+//! Invariant: removing a key ends the logins that it verified on every node, unless the site keeps them.
+
+use cluster::meta::MetaState;
+use cluster::node::ClusterNode;
+use node_base::util::secrets::IdentityKey;
+use std::time::Duration;
+
+/// Longest wait until this node has caught up with the site's keys.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+
+/// Whether a login is valid, as far as the site's keys tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LoginStatus {
+    Valid,
+    Ended,
+    /// This node is behind, and cannot reach a majority.
+    Unknown,
+}
+
+/// Whether the site still has the key that proved the visitor. Always true for visitors without a proof.
+pub fn is_still_verified(state: &MetaState, proven_by: Option<IdentityKey>) -> bool {
+    let Some(key) = proven_by else { return true };
+    let keeps_logins = state.site_rules.get(&key.site).is_some_and(|rules| rules.keeps_logins);
+    let keys = state.identity_keys.get(&key.site).map_or(&[][..], |row| &row.keys);
+    keeps_logins || keys.iter().any(|(_, secret)| IdentityKey::new(key.site, secret) == key)
+}
+
+/// The same. A node that may be behind first catches up with the others before it refuses anybody.
+pub async fn login_status(node: &ClusterNode, proven_by: Option<IdentityKey>) -> LoginStatus {
+    let look = || node.with_meta(|state| is_still_verified(state, proven_by)) == Some(true);
+    if look() {
+        return LoginStatus::Valid;
+    }
+    match node.meta_catch_up(CATCH_UP_WITHIN).await {
+        false => LoginStatus::Unknown,
+        true if look() => LoginStatus::Valid,
+        true => LoginStatus::Ended,
+    }
+}

@@ -1,0 +1,395 @@
+//! Checks the proofs by which a site's own pages say who a visitor is: a signed token, or the HMAC of a name.
+//! Invariant: the algorithm is always HMAC-SHA256, whatever a token says, and a proof is valid for one site only.
+
+use base64ct::{Base64UrlUnpadded, Encoding};
+use node_base::util::secrets::hash_token;
+use proto::client::limits::ATTRIBUTE_BYTES_MAX;
+use proto::log::command::{SecretBytes, TokenHash};
+use ring::hmac;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+/// Longest token, in bytes.
+const TOKEN_BYTES_MAX: usize = 4 << 10;
+/// Longest time for which a token may be valid, in seconds.
+const LIFE_S_MAX: f64 = 86_400.0;
+/// How far the clocks of two machines may differ, in seconds.
+const LEEWAY_S: f64 = 60.0;
+/// Length of an HMAC, in hexadecimal digits.
+const HASH_CHARS: usize = 64;
+
+/// Proof of a visitor's identity, sent by the page that embeds the widget.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[schema(as = IdentityProof)]
+pub enum Given {
+    /// A JSON Web Token signed with HS256, with the claims `sub`, `aud`, `exp` and `jti`.
+    Token(String),
+    /// A user identifier and its hex-encoded HMAC-SHA256.
+    Hmac { user: String, hash: String },
+}
+
+/// A visitor whose identity was proved.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VerifiedIdentity {
+    /// The site's own name for the user.
+    pub user: String,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    /// Identifies a token, so that its second use is noticed. An HMAC may be used until its key is removed, and gets a new value each time.
+    pub proof: TokenHash,
+    /// Until when the proof is valid, in milliseconds since 1970.
+    pub until_ms: u64,
+    /// The key with which the proof was signed.
+    pub signed_by: SecretBytes,
+}
+
+/// Why a proof is refused. The text names what is wrong, for the developer of the page.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum IdentityError {
+    #[error("the site has no identity key: create one with PUT /v1/identity-keys/NAME")]
+    NoKey,
+    /// No key of the site signed it.
+    #[error("{0}")]
+    Unsigned(&'static str),
+    /// A claim of a signed token is missing or wrong.
+    #[error("{claim} {why}")]
+    Claim { claim: &'static str, why: String },
+}
+
+#[derive(Deserialize)]
+struct Header {
+    alg: String,
+    kid: Option<String>,
+    /// Extensions that must be understood. This node understands none.
+    crit: Option<Value>,
+}
+
+/// The text of a key, as its maker is shown it.
+pub fn shown(secret: &SecretBytes) -> String {
+    Base64UrlUnpadded::encode_string(&secret.0)
+}
+
+/// Checks a proof that a page of the site named `site` has sent.
+/// # Errors
+/// The proof is refused.
+pub fn verify(
+    keys: &[(String, SecretBytes)],
+    site: &str,
+    given: &Given,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
+    if keys.is_empty() {
+        return Err(IdentityError::NoKey);
+    }
+    match given {
+        Given::Token(token) => verify_token(keys, site, token, now_ms),
+        Given::Hmac { user, hash } => verify_hmac(keys, user, hash, now_ms),
+    }
+}
+
+/// Accepts a signature by the bytes of the secret and by its text: most libraries take a text as it stands.
+fn is_signed(secret: &SecretBytes, message: &[u8], signature: &[u8]) -> bool {
+    let is_by = |key: &[u8]| hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), message, signature).is_ok();
+    is_by(&secret.0) || is_by(shown(secret).as_bytes())
+}
+
+/// Whether the text can be an attribute of the visitor.
+fn is_value(text: &str) -> bool {
+    text.len() <= ATTRIBUTE_BYTES_MAX && !text.trim().is_empty() && !text.chars().any(char::is_control)
+}
+
+fn verify_hmac(
+    keys: &[(String, SecretBytes)],
+    user: &str,
+    hash: &str,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
+    if !is_value(user) {
+        return Err(IdentityError::Unsigned("user must be 1 to 256 bytes long, with no control characters"));
+    }
+    let signature = hex::decode(hash).ok().filter(|_| hash.len() == HASH_CHARS);
+    let signature =
+        signature.ok_or(IdentityError::Unsigned("hash must be an HMAC-SHA256 written as 64 hexadecimal digits"))?;
+    let signed_by = keys.iter().find(|(_, secret)| is_signed(secret, user.as_bytes(), &signature));
+    let signed_by = signed_by
+        .ok_or(IdentityError::Unsigned("hash does not match the HMAC of user for any of this site's identity keys"))?;
+    let mut drawn = [0; 16];
+    getrandom::fill(&mut drawn)
+        .map_err(|_| IdentityError::Unsigned("the node failed to generate random bytes: try again"))?;
+    let proof = hash_token(&format!("hmac {drawn:?}"));
+    Ok(VerifiedIdentity {
+        user: user.to_owned(),
+        name: None,
+        email: None,
+        proof,
+        until_ms: now_ms,
+        signed_by: signed_by.1.clone(),
+    })
+}
+
+fn verify_token(
+    keys: &[(String, SecretBytes)],
+    site: &str,
+    token: &str,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
+    let no_token = || IdentityError::Unsigned("the token must be a JSON Web Token of at most 4096 bytes");
+    if token.len() > TOKEN_BYTES_MAX {
+        return Err(no_token());
+    }
+    let (message, signature) = token.rsplit_once('.').ok_or_else(no_token)?;
+    let (header, claims) = message.split_once('.').filter(|(_, claims)| !claims.contains('.')).ok_or_else(no_token)?;
+    let decoded = |part: &str| Base64UrlUnpadded::decode_vec(part).map_err(|_| no_token());
+    let signature = decoded(signature)?;
+    let header: Header = serde_json::from_slice(&decoded(header)?).map_err(|_| no_token())?;
+    if header.alg != "HS256" {
+        return Err(IdentityError::Unsigned("alg in the token header must be HS256"));
+    }
+    if header.crit.is_some() {
+        return Err(IdentityError::Unsigned("crit in the token header is not supported"));
+    }
+    let mut of_key = keys.iter().filter(|(name, _)| header.kid.as_ref().is_none_or(|kid| kid == name)).peekable();
+    if of_key.peek().is_none() {
+        return Err(IdentityError::Unsigned("kid in the token header does not match any of this site's identity keys"));
+    }
+    // The claims are read only after the signature was checked.
+    let signed_by = of_key.find(|(_, secret)| is_signed(secret, message.as_bytes(), &signature));
+    let no_signature = "the token is not signed with any of this site's identity keys";
+    let signed_by = signed_by.ok_or(IdentityError::Unsigned(no_signature))?.1.clone();
+    let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| no_token())?;
+    let until_s = valid_until_s(&claims, site, now_ms as f64 / 1_000.0)?;
+    let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
+    Ok(VerifiedIdentity {
+        proof: hash_token(&format!("jti {jti}")),
+        until_ms: (until_s * 1_000.0) as u64,
+        user: value(user, "sub")?,
+        name: text(&claims, "name")?.and_then(name_of),
+        email: text(&claims, "email")?.map(|email| value(email, "email")).transpose()?,
+        signed_by,
+    })
+}
+
+fn wrong(claim: &'static str, why: impl Into<String>) -> IdentityError {
+    IdentityError::Claim { claim, why: why.into() }
+}
+
+/// Checks for whom and when the token is valid. Returns its end with the leeway, in seconds since 1970.
+fn valid_until_s(claims: &Map<String, Value>, site: &str, now_s: f64) -> Result<f64, IdentityError> {
+    let is_for_us = match claims.get("aud") {
+        Some(Value::String(name)) => name == site,
+        Some(Value::Array(names)) => names.iter().any(|name| name.as_str() == Some(site)),
+        _ => false,
+    };
+    if !is_for_us {
+        return Err(wrong("aud", format!("must be the name of this site, {site:?}")));
+    }
+    let exp =
+        seconds(claims, "exp")?.ok_or_else(|| wrong("exp", "is missing: set it to the token's expiration time"))?;
+    let until_s = exp + LEEWAY_S;
+    if exp > now_s + LIFE_S_MAX + LEEWAY_S {
+        return Err(wrong("exp", "is more than a day in the future: use a Unix timestamp in seconds"));
+    }
+    if until_s <= now_s {
+        return Err(wrong("exp", "is in the past: sign a new token"));
+    }
+    if seconds(claims, "nbf")?.is_some_and(|nbf| nbf > now_s + LEEWAY_S) {
+        return Err(wrong("nbf", "is in the future: check that the clocks of your server and this node are in sync"));
+    }
+    Ok(until_s)
+}
+
+/// A time as RFC 7519 writes it: seconds since 1970, perhaps with a fraction.
+fn seconds(claims: &Map<String, Value>, claim: &'static str) -> Result<Option<f64>, IdentityError> {
+    match claims.get(claim) {
+        None | Some(Value::Null) => Ok(None),
+        Some(value) => value.as_f64().map(Some).ok_or_else(|| wrong(claim, "must be a Unix timestamp in seconds")),
+    }
+}
+
+/// A claim that is a text. Some pages send null or an empty text for what they do not know: then there is none.
+fn text<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<Option<&'a str>, IdentityError> {
+    match claims.get(claim) {
+        None | Some(Value::Null) => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text.as_str()).filter(|text| !text.trim().is_empty())),
+        Some(_) => Err(wrong(claim, "must be a string")),
+    }
+}
+
+fn required_claim<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<&'a str, IdentityError> {
+    text(claims, claim)?.ok_or_else(|| wrong(claim, "is missing or empty"))
+}
+
+fn value(text: &str, claim: &'static str) -> Result<String, IdentityError> {
+    if is_value(text) {
+        return Ok(text.to_owned());
+    }
+    Err(wrong(claim, format!("must be at most {ATTRIBUTE_BYTES_MAX} bytes long, with no control characters")))
+}
+
+/// The name as an attribute. One that is too long is cut, as a visitor with half a name is better than none.
+fn name_of(name: &str) -> Option<String> {
+    let line: String = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
+    let line = line.trim();
+    let kept = line[..line.floor_char_boundary(ATTRIBUTE_BYTES_MAX)].trim_end();
+    (!kept.is_empty()).then(|| kept.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    const NOW_MS: u64 = 1_795_420_800_000;
+
+    fn keys() -> Vec<(String, SecretBytes)> {
+        vec![("old".into(), SecretBytes(vec![1; 32])), ("new".into(), SecretBytes(vec![2; 32]))]
+    }
+
+    fn sign(key: &[u8], message: &str) -> Vec<u8> {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), message.as_bytes()).as_ref().to_vec()
+    }
+
+    fn token(key: &[u8], header: &Value, claims: &Value) -> String {
+        let part = |value: &Value| Base64UrlUnpadded::encode_string(value.to_string().as_bytes());
+        let message = format!("{}.{}", part(header), part(claims));
+        format!("{message}.{}", Base64UrlUnpadded::encode_string(&sign(key, &message)))
+    }
+
+    fn claims(change: impl FnOnce(&mut Value)) -> Value {
+        let mut claims = json!({"sub": "u17", "aud": "shop", "exp": NOW_MS / 1_000 + 600, "jti": "j1", "name": "Zoë"});
+        change(&mut claims);
+        claims
+    }
+
+    fn check(token: String) -> Result<VerifiedIdentity, IdentityError> {
+        verify(&keys(), "shop", &Given::Token(token), NOW_MS)
+    }
+
+    #[test]
+    fn a_token_of_either_key_says_who_the_visitor_is() {
+        for key in [1, 2] {
+            let proven = check(token(&[key; 32], &json!({"alg": "HS256", "typ": "JWT"}), &claims(|_| {}))).unwrap();
+            assert_eq!((proven.user.as_str(), proven.name.as_deref(), proven.email), ("u17", Some("Zoë"), None));
+        }
+        let named = json!({"alg": "HS256", "kid": "new"});
+        assert!(check(token(&[2; 32], &named, &claims(|_| {}))).is_ok());
+        assert!(
+            matches!(check(token(&[1; 32], &named, &claims(|_| {}))), Err(IdentityError::Unsigned(_))),
+            "other key"
+        );
+        let many = claims(|claims| claims["aud"] = json!(["other", "shop"]));
+        let first = check(token(&[1; 32], &json!({"alg": "HS256"}), &many)).unwrap();
+        let again = check(token(&[2; 32], &json!({"alg": "HS256"}), &many)).unwrap();
+        assert_eq!(first.proof, again.proof, "the jti is the proof");
+    }
+
+    #[test]
+    fn a_secret_signs_as_it_was_shown_and_decoded() {
+        let secret = SecretBytes(vec![2; 32]);
+        let as_shown = token(shown(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
+        assert_eq!(check(as_shown).unwrap().signed_by, secret);
+        let hash = hex::encode(sign(shown(&secret).as_bytes(), "u17"));
+        let given = Given::Hmac { user: "u17".into(), hash };
+        assert_eq!(verify(&keys(), "shop", &given, NOW_MS).unwrap().signed_by, secret);
+    }
+
+    #[test]
+    fn a_token_is_taken_however_rfc_7519_lets_it_be_written() {
+        let thai = "สมชาย ใจดีมากและเป็นลูกค้าประจำของร้านเรามานานหลายปีแล้ว";
+        let proven =
+            |change: fn(&mut Value)| check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(change))).unwrap();
+        for nameless in [json!(""), json!(" "), Value::Null] {
+            let claims = claims(|claims| claims["name"] = nameless);
+            assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap().name, None);
+        }
+        let long = claims(|claims| claims["name"] = json!(thai));
+        assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &long)).unwrap().name.as_deref(), Some(thai));
+        let cut = proven(|claims| claims["name"] = json!("ก".repeat(100))).name.unwrap();
+        assert_eq!(cut, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "whole letters stay");
+        assert_eq!(proven(|claims| claims["name"] = json!("Zoë\nMay")).name.as_deref(), Some("Zoë May"));
+        let until_ms = proven(|claims| claims["exp"] = json!(1_795_420_860.5)).until_ms;
+        assert_eq!(until_ms, NOW_MS + 60_500 + 60_000);
+        assert_eq!(proven(|claims| claims["nbf"] = json!(1_795_420_800.25)).user, "u17");
+        assert_eq!(proven(|claims| claims["jti"] = json!("j".repeat(500))).user, "u17");
+        assert_eq!(proven(|claims| claims["iat"] = json!("who knows")).user, "u17");
+    }
+
+    #[test]
+    fn tokens_that_no_key_signed_are_refused() {
+        let good = json!({"alg": "HS256"});
+        let is_unsigned = |token: String| matches!(check(token), Err(IdentityError::Unsigned(_)));
+        for header in [
+            json!({"alg": "none"}),
+            json!({"alg": "hs256"}),
+            json!({"alg": "HS512"}),
+            json!({"alg": "RS256"}),
+            json!({"typ": "JWT"}),
+            json!({"alg": "HS256", "crit": ["exp"]}),
+            json!({"alg": "HS256", "kid": "../old"}),
+        ] {
+            assert!(is_unsigned(token(&[1; 32], &header, &claims(|_| {}))), "{header}");
+        }
+        let whole = token(&[1; 32], &good, &claims(|_| {}));
+        let (message, _) = whole.rsplit_once('.').unwrap();
+        for wrong in [
+            message.to_owned(),
+            format!("{message}."),
+            format!("{whole}."),
+            format!("{whole}.{whole}"),
+            token(&[3; 32], &good, &claims(|_| {})),
+            String::new(),
+            "..".into(),
+            "x".repeat(TOKEN_BYTES_MAX + 1),
+        ] {
+            assert!(is_unsigned(wrong.clone()), "{wrong}");
+        }
+        assert_eq!(verify(&[], "shop", &Given::Token(whole), NOW_MS), Err(IdentityError::NoKey));
+    }
+
+    #[test]
+    fn a_refused_token_names_the_claim_that_is_wrong() {
+        type Change = fn(&mut Value);
+        let faults: [(&str, Change); 15] = [
+            ("aud", |claims| claims["aud"] = json!("shop2")),
+            ("aud", |claims| claims["aud"] = json!([])),
+            ("aud", |claims| drop(claims.as_object_mut().unwrap().remove("aud"))),
+            ("jti", |claims| drop(claims.as_object_mut().unwrap().remove("jti"))),
+            ("exp", |claims| drop(claims.as_object_mut().unwrap().remove("exp"))),
+            ("sub", |claims| claims["sub"] = json!("")),
+            ("sub", |claims| claims["sub"] = json!(17)),
+            ("sub", |claims| claims["sub"] = json!("a\nb")),
+            ("sub", |claims| claims["sub"] = json!("x".repeat(ATTRIBUTE_BYTES_MAX + 1))),
+            ("exp", |claims| claims["exp"] = json!(NOW_MS)),
+            ("exp", |claims| claims["exp"] = json!("soon")),
+            ("exp", |claims| claims["exp"] = json!(NOW_MS / 1_000 - 60)),
+            ("nbf", |claims| claims["nbf"] = json!(NOW_MS / 1_000 + 61)),
+            ("name", |claims| claims["name"] = json!({"first": "Zoë"})),
+            ("email", |claims| claims["email"] = json!("x".repeat(ATTRIBUTE_BYTES_MAX + 1))),
+        ];
+        for (named, change) in faults {
+            let claims = claims(change);
+            let refused = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap_err().to_string();
+            assert!(refused.starts_with(&format!("{named} ")), "{claims}: {refused}");
+        }
+        let over = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(|claims| claims["exp"] = json!(1))));
+        assert_eq!(over.unwrap_err().to_string(), "exp is in the past: sign a new token");
+    }
+
+    #[test]
+    fn the_hmac_of_a_name_proves_it_and_nothing_else_does() {
+        let hash = hex::encode(sign(&[2; 32], "u17"));
+        let given = |user: &str, hash: &str| Given::Hmac { user: user.to_owned(), hash: hash.to_owned() };
+        let check = |given: Given| verify(&keys(), "shop", &given, NOW_MS);
+        let first = check(given("u17", &hash)).unwrap();
+        assert_eq!(first.user, "u17");
+        assert_ne!(first.proof, check(given("u17", &hash.to_uppercase())).unwrap().proof);
+        let odd = given("u17", &format!("{}é", &hash[..62]));
+        for wrong in
+            [given("u18", &hash), given("u17", &hash[2..]), given("u17", &"0".repeat(64)), given("", &hash), odd]
+        {
+            assert!(matches!(check(wrong.clone()), Err(IdentityError::Unsigned(_))), "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,15 @@
+//! Serves connected clients: the socket protocol, subscriptions to events, and the calls to shards and other nodes.
+//! Invariant: nothing here depends on how a client's bytes arrive, so the simulation runs the same code.
+
+pub mod attachment_urls;
+pub mod calls;
+pub mod compression;
+pub mod connection;
+pub mod identity;
+pub mod notices;
+pub mod push;
+pub mod rate_limits;
+pub mod reads;
+pub mod site;
+pub mod sla;
+pub mod triggers;

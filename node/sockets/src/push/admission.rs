@@ -1,0 +1,235 @@
+//! Limits the open sockets of a node: in all, per address, per token, and of clients that have not said hello.
+//! Invariant: each open socket is counted once, and a closed one is not counted.
+
+use node_base::util::client_address::public_network;
+use node_base::util::sparse_map::shrink_if_sparse;
+use proto::log::command::TokenHash;
+use std::collections::{BTreeSet, HashMap};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+/// Open sockets of one token, i.e. the tabs of one visitor or agent.
+const PER_TOKEN_MAX: usize = 16;
+/// Sockets without a hello from one public address. A real client sends its hello within a round trip.
+const PENDING_PER_ADDRESS_MAX: usize = 128;
+/// A new socket may replace the oldest one of its token only this often. Otherwise too many tabs that reconnect would replace each
+/// other for ever.
+const EVICTION_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The sockets that a node has open.
+#[derive(Debug, Default)]
+pub(super) struct Admission {
+    open: HashMap<u64, Entry>,
+    /// The sockets that have not said hello, oldest first.
+    new: BTreeSet<u64>,
+    networks: HashMap<IpAddr, Counts>,
+    tokens: HashMap<u64, Tabs>,
+}
+
+/// The sockets of one network: all, and those without a hello.
+#[derive(Debug, Clone, Copy, Default)]
+struct Counts {
+    all: usize,
+    new: usize,
+}
+
+#[derive(Debug)]
+struct Entry {
+    network: Option<IpAddr>,
+    token: Option<u64>,
+}
+
+/// The sockets of one token, oldest first.
+#[derive(Debug, Default)]
+struct Tabs {
+    numbers: Vec<u64>,
+    gave_way: Option<Instant>,
+}
+
+/// The most sockets that a node accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SocketLimits {
+    pub all: usize,
+    /// From one public address (IPv6: one /64). Private addresses have no limit: they are proxies or people on the own network.
+    pub of_address: usize,
+}
+
+/// The answer to a socket that has said hello.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum HelloAdmission {
+    Taken,
+    /// Accepted; the socket with this number must be closed for it.
+    Replaces(u64),
+    /// The token has too many sockets; try again after this time.
+    TooMany(Duration),
+}
+
+impl Admission {
+    /// When sockets without a hello hold all of their places, stops counting the oldest one and returns it. The caller must close it.
+    pub fn evict_pending(&mut self, address: Option<IpAddr>, limits: SocketLimits) -> Option<u64> {
+        let is_needed = self.is_crowded(limits) && self.has_room_for(address.and_then(public_network), limits);
+        let oldest = self.new.first().copied().filter(|_| is_needed)?;
+        self.close(oldest);
+        Some(oldest)
+    }
+
+    /// Counts a new socket. False: a limit is reached, and the socket is refused and not counted.
+    pub fn open(&mut self, number: u64, address: Option<IpAddr>, limits: SocketLimits) -> bool {
+        let network = address.and_then(public_network);
+        if self.is_crowded(limits) || !self.has_room_for(network, limits) {
+            return false;
+        }
+        if let Some(network) = network {
+            let counts = self.networks.entry(network).or_default();
+            *counts = Counts { all: counts.all + 1, new: counts.new + 1 };
+        }
+        self.new.insert(number);
+        self.open.insert(number, Entry { network, token: None });
+        true
+    }
+
+    /// Sockets without a hello get at most half of the places, so that idle connections cannot keep clients out.
+    fn is_crowded(&self, limits: SocketLimits) -> bool {
+        self.open.len() >= limits.all || self.new.len() >= limits.all.div_ceil(2)
+    }
+
+    fn has_room_for(&self, network: Option<IpAddr>, limits: SocketLimits) -> bool {
+        let counts = network.and_then(|network| self.networks.get(&network)).copied().unwrap_or_default();
+        counts.all < limits.of_address && counts.new < PENDING_PER_ADDRESS_MAX
+    }
+
+    /// Counts the socket for its token, after a hello with a valid token.
+    pub fn register_token(&mut self, number: u64, token: &TokenHash, now: Instant) -> HelloAdmission {
+        let token = token.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        let Some(entry) = self.open.get_mut(&number).filter(|entry| entry.token.is_none()) else {
+            return HelloAdmission::Taken;
+        };
+        let tabs = self.tokens.entry(token).or_default();
+        let mut introduced = HelloAdmission::Taken;
+        if tabs.numbers.len() >= PER_TOKEN_MAX {
+            let age = tabs.gave_way.map(|at| now.duration_since(at));
+            if let Some(age) = age.filter(|age| *age < EVICTION_INTERVAL) {
+                return HelloAdmission::TooMany(EVICTION_INTERVAL - age);
+            }
+            tabs.gave_way = Some(now);
+            introduced = HelloAdmission::Replaces(tabs.numbers[0]);
+        }
+        tabs.numbers.push(number);
+        entry.token = Some(token);
+        self.new.remove(&number);
+        if let Some(counts) = entry.network.and_then(|network| self.networks.get_mut(&network)) {
+            counts.new -= 1;
+        }
+        introduced
+    }
+
+    /// Stops counting a socket. Does nothing if it was already called for that socket.
+    pub fn close(&mut self, number: u64) {
+        let Some(Entry { network, token }) = self.open.remove(&number) else { return };
+        shrink_if_sparse(&mut self.open);
+        if let Some(network) = network
+            && let Some(counts) = self.networks.get_mut(&network)
+        {
+            *counts = Counts { all: counts.all - 1, new: counts.new - usize::from(token.is_none()) };
+            if counts.all == 0 {
+                self.networks.remove(&network);
+                shrink_if_sparse(&mut self.networks);
+            }
+        }
+        let Some(token) = token else {
+            self.new.remove(&number);
+            return;
+        };
+        if let Some(tabs) = self.tokens.get_mut(&token) {
+            tabs.numbers.retain(|known| *known != number);
+            if tabs.numbers.is_empty() {
+                self.tokens.remove(&token);
+                shrink_if_sparse(&mut self.tokens);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMITS: SocketLimits = SocketLimits { all: 100, of_address: 10 };
+
+    fn from(address: &str) -> Option<IpAddr> {
+        Some(address.parse().unwrap())
+    }
+
+    #[test]
+    fn the_oldest_tab_of_a_token_gives_way_once_a_minute() {
+        let (mut admission, now) = (Admission::default(), Instant::now());
+        let mut say_hello = |number: u64, token: u8, now| {
+            assert!(admission.open(number, None, LIMITS));
+            let introduced = admission.register_token(number, &[token; 32], now);
+            if let HelloAdmission::Replaces(oldest) = introduced {
+                admission.close(oldest);
+            }
+            introduced
+        };
+        for number in 0..PER_TOKEN_MAX as u64 {
+            assert_eq!(say_hello(number, 1, now), HelloAdmission::Taken);
+        }
+        assert_eq!(say_hello(20, 1, now), HelloAdmission::Replaces(0));
+        let soon = now + Duration::from_secs(20);
+        assert_eq!(
+            say_hello(21, 1, soon),
+            HelloAdmission::TooMany(Duration::from_secs(40)),
+            "the tab that was closed is back"
+        );
+        assert_eq!(say_hello(22, 2, soon), HelloAdmission::Taken, "somebody else");
+        assert_eq!(say_hello(23, 1, now + EVICTION_INTERVAL), HelloAdmission::Replaces(1));
+    }
+
+    #[test]
+    fn sockets_without_a_hello_leave_half_of_the_places() {
+        let mut admission = Admission::default();
+        let silent = (0..100).take_while(|number| admission.open(*number, None, LIMITS)).count();
+        assert_eq!(silent, 50);
+        assert_eq!(admission.register_token(7, &[1; 32], Instant::now()), HelloAdmission::Taken);
+        assert!(admission.open(200, None, LIMITS), "one has said hello");
+    }
+
+    #[test]
+    fn the_oldest_socket_without_a_hello_makes_room_and_an_address_has_few() {
+        let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, of_address: 400 });
+        assert_eq!((0..400).take_while(|number| admission.open(*number, from("8.8.8.8"), limits)).count(), 128);
+        assert!((400..472).all(|number| admission.open(number, None, limits)));
+        assert_eq!(admission.evict_pending(from("8.8.8.8"), limits), None, "it would be refused anyway");
+        assert_eq!(admission.evict_pending(from("8.8.4.4"), limits), Some(0));
+        assert!(admission.open(500, from("8.8.4.4"), limits));
+    }
+
+    #[test]
+    fn one_address_of_the_internet_has_its_share_and_proxies_have_all() {
+        let mut admission = Admission::default();
+        let mut number = 0;
+        let mut open = |address: &str| {
+            number += 1;
+            admission.open(number, from(address), LIMITS)
+        };
+        assert!((0..10).all(|host| open(&format!("2001:470:1:2::{host}"))));
+        assert!(!open("2001:470:1:2::ffff") && open("2001:470:1:3::1"));
+        assert!((0..20).all(|_| open("10.0.0.1")) && (0..10).all(|_| open("8.8.8.8")) && !open("8.8.8.8"));
+    }
+
+    #[test]
+    fn nothing_is_left_of_sockets_that_are_gone() {
+        let mut admission = Admission::default();
+        for number in 0..40 {
+            assert!(admission.open(number, from(&format!("8.8.8.{}", number % 8)), LIMITS));
+            if number % 2 == 0 {
+                admission.register_token(number, &[number as u8 % 4; 32], Instant::now());
+            }
+        }
+        for number in (0..40).chain(0..40) {
+            admission.close(number);
+        }
+        assert!(admission.open.is_empty() && admission.networks.is_empty() && admission.tokens.is_empty());
+        assert!(admission.new.is_empty());
+    }
+}

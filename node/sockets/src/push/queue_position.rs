@@ -1,0 +1,110 @@
+//! Tells waiting visitors their position in the queue, which the leader of the site's desk knows.
+//! Invariant: a node asks only about visitors who have a socket here, and once at a time about each.
+
+use super::hub::Hub;
+use crate::connection::{Socket, Who};
+use crate::reads::desk::PLACES_MAX;
+use node_base::shedding::{self, Work};
+use parking_lot::Mutex;
+use proto::client::{Place, Reply, ServerFrame};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Target;
+use proto::peer::{QueuedPosition, ShardCall, ShardReply};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// Time between two checks of the positions.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The sockets of visitors who may be waiting, by socket number.
+#[derive(Default)]
+pub struct Places {
+    sockets: Mutex<BTreeMap<u64, Weak<Socket>>>,
+}
+
+impl Places {
+    /// The visitors who wait, by site. Sockets of others are removed.
+    fn waiting(&self) -> BTreeMap<SiteId, Vec<(SessionId, Arc<Socket>)>> {
+        let mut by_site: BTreeMap<SiteId, Vec<(SessionId, Arc<Socket>)>> = BTreeMap::new();
+        self.sockets.lock().retain(|_, socket| {
+            let Some(socket) = socket.upgrade() else { return false };
+            let (stays, found) = socket.with(|state| {
+                let found = match state.who {
+                    Some(Who::Visitor { session, site, .. }) if state.waits(session) => Some((site, session)),
+                    _ => None,
+                };
+                // Before the welcome it is not known whose socket it is.
+                let stays = !state.closed && (found.is_some() || state.who.is_none());
+                // Set under this lock: a visitor who begins to wait a moment later is added again.
+                state.place_watched = stays;
+                (stays, found)
+            });
+            if let Some((site, session)) = found.filter(|_| stays) {
+                by_site.entry(site).or_default().push((session, socket));
+            }
+            stays
+        });
+        by_site
+    }
+}
+
+impl Hub {
+    /// Adds the socket to those that are told their position, if its visitor is waiting.
+    pub fn watch_position(&self, socket: &Socket, session: SessionId) {
+        let begins = socket.with(|state| {
+            let is_agent = matches!(state.who, Some(Who::Agent { .. }));
+            let begins = !state.place_watched && !is_agent && state.waits(session);
+            state.place_watched |= begins;
+            begins
+        });
+        if begins && let Some(socket) = socket.arc() {
+            self.places.sockets.lock().insert(socket.number, Arc::downgrade(&socket));
+        }
+    }
+
+    /// Starts the task that checks the positions until the hub is dropped.
+    pub fn watch_positions(self: &Arc<Self>) {
+        let hub = Arc::downgrade(self);
+        self.spawn(async move {
+            loop {
+                let is_shed = shedding::is_shed(Work::LiveUpdates);
+                tokio::time::sleep(if is_shed { shedding::UPDATE_INTERVAL } else { CHECK_INTERVAL }).await;
+                let Some(hub) = hub.upgrade() else { return };
+                hub.refresh_positions().await;
+            }
+        });
+    }
+
+    async fn refresh_positions(&self) {
+        for (site, waiting) in self.places.waiting() {
+            for some in waiting.chunks(PLACES_MAX) {
+                let Some(router) = self.router() else { return };
+                let sessions = some.iter().map(|(session, _)| *session).collect();
+                let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Places { site, sessions });
+                // Without an answer from the desk, the visitors are told nothing.
+                let Ok(ShardReply::Places(places)) = tokio::time::timeout(CHECK_INTERVAL, asked).await else { break };
+                let places: HashMap<SessionId, QueuedPosition> =
+                    places.into_iter().map(|place| (place.session, place)).collect();
+                for (session, socket) in some {
+                    if let Some(place) = places.get(session) {
+                        send_position(socket, *place);
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn send_position(socket: &Socket, QueuedPosition { session, position, wait_ms, opens_ms: opens }: QueuedPosition) {
+    let told = socket.with(|state| {
+        let welcomed = state.welcomed;
+        let sub = state.subscription(session).filter(|sub| welcomed && sub.cursor.is_some());
+        if !sub.is_some_and(|sub| sub.set_position((position, wait_ms.is_some(), opens))) {
+            return None;
+        }
+        let body = Reply::Place(Place { session, position, wait_ms, opens });
+        Some(state.write(ServerFrame { id: None, body }.encode(socket.format())))
+    });
+    told.into_iter().for_each(|fits| socket.written(fits));
+}

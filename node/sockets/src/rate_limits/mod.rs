@@ -1,0 +1,267 @@
+//! Limits how fast visitors, agents and API keys write. Each node counts by itself, before anything is proposed.
+//! Invariant: a limited request changes nothing, so the client can send it again after the time that the error names.
+
+pub mod buckets;
+
+use crate::push::Hub;
+use actix_web::http::StatusCode;
+use buckets::{Buckets, Denied, Rate};
+use clap::ValueEnum;
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::rate_limit_rules::Limit;
+use node_base::settings::{FREE_PERCENT_MIN, RATE_LIMITS_MODE};
+use node_base::shedding::{self, UPDATE_INTERVAL, Work};
+use parking_lot::Mutex;
+use proto::client::{ErrorCode, ErrorInfo};
+use proto::ids::{AgentId, SessionId, SiteId};
+use proto::log::command::{MetaCommand, TokenHash};
+use proto::peer::MetaReply;
+use std::net::IpAddr;
+use std::sync::Weak;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// Challenges are given out at up to this many times a limit's rate.
+const CHALLENGE_FACTOR: u32 = 10;
+/// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
+const SHEDDING_CHALLENGES: Rate = Rate { interval: Duration::from_millis(20), burst: 100 };
+/// How often refilled buckets are forgotten.
+const CLEAN_EVERY: Duration = Duration::from_secs(5);
+
+/// How requests that exceed a limit are handled.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub enum Mode {
+    /// Requests are not counted.
+    #[default]
+    Off,
+    /// The request is allowed and counted in the metrics.
+    Observe,
+    /// The request is rejected.
+    Enforce,
+}
+
+impl Mode {
+    fn name(self) -> &'static str {
+        match self {
+            Mode::Off => "off",
+            Mode::Observe => "observe",
+            Mode::Enforce => "enforce",
+        }
+    }
+}
+
+/// Whose requests a limit counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Key(u128);
+
+/// A request above a limit.
+#[derive(Debug, Clone, Copy)]
+pub struct Limited {
+    limit: &'static str,
+    wait: Duration,
+}
+
+impl Limited {
+    /// The limits of load shedding apply in every mode.
+    pub const BY_SHEDDING: Limited = Limited { limit: "load_shedding", wait: UPDATE_INTERVAL };
+}
+
+/// The counts of one node. They are off until the settings have been read.
+#[derive(Default)]
+pub struct RateLimits {
+    is_on: AtomicBool,
+    counts: Mutex<Counts>,
+    /// The nonces of the challenges that were solved.
+    pub solutions: Mutex<Buckets<String>>,
+}
+
+#[derive(Default)]
+struct Counts {
+    mode: Mode,
+    /// In the order of `Limit::ALL`.
+    rates: Vec<Rate>,
+    requests: Buckets<(Limit, Key)>,
+    challenges: Buckets<(Limit, Key)>,
+    shedding_challenges: Buckets<()>,
+    typing: Buckets<Key>,
+}
+
+impl RateLimits {
+    /// Counts `cost` units for `key`.
+    /// # Errors
+    /// The limit is exceeded, and the cluster enforces it.
+    pub fn take(&self, limit: Limit, key: Key, cost: u32) -> Result<(), Limited> {
+        if !self.is_on.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        let mut counts = self.counts.lock();
+        let rate = counts.rates[limit as usize];
+        let taken = counts.requests.take((limit, key), rate, cost, Instant::now());
+        drop(counts);
+        match taken {
+            Ok(()) => Ok(()),
+            Err(Denied::Wait(wait)) => self.exceeded(limit.name(), wait),
+            Err(Denied::Full) => {
+                tracing::warn!(
+                    "the rate limit table is full: new keys are not limited, and new addresses get a challenge"
+                );
+                if limit == Limit::AddressVisitors { self.exceeded(limit.name(), CLEAN_EVERY) } else { Ok(()) }
+            }
+        }
+    }
+
+    /// Counts a request above a limit.
+    /// # Errors
+    /// The cluster enforces its limits.
+    pub fn exceeded(&self, limit: &'static str, wait: Duration) -> Result<(), Limited> {
+        let mode = self.counts.lock().mode;
+        if mode != Mode::Off {
+            hits(limit, mode).increment(1);
+        }
+        // Rounded up, because errors hold whole milliseconds.
+        if mode == Mode::Enforce { Err(Limited { limit, wait: wait + Duration::from_millis(1) }) } else { Ok(()) }
+    }
+
+    /// Counts a typing indicator during load shedding.
+    /// # Errors
+    /// The sender's last one is too recent.
+    pub fn take_typing(&self, sender: Key) -> Result<(), Limited> {
+        let rate = Rate { interval: UPDATE_INTERVAL, burst: 1 };
+        self.counts.lock().typing.take(sender, rate, 1, Instant::now()).map_err(|_| Limited::BY_SHEDDING)
+    }
+
+    /// Counts a challenge for the whole node. Returns false when the node is overloaded and has given out too many.
+    pub fn take_node_challenge(&self) -> bool {
+        !shedding::is_shed(Work::UnchallengedVisitors)
+            || self.counts.lock().shedding_challenges.take((), SHEDDING_CHALLENGES, 1, Instant::now()).is_ok()
+    }
+
+    /// Counts a challenge. Returns false when too many were given out.
+    pub fn take_challenge(&self, limit: Limit, key: Key) -> bool {
+        let mut counts = self.counts.lock();
+        let Some(&Rate { interval, burst }) = counts.rates.get(limit as usize) else { return true };
+        let rate = Rate { interval: interval / CHALLENGE_FACTOR, burst: burst * CHALLENGE_FACTOR };
+        !matches!(counts.challenges.take((limit, key), rate, 1, Instant::now()), Err(Denied::Wait(_)))
+    }
+
+    /// Applies the cluster's settings. A change resets all counts.
+    fn configure(&self, node: &ClusterNode) {
+        let mode = Mode::from_str(&node_base::settings::text(node, RATE_LIMITS_MODE), false)
+            .expect("the setting allows only modes");
+        let number = |name| u32::try_from(node_base::settings::number(node, name)).expect("the settings' limits fit");
+        let rate = |limit: &Limit| {
+            let (per_minute, burst) = limit.settings();
+            Rate { interval: Duration::from_secs(60) / number(per_minute), burst: number(burst) }
+        };
+        let rates: Vec<Rate> = Limit::ALL.iter().map(rate).collect();
+        let mut counts = self.counts.lock();
+        if (mode, &rates) != (counts.mode, &counts.rates) {
+            *counts = Counts { mode, rates, ..Counts::default() };
+            self.is_on.store(mode != Mode::Off, Ordering::Release);
+        }
+    }
+
+    fn clean(&self, now: Instant) {
+        self.solutions.lock().forget_full(now);
+        let mut counts = self.counts.lock();
+        counts.requests.forget_full(now);
+        counts.challenges.forget_full(now);
+        counts.typing.forget_full(now);
+    }
+}
+
+/// Keeps the node's limits equal to the settings, until the node is gone.
+pub async fn follow_settings(hub: Weak<Hub>) {
+    let mut cleaned = Instant::now();
+    loop {
+        let Some((hub, node)) = hub.upgrade().and_then(|hub| hub.node().map(|node| (hub, node))) else { return };
+        let mut changes = node.watch_meta();
+        changes.iter_mut().for_each(|changes| changes.mark_unchanged());
+        hub.rate_limits.configure(&node);
+        if cleaned.elapsed() >= CLEAN_EVERY {
+            cleaned = Instant::now();
+            hub.rate_limits.clean(cleaned);
+        }
+        drop((hub, node));
+        match changes {
+            Some(mut changes) => drop(tokio::time::timeout(CLEAN_EVERY, changes.changed()).await),
+            // A node that has just joined has no replica of the meta group yet.
+            None => tokio::time::sleep(Duration::from_millis(200)).await,
+        }
+    }
+}
+
+/// Stores the mode of a new cluster. A cluster without one was upgraded, and only counts.
+pub async fn set_first_mode(node: &ClusterNode, mode: Mode) {
+    let command = MetaCommand::SetSetting { name: RATE_LIMITS_MODE.into(), value: Some(mode.name().into()) };
+    if node.meta_propose(command, Duration::from_secs(10)).await != MetaReply::Done {
+        tracing::warn!("failed to save the rate_limits setting: limits are counted but not enforced");
+    }
+}
+
+/// The request to the operator of a cluster for which nobody has chosen a mode.
+pub fn advice(node: &ClusterNode) -> Option<String> {
+    let text = "Rate limits are counted but not enforced. Check the metric chat_rate_limited_total, then run \
+        `everdesk admin settings set rate_limits --value enforce`.";
+    node.with_meta(|state| state.setting(RATE_LIMITS_MODE).is_none())?.then(|| text.to_owned())
+}
+
+/// Shows every series of the metric before its first hit.
+pub fn register_metrics() {
+    for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([FREE_PERCENT_MIN]) {
+        for mode in [Mode::Observe, Mode::Enforce] {
+            hits(limit, mode).absolute(0);
+        }
+    }
+}
+
+fn hits(limit: &'static str, mode: Mode) -> metrics::Counter {
+    metrics::counter!("chat_rate_limited_total", &[("limit", limit), ("mode", mode.name())])
+}
+
+impl From<Limited> for ErrorInfo<'static> {
+    fn from(Limited { limit, wait }: Limited) -> Self {
+        ErrorInfo::retry(ErrorCode::RateLimited, format!("rate limit {limit} exceeded: try again later"), wait)
+    }
+}
+
+impl From<Limited> for Problem {
+    fn from(limited: Limited) -> Problem {
+        let ErrorInfo { message, retry_after_ms, .. } = limited.into();
+        Problem { retry_after_ms, ..Problem::new(StatusCode::TOO_MANY_REQUESTS, message) }
+    }
+}
+
+impl From<SessionId> for Key {
+    fn from(session: SessionId) -> Key {
+        Key(session.0)
+    }
+}
+
+impl From<AgentId> for Key {
+    fn from(agent: AgentId) -> Key {
+        Key(agent.0.into())
+    }
+}
+
+impl From<SiteId> for Key {
+    fn from(site: SiteId) -> Key {
+        Key(site.0.into())
+    }
+}
+
+impl From<&TokenHash> for Key {
+    fn from(token: &TokenHash) -> Key {
+        Key(token.first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes)))
+    }
+}
+
+impl From<IpAddr> for Key {
+    fn from(network: IpAddr) -> Key {
+        Key(match network {
+            IpAddr::V4(four) => four.to_ipv6_mapped().to_bits(),
+            IpAddr::V6(six) => six.to_bits(),
+        })
+    }
+}

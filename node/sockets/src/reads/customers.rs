@@ -1,0 +1,93 @@
+//! Reads a customer at the leader of their shard.
+
+use crate::calls::sessions::SessionState;
+use crate::calls::shards::{led, read_as_leader};
+use crate::site::desk::ChannelName;
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::Target;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+/// The visitor attributes that every site has.
+pub const DETAILS: [&str; 3] = ["name", "email", "phone"];
+
+/// A visitor with their contact details. A detail that agents or the site have set takes precedence over one that the
+/// visitor entered.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Customer {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    /// The customer's user ID on your site.
+    pub user: Option<String>,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    pub phone: Option<String>,
+    /// Whether the customer's identity is verified.
+    pub identified: bool,
+    /// The other visitor attributes.
+    pub attributes: BTreeMap<String, String>,
+    pub channel: ChannelName,
+    pub state: SessionState,
+    /// The number of conversations so far.
+    pub conversations: u64,
+    /// The time of the last activity, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// When the customer's block ends, in milliseconds since 1970.
+    pub blocked_until_ms: Option<u64>,
+}
+
+impl Customer {
+    pub fn of(session: SessionId, mut customer: chat::Customer) -> Customer {
+        let user = customer.attributes.remove("user");
+        customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
+        Customer {
+            session,
+            visitor: customer.visitor,
+            user,
+            name: customer.name,
+            email: customer.email,
+            phone: customer.phone,
+            identified: customer.is_identified,
+            attributes: customer.attributes,
+            channel: ChannelName::of(customer.channel),
+            state: customer.standing.into(),
+            conversations: customer.conversations,
+            at_ms: customer.last_ms,
+            blocked_until_ms: customer.blocked_ms,
+        }
+    }
+}
+
+/// Reads a customer at the leader of their shard, with the session that they were merged into.
+/// # Errors
+/// This node does not lead the shard, or there is no such customer.
+pub async fn inspect(
+    node: &Arc<ClusterNode>,
+    site: SiteId,
+    session: SessionId,
+) -> Result<(Customer, Option<SessionId>), Problem> {
+    let shard = led(node, Target::Session(session), "session")?;
+    let customer = read_as_leader(&shard, "session", |state, rows| state.customer(rows, site, session)).await?;
+    let customer = customer.ok_or_else(|| Problem::not_found("no such session"))?;
+    let merged_into = customer.merged_into;
+    Ok((Customer::of(session, customer), merged_into))
+}
+
+/// Requests a customer, and the session that they were merged into.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CustomerRequest {
+    pub site: SiteId,
+    pub session: SessionId,
+}
+
+impl PeerRequest for CustomerRequest {
+    const NAME: &str = "customer";
+    type Response = (Customer, Option<SessionId>);
+}

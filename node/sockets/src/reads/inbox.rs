@@ -1,0 +1,394 @@
+//! Reads a site's conversation lists from the shards that this node leads. The caller merges the answers of all nodes.
+//! Invariant: an answer has a size limit and comes from replicas that lead.
+
+use crate::calls::sessions::SessionState;
+use crate::reads::customers::Customer;
+use crate::site::desk::ChannelName;
+use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
+use cluster::node::ClusterNode;
+use cluster::shard::{Shard, now_ms};
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::client::{InboxLine, SlaCounts, SlaState};
+use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
+use proto::log::command::Target;
+use proto::peer::search::Standing;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::str::FromStr;
+use utoipa::ToSchema;
+
+/// Lines in one answer.
+pub const LINES_MAX: usize = 200;
+/// A shard applies nothing while its list is read, so a list is read in parts. This is the limit of parts per answer.
+const SLICES_MAX: usize = 50;
+/// Events of a shard that one check for changes reads.
+const EVENTS_MAX: usize = 1_000;
+
+/// The sort order of a conversation list.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Sort {
+    /// Newest activity first.
+    #[default]
+    Last,
+    /// Conversations that have waited longest for a reply first, then the rest by activity.
+    Wait,
+}
+
+/// A place in a list as text, from which the next page continues.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Place(pub InboxPosition);
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Place(InboxPosition { group, ms, session }) = self;
+        write!(f, "i{group}.{ms}.{session}")
+    }
+}
+
+impl FromStr for Place {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Place, &'static str> {
+        let read = || {
+            let mut parts = text.strip_prefix('i')?.split('.');
+            let (group, ms, session) = (parts.next()?, parts.next()?, parts.next()?);
+            let place =
+                InboxPosition { group: group.parse().ok()?, ms: ms.parse().ok()?, session: session.parse().ok()? };
+            parts.next().is_none().then_some(Place(place))
+        };
+        read().ok_or("invalid cursor: use the next value from the previous page")
+    }
+}
+
+impl Serialize for Place {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Place {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+/// Which conversations are asked for: filters, order and page.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct InboxRequest {
+    pub site: SiteId,
+    /// Empty: all states.
+    pub states: Vec<SessionState>,
+    pub agent: Option<AgentId>,
+    pub team: Option<TeamId>,
+    pub label: Option<String>,
+    pub channel: Option<ChannelName>,
+    pub rating: Option<(u8, u8)>,
+    pub from_ms: Option<u64>,
+    pub to_ms: Option<u64>,
+    /// Texts that must all occur in what is known of the visitor, in lower case.
+    pub who: Vec<String>,
+    #[serde(default)]
+    pub sla: Option<SlaState>,
+    pub sort: Sort,
+    pub after: Option<Place>,
+    pub limit: usize,
+}
+
+impl InboxRequest {
+    /// The first page without filters.
+    pub fn all(site: SiteId, sort: Sort, limit: usize) -> InboxRequest {
+        InboxRequest {
+            site,
+            states: Vec::new(),
+            agent: None,
+            team: None,
+            label: None,
+            channel: None,
+            rating: None,
+            from_ms: None,
+            to_ms: None,
+            who: Vec::new(),
+            sla: None,
+            sort,
+            after: None,
+            limit,
+        }
+    }
+
+    /// The filters for conversations that are not closed, and for closed ones; `None`: they are not asked for.
+    fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
+        let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
+        let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot, Standing::Closed];
+        let (closed, open): (Vec<_>, Vec<_>) = all
+            .into_iter()
+            .filter(|standing| standings.is_empty() || standings.contains(standing))
+            .partition(|standing| *standing == Standing::Closed);
+        let filter = |standings: Vec<Standing>| (!standings.is_empty()).then(|| self.filter(standings));
+        (filter(open), filter(closed))
+    }
+
+    fn filter(&self, standings: Vec<Standing>) -> InboxFilter {
+        InboxFilter {
+            site: self.site,
+            standings,
+            contacts: false,
+            agent: self.agent,
+            team: self.team,
+            label: self.label.clone(),
+            channel: self.channel.map(ChannelName::channel),
+            rating: self.rating,
+            from_ms: self.from_ms,
+            to_ms: self.to_ms,
+            search_terms: self.who.clone(),
+        }
+    }
+}
+
+/// One node's part of a list.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct InboxPart<Line = InboxLine> {
+    pub shards: Vec<ShardId>,
+    /// In the order of the list.
+    pub lines: Vec<(Place, Line)>,
+    /// The place after which the next page begins; `None` if there is no more.
+    pub next: Option<Place>,
+    /// Conversations in the whole list that are not closed.
+    pub open: u64,
+}
+
+/// The number of conversations of an agent and a team in one state.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Count {
+    pub state: SessionState,
+    pub agent: Option<AgentId>,
+    pub team: Option<TeamId>,
+    pub count: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Counts {
+    pub shards: Vec<ShardId>,
+    pub counts: Vec<Count>,
+    #[serde(default)]
+    pub sla: SlaCounts,
+}
+
+/// The lines of these sessions, as far as this node leads their shards.
+/// # Errors
+/// As for `local_list`.
+pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
+    let mut found = Lines::default();
+    for shard in node.router.led() {
+        found.shards.push(shard.id);
+        for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
+            found.lines.extend(peek(&shard, |state, rows| state.line_of(rows, site, *session))?);
+        }
+    }
+    Ok(found)
+}
+
+/// One node's part of the lines that were asked for by session.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Lines {
+    pub shards: Vec<ShardId>,
+    pub lines: Vec<InboxLine>,
+}
+
+/// Asks for the changes since these positions in the shards' feeds.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ChangesRequest {
+    pub site: SiteId,
+    pub after: BTreeMap<ShardId, u64>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Changes {
+    /// The current feed position of each shard that this node leads.
+    pub heads: BTreeMap<ShardId, u64>,
+    pub lines: Vec<InboxLine>,
+    /// Sessions that are no longer in any list.
+    pub gone: Vec<SessionId>,
+}
+
+fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, Problem> {
+    shard
+        .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
+        .map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?
+        .ok_or_else(|| {
+            Problem::unavailable("conversation lists are unavailable until all nodes are upgraded to this version")
+        })
+}
+
+/// The part of a list that is in the shards led by this node.
+/// # Errors
+/// Rows cannot be read, or the cluster still uses a version without lists.
+pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, Problem> {
+    let (open, closed) = ask.filters();
+    read_list(node, ask, &[open, closed], line)
+}
+
+/// The part of the customer list that is in the shards led by this node.
+/// # Errors
+/// As for `local_list`.
+pub fn local_customers(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart<Customer>, Problem> {
+    let (open, closed) = ask.filters();
+    let contacts = InboxFilter { contacts: true, ..ask.filter(Vec::new()) };
+    read_list(node, ask, &[open, closed, Some(contacts)], |shard, session| {
+        let customer = peek(shard, |state, rows| state.customer(rows, ask.site, session))?;
+        Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
+    })
+}
+
+/// Reads a page of the sessions that match any of the filters.
+fn read_list<Line>(
+    node: &ClusterNode,
+    ask: &InboxRequest,
+    filters: &[Option<InboxFilter>],
+    line: impl Fn(&Shard, SessionId) -> Result<Option<Line>, Problem>,
+) -> Result<InboxPart<Line>, Problem> {
+    let limit = ask.limit.min(LINES_MAX);
+    let order = match ask.sort {
+        Sort::Last => InboxOrder::Activity,
+        Sort::Wait => InboxOrder::Wait,
+    };
+    let mut found = InboxPart { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
+    let mut places = Vec::new();
+    for shard in node.router.led() {
+        // Closed conversations may take many slices. The others are read once.
+        for filter in filters.iter().flatten() {
+            let mut after = ask.after.map(|Place(after)| after);
+            let mut count = 0;
+            for _ in 0..SLICES_MAX {
+                let page = peek(&shard, |state, rows| match ask.sla {
+                    Some(sla) => state.inbox_by_sla(rows, (filter, (sla, now_ms())), order, after, limit - count),
+                    None => state.inbox(rows, filter, order, after, limit - count),
+                })?;
+                count += page.positions.len();
+                found.open += page.open;
+                after = page.next;
+                places.extend(page.positions.into_iter().map(|place| (Place(place), shard.clone())));
+                if after.is_none() || count >= limit {
+                    break;
+                }
+            }
+            found.next = earlier(found.next, after.map(Place));
+        }
+        found.shards.push(shard.id);
+    }
+    places.retain(|(place, _)| found.next.is_none_or(|next| *place <= next));
+    places.sort_by_key(|(place, _)| *place);
+    // What was closed between the two reads is in both parts.
+    let mut seen = BTreeSet::new();
+    places.retain(|(place, _)| seen.insert(place.0.session));
+    if places.len() > limit {
+        found.next = earlier(found.next, places.get(limit.saturating_sub(1)).map(|(place, _)| *place));
+        places.truncate(limit);
+    }
+    for (place, shard) in places {
+        found.lines.extend(line(&shard, place.0.session)?.map(|line| (place, line)));
+    }
+    Ok(found)
+}
+
+/// The earlier of two places. A merged list must end where its first part ended, or conversations would be missing in it.
+pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
+    [one, other].into_iter().flatten().min()
+}
+
+/// Counts a site's conversations that are not closed by state, agent and team, in the shards that this node leads.
+/// # Errors
+/// As for `local_list`.
+pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
+    let mut counts = Counts { shards: Vec::new(), counts: Vec::new(), sla: SlaCounts::default() };
+    for shard in node.router.led() {
+        let found = peek(&shard, |state, rows| state.inbox_counts(rows, site))?;
+        let sla = peek(&shard, |state, rows| state.sla_counts(rows, site, now_ms()))?;
+        counts.sla = [counts.sla, sla].into_iter().sum();
+        counts.shards.push(shard.id);
+        counts.counts.extend(found.into_iter().map(|found| Count {
+            state: found.standing.into(),
+            agent: found.agent,
+            team: found.team.filter(|team| team.0 > 0),
+            count: found.count,
+        }));
+    }
+    Ok(counts)
+}
+
+/// The current lines of conversations that have changed. For a shard that is not in `after`, only its feed position is returned.
+/// # Errors
+/// As for `local_list`.
+pub fn local_changes(node: &ClusterNode, ask: &ChangesRequest) -> Result<Changes, Problem> {
+    let mut changes = Changes::default();
+    for shard in node.router.led() {
+        let after = ask.after.get(&shard.id).copied();
+        let (changed, next) = peek(&shard, |state, rows| match after {
+            None => Ok((Vec::new(), state.feed_head())),
+            Some(after) => state.changed_sessions(rows, ask.site, after, EVENTS_MAX),
+        })?;
+        changes.heads.insert(shard.id, next);
+        for session in changed {
+            match line(&shard, session)? {
+                Some(line) => changes.lines.push(line),
+                None => changes.gone.push(session),
+            }
+        }
+    }
+    Ok(changes)
+}
+
+fn line(shard: &Shard, session: SessionId) -> Result<Option<InboxLine>, Problem> {
+    peek(shard, |state, rows| state.inbox_line(rows, session))
+}
+
+impl PeerRequest for InboxRequest {
+    const NAME: &str = "inbox";
+    type Response = InboxPart;
+}
+
+/// Requests the number of conversations in a site's lists.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CountsRequest {
+    pub site: SiteId,
+}
+
+impl PeerRequest for CountsRequest {
+    const NAME: &str = "inbox_counts";
+    type Response = Counts;
+}
+
+/// Requests the inbox rows of these sessions, whether or not a list contains them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LinesRequest {
+    pub site: SiteId,
+    pub sessions: Vec<SessionId>,
+}
+
+impl PeerRequest for LinesRequest {
+    const NAME: &str = "inbox_lines";
+    type Response = Lines;
+}
+
+impl PeerRequest for ChangesRequest {
+    const NAME: &str = "inbox_changes";
+    type Response = Changes;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_place_reads_back_and_nothing_else_is_one() {
+        let place = Place(InboxPosition { group: 1, ms: u64::MAX, session: SessionId(7) });
+        assert_eq!(place.to_string().parse(), Ok(place));
+        for wrong in
+            ["", "i", "i1.2", "s1.2.00000000000000000000000000000007", "i1.2.00000000000000000000000000000007.3"]
+        {
+            assert!(wrong.parse::<Place>().is_err(), "{wrong}");
+        }
+    }
+}

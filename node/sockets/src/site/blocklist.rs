@@ -1,0 +1,168 @@
+//! Which networks and words a site blocks.
+//! Invariant: a visitor's socket is welcomed only once the site's list is known here, or cannot be read.
+
+use super::site_lists::SiteList;
+use ipnet::IpNet;
+use proto::model::resources::{Item, ItemKind};
+use serde::{Deserialize, Serialize};
+use std::net::IpAddr;
+use unicode_segmentation::UnicodeSegmentation;
+use utoipa::ToSchema;
+
+/// Longest word, in bytes.
+const WORD_BYTES_MAX: usize = 64;
+
+/// A blocklist entry: a network or a word.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Blocked {
+    /// A network or IP address, e.g. `192.0.2.0/24` or `192.0.2.7`. Its visitors cannot start a session, connect or
+    /// send messages.
+    #[schema(value_type = String)]
+    Network(#[serde(deserialize_with = "node_base::util::addresses::deserialize_network")] IpNet),
+    /// Visitor messages that contain this word are rejected. Matching is case-insensitive. In languages that separate
+    /// words with spaces, only whole words match.
+    Word(String),
+}
+
+impl Blocked {
+    /// Why it cannot be blocked; `None` when it can.
+    pub fn fault(&self) -> Option<&'static str> {
+        match self {
+            Blocked::Network(network) if network.prefix_len() == 0 => {
+                Some("a /0 network would block all visitors: use a smaller network")
+            }
+            Blocked::Network(_) => None,
+            Blocked::Word(word) if word.trim() != word || word.is_empty() || word.len() > WORD_BYTES_MAX => {
+                Some("a word must be 1 to 64 bytes long, with no leading or trailing spaces")
+            }
+            Blocked::Word(_) => None,
+        }
+    }
+}
+
+/// What a site blocks.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Blocklist {
+    networks: Vec<IpNet>,
+    /// In the form that `folded` gives.
+    words: Vec<String>,
+}
+
+impl Blocklist {
+    pub fn new(all: impl Iterator<Item = Blocked>) -> Blocklist {
+        let mut list = Blocklist::default();
+        for blocked in all {
+            match blocked {
+                Blocked::Network(network) => list.networks.push(network),
+                Blocked::Word(word) => list.words.push(folded(&word)),
+            }
+        }
+        list
+    }
+
+    pub fn has_address(&self, address: IpAddr) -> bool {
+        self.networks.iter().any(|network| network.contains(&address))
+    }
+
+    pub fn has_word_of(&self, text: &str) -> bool {
+        if self.words.is_empty() {
+            return false;
+        }
+        let text = folded(text);
+        let mut ends: Option<Vec<usize>> = None;
+        self.words.iter().any(|word| {
+            text.match_indices(word.as_str()).any(|(at, _)| {
+                let ends = ends.get_or_insert_with(|| word_ends(&text));
+                [at, at + word.len()].iter().all(|place| ends.binary_search(place).is_ok())
+            })
+        })
+    }
+}
+
+/// The form in which words are compared: lower case, and each character in its usual form, as Macs write `é` as two and visitors `ｃａｓｉｎｏ`. Characters with which Unicode joins two words (`casino.com`, `the_casino`, `casino's`) become
+/// blanks.
+fn folded(text: &str) -> String {
+    let joins = |c: char| matches!(c, '_' | '.' | ':' | '\'' | '\u{2019}' | '\u{2018}' | '\u{b7}' | '\u{2027}');
+    chat::text::normalized(text).to_lowercase().chars().map(|c| if joins(c) { ' ' } else { c }).collect()
+}
+
+/// Where words begin and end, ascending. In scripts without blanks between words, every character ends one.
+fn word_ends(text: &str) -> Vec<usize> {
+    let is_katakana =
+        |c: char| matches!(c, '\u{30a0}'..='\u{30ff}' | '\u{31f0}'..='\u{31ff}' | '\u{ff66}'..='\u{ff9f}');
+    let words = text.split_word_bound_indices().map(|(at, _)| at);
+    // Unicode treats a run of Katakana as one word, although it may hold several.
+    let katakana = text.char_indices().filter(|(_, c)| is_katakana(*c)).flat_map(|(at, c)| [at, at + c.len_utf8()]);
+    let mut ends: Vec<usize> = words.chain(katakana).chain([text.len()]).collect();
+    ends.sort_unstable();
+    ends
+}
+
+impl SiteList for Blocklist {
+    const KIND: ItemKind = ItemKind::Blocked;
+
+    fn of(items: Vec<Item>) -> Blocklist {
+        // Entries that this build cannot read are left out.
+        Blocklist::new(items.into_iter().filter_map(|Item { text, .. }| serde_json::from_str(&text).ok()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn word(text: &str) -> Blocked {
+        Blocked::Word(text.to_owned())
+    }
+
+    #[test]
+    fn words_are_found_whole_in_every_script_that_parts_them() {
+        let words = ["Casino", "赌博", "buy now!", "ставка", "tour", "カジノ", "การพนัน", "can't", "café"];
+        let list = Blocklist::new(words.map(word).into_iter());
+        for (text, has) in [
+            ("the CASINO!", true),
+            ("casino", true),
+            ("casinos", false),
+            ("mycasino", false),
+            ("鞋casino鞋", true),
+            ("casino.com", true),
+            ("the_casino's best", true),
+            ("Ставка принята", true),
+            ("доставка завтра", false),
+            ("un détour", false),
+            ("un de\u{301}tour", false),
+            ("Tour d'Europe", true),
+            ("オンラインカジノ", true),
+            ("เว็บการพนันออนไลน์", true),
+            ("I CAN\u{2019}T", true),
+            ("网上赌博平台", true),
+            ("Buy Now!!", true),
+            ("buy now", false),
+            ("Cafe\u{301}!", true),
+            ("cafe", false),
+            ("ＣＡＳＩＮＯ", true),
+            ("ｶｼﾞﾉ", true),
+            ("", false),
+        ] {
+            assert_eq!(list.has_word_of(text), has, "{text}");
+        }
+        assert!(!Blocklist::default().has_word_of("casino"));
+        for wrong in ["", " x", &"x".repeat(65)] {
+            assert!(word(wrong).fault().is_some(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn networks_hold_their_addresses_and_nobody_blocks_everybody() {
+        let network = |text: &str| Blocked::Network(text.parse().unwrap());
+        let list = Blocklist::new([network("192.0.2.0/24"), network("2001:db8::/32")].into_iter());
+        for (address, has) in [("192.0.2.77", true), ("192.0.3.1", false), ("2001:db8::1", true), ("::1", false)] {
+            assert_eq!(list.has_address(address.parse().unwrap()), has, "{address}");
+        }
+        assert!(network("0.0.0.0/0").fault().is_some() && network("192.0.2.1/32").fault().is_none());
+        let one: Blocked = serde_json::from_str(r#"{"network":"192.0.2.7"}"#).unwrap();
+        assert_eq!((&one, one.fault()), (&network("192.0.2.7/32"), None));
+        assert_eq!(serde_json::to_string(&one).unwrap(), r#"{"network":"192.0.2.7/32"}"#);
+    }
+}

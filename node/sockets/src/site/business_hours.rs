@@ -1,0 +1,200 @@
+//! Tells whether a site is open, and when it opens next. Each leader writes the answer into the log, because two builds may have different rules
+//! for a time zone.
+//! Invariant: a time of day is what the clocks in the site's time zone show, also when they change that day.
+
+use cluster::router::ReplyTo;
+use cluster::shard::{Shard, now_ms};
+use jiff::civil::{Date, Time};
+use jiff::tz::{TimeZone, TimeZoneDatabase};
+use jiff::{Timestamp, ToSpan};
+use node_base::node_handle::NodeHandle;
+use proto::ids::SiteId;
+use proto::log::command::{Command, Target};
+use proto::model::desk::{Hours, Stretch};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// How often it is checked whether a site has opened or closed.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How many days ahead the next opening is searched: over a year, for hours that name a single date.
+const DAYS_AHEAD: i32 = 400;
+/// The days before and after today in which a wait can begin and still get an exact SLA due time. The days after today cover a shard that misses
+/// an update.
+const SLA_DAYS: (i32, i32) = (60, 7);
+
+/// The time zone of that name. The machine's rules come first, because they are updated when a law changes. The rules in this program serve for
+/// names that a machine lacks, such as `US/Pacific`.
+pub fn zone(name: &str) -> Option<TimeZone> {
+    zone_of(jiff::tz::db(), name)
+}
+
+fn zone_of(machine: &TimeZoneDatabase, name: &str) -> Option<TimeZone> {
+    machine.get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)).ok()
+}
+
+/// Whether there is such a time zone.
+pub fn is_zone(name: &str) -> bool {
+    zone(name).is_some()
+}
+
+/// Until when the site is closed at that time; both are milliseconds since 1970, and 0 means that no opening is known. `None` when the site is
+/// open. A site whose time zone is unknown here counts as open, so that nobody waits for that.
+pub fn closed_until(hours: &Hours, now_ms: u64) -> Option<u64> {
+    let zone = zone(&hours.zone)?;
+    let now = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone());
+    let (today, time) = (now.date(), now.time());
+    let minute = time.hour() as u16 * 60 + time.minute() as u16;
+    if open_on(hours, today).any(|stretch| (stretch.from..stretch.to).contains(&minute)) {
+        return None;
+    }
+    let opens = |date: Date| {
+        open_on(hours, date).filter_map(|stretch| ms_of(&zone, date, stretch.from)).filter(|at| *at > now_ms).min()
+    };
+    let days = (0..DAYS_AHEAD).map_while(|ahead| today.checked_add(ahead.days()).ok());
+    Some(days.into_iter().find_map(opens).unwrap_or(0))
+}
+
+/// The start and end of the periods around `now_ms` in which the site is open, ascending, in milliseconds since 1970. They reach far enough ahead
+/// to contain `target_ms` of open time. `None` if the time zone is unknown.
+pub fn open_periods(hours: &Hours, now_ms: u64, target_ms: u64) -> Option<Vec<(u64, u64)>> {
+    let zone = zone(&hours.zone)?;
+    let today = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone()).date();
+    let (mut periods, mut ahead_ms) = (Vec::new(), 0);
+    for day in -SLA_DAYS.0..DAYS_AHEAD {
+        let date = today.checked_add(day.days()).ok()?;
+        for stretch in open_on(hours, date) {
+            let Some((start_ms, end_ms)) = ms_of(&zone, date, stretch.from).zip(ms_of(&zone, date, stretch.to)) else {
+                continue;
+            };
+            ahead_ms += if day > SLA_DAYS.1 { end_ms.saturating_sub(start_ms) } else { 0 };
+            periods.push((start_ms, end_ms));
+        }
+        if ahead_ms >= target_ms {
+            break;
+        }
+    }
+    periods.sort_unstable();
+    Some(periods)
+}
+
+/// When the clocks show this minute of a date, in milliseconds since 1970. For a time that they skip or repeat that day, the library chooses what
+/// most people expect.
+fn ms_of(zone: &TimeZone, date: Date, minute: u16) -> Option<u64> {
+    let time = date.to_datetime(Time::midnight()).checked_add(i32::from(minute).minutes()).ok()?;
+    u64::try_from(time.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()).ok()
+}
+
+/// The opening hours on a date: those of the date if it has its own, otherwise those of its day of the week.
+fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = Stretch> {
+    let number = date.year().unsigned_abs() as u32 * 10_000 + date.month() as u32 * 100 + date.day() as u32;
+    let own = hours.days.iter().find(|day| day.date == number);
+    let weekday = date.weekday().to_monday_zero_offset() as u8;
+    let usual = hours.week.iter().filter(move |(day, _)| own.is_none() && day.0 == weekday);
+    own.into_iter().flat_map(|day| day.open.iter().copied()).chain(usual.map(|(_, stretch)| *stretch))
+}
+
+/// Tells the desks that this node leads whether their sites are open, until the node is gone.
+pub async fn watch(handle: Weak<NodeHandle>) {
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
+        let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
+        for site in sites {
+            let Some(shard) = node.router.local(node.router.shard_of(Target::Desk(site))) else { continue };
+            update_site(&shard, site);
+        }
+    }
+}
+
+fn update_site(shard: &Arc<Shard>, site: SiteId) {
+    let Ok(Some((hours, told))) = shard.peek(|state, rows| state.hours(rows, site)) else { return };
+    let closed = closed_until(&hours, now_ms());
+    if closed != told && shard.serving().is_some() {
+        // The next check shows whether it was stored. A shard without a quorum must not delay the other sites.
+        shard.propose(&Command::Hours { site, closed }, ReplyTo::Nobody);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::model::desk::{Day, Weekday};
+
+    fn at(text: &str) -> u64 {
+        text.parse::<Timestamp>().unwrap().as_millisecond() as u64
+    }
+
+    fn nine_to_six(zone: &str) -> Hours {
+        let stretch = Stretch { from: 9 * 60, to: 18 * 60 };
+        Hours { zone: zone.into(), week: (0..5).map(|day| (Weekday(day), stretch)).collect(), days: Vec::new() }
+    }
+
+    #[test]
+    fn a_site_is_open_by_the_clocks_of_its_own_zone() {
+        let hours = nine_to_six("Asia/Shanghai");
+        // A Monday.
+        assert_eq!(closed_until(&hours, at("2026-11-23T00:59:59Z")), Some(at("2026-11-23T01:00:00Z")));
+        assert_eq!(closed_until(&hours, at("2026-11-23T01:00:00Z")), None);
+        assert_eq!(closed_until(&hours, at("2026-11-23T09:59:59Z")), None);
+        assert_eq!(closed_until(&hours, at("2026-11-23T10:00:00Z")), Some(at("2026-11-24T01:00:00Z")));
+        // From Friday evening over the weekend.
+        assert_eq!(closed_until(&hours, at("2026-11-27T12:00:00Z")), Some(at("2026-11-30T01:00:00Z")));
+    }
+
+    /// A file of the time zone database whose clocks are always this many hours ahead of UTC. Source: RFC 8536.
+    fn fixed(hours: i32) -> Vec<u8> {
+        // No transitions or leap seconds, and one kind of time with a name of four bytes.
+        let head =
+            |version: u8| [b"TZif".as_slice(), &[version], &[0; 15], &[0; 16], &[0, 0, 0, 1], &[0, 0, 0, 4]].concat();
+        let kind = [(hours * 3_600).to_be_bytes().as_slice(), &[0, 0], b"NEW\0"].concat();
+        let footer = format!("\n<NEW>-{hours}\n").into_bytes();
+        [head(b'2'), kind.clone(), head(b'2'), kind, footer].concat()
+    }
+
+    #[test]
+    fn rules_of_the_machine_count_and_names_that_it_lacks_are_known_all_the_same() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("Changed"), fixed(5)).unwrap();
+        std::fs::create_dir(dir.path().join("Asia")).unwrap();
+        std::fs::write(dir.path().join("Asia/Shanghai"), fixed(9)).unwrap();
+        let machine = TimeZoneDatabase::from_dir(dir.path()).unwrap();
+        let ahead = |name: &str| zone_of(&machine, name).unwrap().to_offset(Timestamp::UNIX_EPOCH).seconds() / 3_600;
+        assert_eq!((ahead("Asia/Shanghai"), ahead("Changed"), ahead("US/Pacific")), (9, 5, -8));
+        assert!(zone_of(&machine, "Mars/Olympus").is_none());
+    }
+
+    #[test]
+    fn a_holiday_is_closed_and_a_day_of_its_own_has_its_own_hours() {
+        let mut hours = nine_to_six("Europe/Berlin");
+        hours.days = vec![
+            Day { date: 20_261_225, open: Vec::new() },
+            Day { date: 20_261_226, open: vec![Stretch { from: 600, to: 720 }] },
+        ];
+        assert_eq!(closed_until(&hours, at("2026-12-25T10:00:00Z")), Some(at("2026-12-26T09:00:00Z")));
+        // A Saturday.
+        assert_eq!(closed_until(&hours, at("2026-12-26T10:30:00Z")), None);
+        assert_eq!(closed_until(&hours, at("2026-12-26T11:00:00Z")), Some(at("2026-12-28T08:00:00Z")));
+    }
+
+    #[test]
+    fn the_clocks_go_forward_and_back_and_the_day_opens_at_nine() {
+        let mut hours = nine_to_six("America/New_York");
+        hours.week.push((Weekday(6), Stretch { from: 150, to: 18 * 60 }));
+        // Summer time begins on Sunday, 8 March 2026, at 2:00. So 2:30 does not exist that day, and becomes 3:30.
+        assert_eq!(closed_until(&hours, at("2026-03-08T06:00:00Z")), Some(at("2026-03-08T07:30:00Z")));
+        assert_eq!(closed_until(&hours, at("2026-03-09T00:00:00Z")), Some(at("2026-03-09T13:00:00Z")));
+        // It ends on Sunday, 1 November 2026.
+        assert_eq!(closed_until(&hours, at("2026-11-02T13:59:59Z")), Some(at("2026-11-02T14:00:00Z")));
+    }
+
+    #[test]
+    fn a_site_that_never_opens_says_so_and_one_of_an_unknown_zone_is_open() {
+        let never = Hours { zone: "UTC".into(), ..Hours::default() };
+        assert_eq!(closed_until(&never, at("2026-11-23T00:00:00Z")), Some(0));
+        let whole_day = vec![(Weekday(0), Stretch { from: 0, to: 1_440 })];
+        assert_eq!(closed_until(&Hours { week: whole_day, ..never }, at("2026-11-23T23:59:59Z")), None);
+        assert_eq!(closed_until(&nine_to_six("Mars/Olympus"), at("2026-11-22T00:00:00Z")), None);
+        assert!(is_zone("Asia/Shanghai") && !is_zone("Mars/Olympus"));
+    }
+}

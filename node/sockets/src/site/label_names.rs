@@ -1,0 +1,48 @@
+//! Finds the label that people mean, because letter case has no meaning in labels: `VIP` is `vip` if the site or the conversation has that.
+
+use super::site_lists::SiteList;
+use crate::push::Hub;
+use cluster::shard::Shard;
+use proto::ids::SiteId;
+use proto::log::command::Command;
+use proto::model::action::Act;
+use proto::model::resources::{Item, ItemKind};
+use std::borrow::Cow;
+
+/// The names of a site's labels.
+#[derive(Default)]
+pub struct LabelNames(Vec<String>);
+
+impl SiteList for LabelNames {
+    const KIND: ItemKind = ItemKind::Label;
+
+    fn of(items: Vec<Item>) -> LabelNames {
+        LabelNames(items.into_iter().map(|item| item.name).collect())
+    }
+}
+
+/// The act, with its label as the site spells it.
+pub fn with_site_spelling(hub: &Hub, site: SiteId, act: Act) -> Act {
+    let Act::Label { label, on } = act else { return act };
+    let names = hub.labels.get(site).unwrap_or_default();
+    Act::Label { label: spelled(&names.0, &label).unwrap_or(label), on }
+}
+
+/// The command, with its label as the conversation spells it.
+pub fn with_conversation_spelling<'a>(shard: &Shard, command: &'a Command) -> Cow<'a, Command> {
+    let Command::Act { session, act: Act::Label { label, .. }, .. } = command else { return Cow::Borrowed(command) };
+    let view = shard.peek(|state, rows| state.session(rows, *session));
+    // Without an answer, the state tells why when the command is applied.
+    let Some(known) = view.ok().flatten().and_then(|view| spelled(&view.labels, label)) else {
+        return Cow::Borrowed(command);
+    };
+    let mut command = command.clone();
+    if let Command::Act { act: Act::Label { label, .. }, .. } = &mut command {
+        *label = known;
+    }
+    Cow::Owned(command)
+}
+
+fn spelled(names: &[String], label: &str) -> Option<String> {
+    chat::text::find_name(names.iter().map(String::as_str), label).map(str::to_owned)
+}

@@ -1,0 +1,12 @@
+//! Settings of a site that nodes cache or enforce.
+
+pub mod blocklist;
+pub mod business_hours;
+pub mod desk;
+pub mod hours;
+pub mod label_names;
+pub mod routing;
+pub mod site_clock;
+pub mod site_lists;
+pub mod storage_quota;
+pub mod variables;

@@ -1,0 +1,142 @@
+//! A site's routing rules, as the API and other nodes see them.
+
+use crate::site::desk::sorted;
+use crate::site::hours::HoursView;
+use crate::triggers::address::with_usual_host;
+use node_base::http::problem::Problem;
+use proto::ids::TeamId;
+use proto::model::desk::{Condition, Route, SiteRules, Test};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// How a site assigns its conversations.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rules {
+    /// The routing rules. The first rule whose conditions all match is used.
+    #[serde(default)]
+    #[schema(max_items = 256)]
+    pub routes: Vec<RouteView>,
+    /// For this many seconds after a conversation, a returning visitor is routed to the same agent first. 0 disables
+    /// this.
+    #[serde(default)]
+    pub sticky_s: u32,
+    /// Seconds before a disconnected agent's open conversations return to the queue. 0 disables this.
+    #[serde(default = "requeue_s")]
+    pub requeue_s: u32,
+    /// The business hours. Conversations are not assigned automatically outside them. If not set, the site is always
+    /// open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours: Option<HoursView>,
+}
+
+/// The default for sites that have not set it.
+pub fn requeue_s() -> u32 {
+    (chat::limits::REQUEUE_MS / 1_000) as u32
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RouteView {
+    /// The conditions. A rule with no conditions always matches.
+    #[serde(default)]
+    #[schema(max_items = 32)]
+    pub when: Vec<ConditionView>,
+    /// The team that gets the conversation, unless the visitor chose one. If omitted, one of the teams with `shares`
+    /// enabled gets it.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, example = "t2")]
+    pub team: Option<TeamId>,
+    /// Skills that the agent must have.
+    #[serde(default)]
+    #[schema(max_items = 32)]
+    pub skills: Vec<String>,
+    /// Conversations with a higher priority are served first.
+    #[serde(default)]
+    pub priority: u8,
+}
+
+/// A condition on a fact about the visitor. Specify exactly one of `is`, `starts_with` and `contains`.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ConditionView {
+    #[schema(min_length = 1, max_length = 256, example = "page")]
+    pub fact: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 32)]
+    pub is: Option<Vec<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub starts_with: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub contains: Option<String>,
+}
+
+impl Rules {
+    /// The rules of a site that has not set any.
+    pub fn unset() -> Rules {
+        Rules { routes: Vec::new(), sticky_s: 0, requeue_s: requeue_s(), hours: None }
+    }
+
+    pub fn of(rules: SiteRules) -> Rules {
+        let route = |Route { when, team, skills, priority }: Route| RouteView {
+            when: when.into_iter().map(ConditionView::of).collect(),
+            team,
+            skills,
+            priority,
+        };
+        Rules {
+            routes: rules.routes.into_iter().map(route).collect(),
+            sticky_s: u32::try_from(rules.sticky_ms / 1_000).unwrap_or(u32::MAX),
+            requeue_s: u32::try_from(rules.requeue_ms / 1_000).unwrap_or(u32::MAX),
+            hours: rules.hours.map(HoursView::of),
+        }
+    }
+
+    pub fn rules(self) -> Result<SiteRules, Problem> {
+        let mut routes = Vec::with_capacity(self.routes.len());
+        for RouteView { when, team, skills, priority } in self.routes {
+            let when = when.into_iter().map(ConditionView::condition).collect::<Result<_, _>>()?;
+            routes.push(Route { when, team, skills: sorted(skills), priority });
+        }
+        let [sticky_ms, requeue_ms] = [self.sticky_s, self.requeue_s].map(|seconds| u64::from(seconds) * 1_000);
+        let hours = self.hours.map(HoursView::hours).transpose()?;
+        Ok(SiteRules { routes, sticky_ms, requeue_ms, hours })
+    }
+}
+
+impl ConditionView {
+    pub fn of(Condition { fact, test }: Condition) -> ConditionView {
+        let mut view = ConditionView { fact, is: None, starts_with: None, contains: None };
+        match test {
+            Test::Is(any) => view.is = Some(any),
+            Test::StartsWith(start) => view.starts_with = Some(start),
+            Test::Contains(part) => view.contains = Some(part),
+        }
+        view
+    }
+
+    pub fn with_normalized_host(mut self) -> ConditionView {
+        for address in self.is.iter_mut().flatten() {
+            *address = with_usual_host(address).into_owned();
+        }
+        if let Some(start) = &mut self.starts_with {
+            // The host may go on, as in `https://shop`, so no slash ends it.
+            let usual = with_usual_host(start);
+            let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
+            *start = usual.to_owned();
+        }
+        self
+    }
+
+    pub fn condition(self) -> Result<Condition, Problem> {
+        let test = match (self.is, self.starts_with, self.contains) {
+            (Some(any), None, None) => Test::Is(sorted(any)),
+            (None, Some(start), None) => Test::StartsWith(start),
+            (None, None, Some(part)) => Test::Contains(part),
+            _ => {
+                return Err(Problem::refused("a condition requires exactly one of `is`, `starts_with` and `contains`"));
+            }
+        };
+        Ok(Condition { fact: self.fact, test })
+    }
+}

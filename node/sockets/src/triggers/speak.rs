@@ -1,0 +1,192 @@
+//! Tells a visitor's page which triggers wait on it, and sends a trigger's message when its conditions are met on the page.
+//! Invariant: each socket has one check at a time, however often its page changes.
+
+use super::{Known, Page, Rule, SiteTriggers};
+use crate::calls::ask::ask_leader;
+use crate::calls::sessions::{SessionRequest, SessionState, SessionView};
+use crate::connection::{Socket, Visited, Who};
+use crate::site::variables;
+use cluster::node::ClusterNode;
+use cluster::shard::now_ms;
+use node_base::shedding::{self, Work};
+use proto::client::limits::TRIGGERS_WAITING_MAX;
+use proto::client::{Reply, ServerFrame, TriggerWaits, Triggers};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Command, Target};
+use proto::model::action::{Again, Prompt};
+use proto::peer::{ShardCall, ShardReply};
+use std::sync::Arc;
+
+/// What the page of a socket knows about triggers.
+#[derive(Default)]
+pub struct PageTriggers {
+    /// Changes of the page since the running check began; 0: no check is running.
+    looks: u32,
+    /// The page was told of triggers.
+    has_any: bool,
+}
+
+/// The visitor of a socket, and the pages of their visit.
+struct CurrentVisit {
+    session: SessionId,
+    site: SiteId,
+    identified: bool,
+    visit: Box<Visited>,
+}
+
+fn here(socket: &Socket) -> Option<CurrentVisit> {
+    socket.with(|state| match (state.who, &state.visit) {
+        (Some(Who::Visitor { session, site, is_identified, .. }), Some(visit)) => {
+            Some(CurrentVisit { session, site, identified: is_identified, visit: visit.clone() })
+        }
+        _ => None,
+    })
+}
+
+/// Tells a changed page which triggers wait on it. If it changes during the check, the check is repeated.
+pub fn look(socket: &Arc<Socket>) {
+    let is_first = socket.with(|state| {
+        state.triggers.looks += 1;
+        state.triggers.looks == 1
+    });
+    if !is_first {
+        return;
+    }
+    let socket = socket.clone();
+    socket.hub.clone().spawn(async move {
+        loop {
+            let seen = socket.with(|state| state.triggers.looks);
+            send_triggers(&socket).await;
+            let is_done = socket.with(|state| {
+                let is_done = state.closed || state.triggers.looks == seen;
+                state.triggers.looks = if is_done { 0 } else { 1 };
+                is_done
+            });
+            if is_done {
+                return;
+            }
+        }
+    });
+}
+
+async fn send_triggers(socket: &Arc<Socket>) {
+    let (Some(here), Some(node)) = (here(socket), socket.hub.node()) else { return };
+    let of_site = socket.hub.triggers.ensure(&node, here.site).await;
+    let triggers = waiting(socket, &node, &here, &of_site).await;
+    // A page that knows of no triggers need not be told again that there are none.
+    let is_news = socket.with(|state| std::mem::replace(&mut state.triggers.has_any, !triggers.is_empty()));
+    if is_news || !triggers.is_empty() {
+        let body = Reply::Triggers(Triggers { session: here.session, triggers });
+        socket.write(&ServerFrame { id: None, body });
+    }
+}
+
+async fn waiting(
+    socket: &Socket,
+    node: &Arc<ClusterNode>,
+    here: &CurrentVisit,
+    of_site: &SiteTriggers,
+) -> Vec<TriggerWaits> {
+    if shedding::is_shed(Work::Triggers) {
+        return Vec::new();
+    }
+    let fitting: Vec<&(String, Rule)> =
+        of_site.rules.iter().filter(|(_, rule)| fits(socket, here, of_site, rule)).collect();
+    // The session is asked only if a trigger could be shown.
+    if fitting.is_empty() {
+        return Vec::new();
+    }
+    let Some(view) = view_of(node, here.session).await else { return Vec::new() };
+    let now_ms = now_ms();
+    if !may_show_triggers(&view, now_ms) {
+        return Vec::new();
+    }
+    let waits = fitting.into_iter().filter(|(name, rule)| is_for(rule, name, here, &view, now_ms));
+    waits.map(|(name, rule)| rule.waits(name)).take(TRIGGERS_WAITING_MAX).collect()
+}
+
+fn fits(socket: &Socket, here: &CurrentVisit, of_site: &SiteTriggers, rule: &Rule) -> bool {
+    let country = socket.place.country.as_deref();
+    rule.fits(&Page { visit: &here.visit, country, identified: here.identified }, &of_site.staff)
+}
+
+async fn view_of(node: &Arc<ClusterNode>, session: SessionId) -> Option<SessionView> {
+    ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await
+}
+
+/// Whether triggers may be shown to the visitor at all.
+fn may_show_triggers(view: &SessionView, now_ms: u64) -> bool {
+    let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| now_ms < until_ms);
+    let is_invited = view.invitation.as_ref().is_some_and(|invitation| now_ms < invitation.until_ms);
+    view.state == SessionState::Closed && !is_blocked && !is_invited
+}
+
+/// Whether the trigger is for this visitor, and may be shown (again) to them.
+fn is_for(rule: &Rule, name: &str, here: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
+    let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
+    let known = Known { language, attributes: &view.attributes.visitor };
+    let visit = here.visit.visits.unwrap_or(0);
+    let is_trigger_suppressed =
+        view.prompts.iter().filter(|prompt| prompt.trigger == name).any(|prompt| match rule.again() {
+            Again::Never => true,
+            Again::NextVisit => prompt.visit >= visit,
+            Again::After { ms } => now_ms.saturating_sub(prompt.at_ms) < ms,
+        });
+    rule.matches_visitor(&known) && !is_trigger_suppressed
+}
+
+/// Why a trigger's message was not sent.
+pub enum NotFired {
+    /// The page has not said yet on this socket where the visitor is.
+    Early,
+    /// No trigger of that name is for this page and this visitor.
+    NoMatch,
+    /// The session's leader refused it or could not be reached.
+    Answered(ShardReply),
+}
+
+/// Sends the message of a trigger whose conditions are met on the page. `Ok`: it was sent, now or before.
+/// # Errors
+/// See [`NotFired`].
+pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
+    // Not an error to retry: a late greeting is worth less than the load that it causes.
+    shedding::admit(Work::Triggers).map_err(|_| NotFired::NoMatch)?;
+    let unknown = || NotFired::Answered(ShardReply::Unknown);
+    let (here, node) = (here(socket).ok_or(NotFired::Early)?, socket.hub.node().ok_or_else(unknown)?);
+    let of_site = socket.hub.triggers.ensure(&node, here.site).await;
+    let found = of_site.rules.iter().find(|(known, _)| known == name);
+    let (_, rule) = found.filter(|(_, rule)| fits(socket, &here, &of_site, rule)).ok_or(NotFired::NoMatch)?;
+    let view = view_of(&node, here.session).await.ok_or_else(unknown)?;
+    let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
+    // The session itself checks whether the message was shown before, because two sockets may ask at the same time.
+    if !rule.matches_visitor(&Known { language, attributes: &view.attributes.visitor }) {
+        return Err(NotFired::NoMatch);
+    }
+    let prompt = Prompt {
+        trigger: name.to_owned(),
+        name: rule.speaks_as.clone(),
+        text: render_text(&node, here.site, rule, &view),
+        again: rule.again(),
+        visit: here.visit.visits.unwrap_or(0),
+        team: rule.team,
+    };
+    let command = Command::Prompt { session: here.session, site: here.site, prompt: Box::new(prompt) };
+    let shard = node.router.shard_of(Target::Session(here.session));
+    match node.router.call(shard, ShardCall::Propose(command)).await {
+        ShardReply::Done => Ok(()),
+        other => Err(NotFired::Answered(other)),
+    }
+}
+
+fn render_text(node: &ClusterNode, site: SiteId, rule: &Rule, view: &SessionView) -> String {
+    let value = |name: &str| match name {
+        "site" => node.with_meta(|state| state.sites.get(&site).map(|row| row.name.clone())).flatten(),
+        "agent.name" => rule.speaks_as.clone(),
+        _ => {
+            let fact = name.strip_prefix("visitor.")?;
+            let known = view.facts.iter().find(|known| known.name == fact).map(|known| known.value.clone());
+            view.attributes.visitor.get(fact).cloned().or(known)
+        }
+    };
+    variables::fill(&rule.text, value)
+}
