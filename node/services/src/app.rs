@@ -17,25 +17,25 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// What every request handler can use.
+/// The state that every request handler can use.
 pub struct App {
     pub client: ClusterClient,
     pub hub: Arc<Hub>,
     pub activity: Arc<RecentActivity>,
     pub public_sites: PublicSites,
     pub draining: AtomicBool,
-    /// Networks of proxies whose `X-Forwarded-For` is believed.
+    /// Networks of proxies whose `X-Forwarded-For` is trusted.
     pub trusted_proxies: Vec<ipnet::IpNet>,
     pub logins: LoginLimit,
     /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
     pub password_seen: Mutex<Option<TokenHash>>,
     pub metrics: Arc<node_base::telemetry::metric_recorder::Recorder>,
-    /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
+    /// Networks that may read the metrics on the client listener. If empty, anyone may.
     pub metrics_allow: Vec<ipnet::IpNet>,
     pub figures: crate::health::gauges::GaugeCache,
     /// Hash of this node's own admin token, which is in its data directory.
     pub local_token: Mutex<TokenHash>,
-    /// Backups that this node is making.
+    /// The backups that are running on this node.
     pub backups: node_backup::backup::Jobs,
     pub outbound: crate::extensions::Outbound,
     pub audit: crate::audit::Audit,

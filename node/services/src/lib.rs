@@ -1,4 +1,5 @@
-//! The features that both the routes and the actors use: authentication, attachments, bots, email, channels, webhooks and plug-ins.
+//! The features that both the routes and the actors use: authentication, attachments, bots, email, channels, webhooks
+//! and plug-ins.
 //! `app` has the state that all request handlers share.
 
 pub mod activity;

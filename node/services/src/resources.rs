@@ -14,7 +14,7 @@ use proto::peer::{ShardCall, ShardReply};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Longest name that people give. With an agent's id before it, it must fit what a shard takes.
+/// The maximum length of a user-chosen name, in bytes. With an agent's ID as its prefix, it must fit the shard's limit.
 const TITLE_BYTES_MAX: usize = 100;
 
 /// A command with many resources ends after this many bytes, or this many resources.
@@ -37,7 +37,7 @@ pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>,
     }
 }
 
-/// The name that people gave, without the agent or team before it.
+/// The user-chosen name, without its agent or team prefix.
 pub fn own_name(stored: &str) -> String {
     stored.rsplit('/').next().unwrap_or_default().to_owned()
 }
@@ -114,14 +114,14 @@ pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Removes the resources of a large kind whose names `is_gone` accepts.
+/// Removes the resources of a paged kind for whose names `should_remove` returns true.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_where(
     app: &App,
     site: SiteId,
     kind: ItemKind,
-    is_gone: impl Fn(&str) -> bool,
+    should_remove: impl Fn(&str) -> bool,
 ) -> Result<(), Problem> {
     let (shard, mut next) = (app.cluster.router.shard_of(Target::Desk(site)), Some(0));
     while let Some(from) = next {
@@ -130,8 +130,8 @@ pub async fn remove_where(
         else {
             return Err(node_sockets::calls::meta::unexpected());
         };
-        let gone = page.items.into_iter().filter(|item| is_gone(&item.name));
-        write_many(app, site, kind, gone.map(|item| (item.name, None)).collect()).await?;
+        let removed = page.items.into_iter().filter(|item| should_remove(&item.name));
+        write_many(app, site, kind, removed.map(|item| (item.name, None)).collect()).await?;
         next = page.next;
     }
     Ok(())
@@ -161,7 +161,8 @@ pub async fn write_many(
     Ok(())
 }
 
-/// Checks a name that stands in a path. Names of dots alone are refused, because clients read them as steps in the path.
+/// Validates a name that appears in a URL path. Names that consist only of dots are refused, because clients treat them
+/// as relative path segments.
 /// # Errors
 /// It is not a valid name.
 pub fn checked_name(name: &str) -> Result<&str, Problem> {
@@ -177,8 +178,8 @@ pub fn checked_name(name: &str) -> Result<&str, Problem> {
     }
 }
 
-/// Checks a name that people give and read, of a saved view or a macro: it may have blanks and any sign but a slash, because it stands in a path.
-/// Blanks around it are dropped.
+/// Validates the display name of a saved view or a macro, and trims it. It may contain spaces and any symbol except a
+/// slash, because it appears in a URL path.
 /// # Errors
 /// It is not a valid name.
 pub fn checked_title(name: &str) -> Result<&str, Problem> {
@@ -200,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_for_people_have_blanks_and_signs() {
+    fn titles_may_contain_spaces_and_symbols() {
         for (name, kept) in [("  Refunds & returns ", "Refunds & returns"), ("退款 🎉", "退款 🎉"), ("a.b", "a.b")]
         {
             assert_eq!(checked_title(name).unwrap(), kept);

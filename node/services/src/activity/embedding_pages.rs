@@ -1,5 +1,5 @@
-//! Remembers the pages that loaded a site's widget, so that whoever puts it into a page sees that it is there.
-//! Invariant: memory is bounded, whatever browsers say, and nothing is kept of a page's address that may be secret.
+//! Records the pages that loaded a site's widget, so that an admin can check that the installation works.
+//! Invariant: memory is bounded whatever browsers send, and no part of a URL that may be secret is stored.
 
 use actix_web::http::header::{self, HeaderMap};
 use parking_lot::Mutex;
@@ -9,11 +9,11 @@ use std::collections::HashMap;
 use url::Url;
 use utoipa::ToSchema;
 
-/// Most pages of a site that are remembered.
+/// The maximum number of pages recorded per site.
 const PAGES_MAX: usize = 20;
-/// Most sites whose pages are remembered.
+/// The maximum number of sites whose pages are recorded.
 const SITES_MAX: usize = 10_000;
-/// Longest address that is remembered, in bytes.
+/// The maximum length of a recorded URL, in bytes.
 const URL_BYTES_MAX: usize = 500;
 
 /// A page that embeds the widget.
@@ -31,11 +31,11 @@ pub struct EmbeddingPage {
 pub struct EmbeddingPages(Mutex<HashMap<SiteId, Vec<EmbeddingPage>>>);
 
 impl EmbeddingPages {
-    /// Notes the page that asks for the widget's own page, if one embeds it.
+    /// Records the referring page of a request for the widget, if that page embeds it.
     pub fn note(&self, site: SiteId, headers: &HeaderMap) {
         let text = |name| headers.get(name).and_then(|value: &header::HeaderValue| value.to_str().ok());
-        let url = text("referer").and_then(address);
-        // Browsers tell this only to safe addresses.
+        let url = text("referer").and_then(sanitize_url);
+        // Browsers send this header only to secure origins.
         let is_embedded = text("sec-fetch-dest").map_or(url.is_some(), |kind| kind == "iframe");
         let mut sites = self.0.lock();
         if !is_embedded || (sites.len() >= SITES_MAX && !sites.contains_key(&site)) {
@@ -51,15 +51,15 @@ impl EmbeddingPages {
     }
 }
 
-/// What is remembered of an address: a query may hold secrets.
-fn address(text: &str) -> Option<String> {
+/// The URL without its query and fragment, which may contain secrets.
+fn sanitize_url(text: &str) -> Option<String> {
     let mut url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
     url.set_query(None);
     url.set_fragment(None);
     Some(url.to_string()).filter(|url| url.len() <= URL_BYTES_MAX)
 }
 
-/// Each page once, the newest first.
+/// Removes duplicate pages and sorts the rest, newest first.
 pub fn newest(mut pages: Vec<EmbeddingPage>) -> Vec<EmbeddingPage> {
     pages.sort_by_key(|page| std::cmp::Reverse(page.at_ms));
     let mut found: Vec<EmbeddingPage> = Vec::new();
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn only_pages_that_embed_the_widget_are_noted_each_once_and_without_their_query() {
+    fn embedding_pages_are_recorded_once_without_their_query() {
         let pages = EmbeddingPages::default();
         pages.note(
             SITE,
@@ -96,11 +96,11 @@ mod tests {
         let urls: Vec<_> = pages.of_site(SITE).into_iter().map(|page| page.url).collect();
         assert_eq!(urls, [Some("https://shop.example/cart".to_owned())]);
         pages.note(SITE, &headers(&[("sec-fetch-dest", "iframe")]));
-        assert!(pages.of_site(SITE).iter().any(|page| page.url.is_none()), "a page that tells nothing of itself");
+        assert!(pages.of_site(SITE).iter().any(|page| page.url.is_none()), "a page that sends no referrer");
     }
 
     #[test]
-    fn no_more_pages_are_kept_than_stated() {
+    fn recorded_pages_are_limited_per_site() {
         let pages = EmbeddingPages::default();
         for number in 0..100 {
             pages.note(SITE, &headers(&[("referer", &format!("https://shop.example/{number}"))]));

@@ -1,5 +1,6 @@
-//! Remembers which node led each shard, as this node saw it. `admin/history.rs` puts together what all nodes saw.
-//! Invariant: of each shard, the newest leader comes last, and there are at most `SEEN_MAX` records.
+//! Records which node led each shard, as seen by this node. `node/admin/src/api/history.rs` merges the records of all
+//! nodes.
+//! Invariant: each shard's newest leader comes last, and there are at most `SEEN_MAX` records.
 
 use crate::activity::RecentActivity;
 use cluster::node::ClusterNode;
@@ -11,9 +12,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// Most leaders that a node remembers.
+/// The maximum number of leaders that a node records.
 pub const SEEN_MAX: usize = 1_000;
-/// Time between two looks for this node's replica of the meta group.
+/// How often to check whether this node has a replica of the meta group.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A leader of a shard, as one node saw it. All times are in milliseconds since 1970, by that node's clock.
@@ -23,23 +24,23 @@ pub struct SeenLeader {
     pub node: NodeId,
     pub epoch: u64,
     pub from_ms: u64,
-    /// When it stopped serving, or when the next leader was known.
+    /// When it stopped serving, or when the next leader became known.
     pub until_ms: Option<u64>,
-    /// When the link to it broke last, before the next leader was known.
+    /// When the link to it last went down before the next leader became known.
     pub lost_ms: Option<u64>,
-    /// The link was there again before the next leader was known.
+    /// Whether the link came back before the next leader became known.
     pub is_back: bool,
 }
 
-/// What one node remembers.
+/// The leader history of one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeLeaderHistory {
-    /// When the node's process started: it knows nothing from before.
+    /// When the node's process started. Nothing earlier is recorded.
     pub since_ms: u64,
     pub seen: Vec<SeenLeader>,
 }
 
-/// The last leaders of all shards.
+/// The recent leaders of all shards.
 pub struct LeaderHistory {
     since_ms: u64,
     seen: Mutex<VecDeque<SeenLeader>>,
@@ -52,11 +53,11 @@ impl Default for LeaderHistory {
 }
 
 impl LeaderHistory {
-    /// A node leads the shard. May be called again for the same leadership.
+    /// Records that a node leads the shard. May be called again for the same leadership.
     pub fn began(&self, shard: ShardId, node: NodeId, epoch: Epoch) {
         let now_ms = now_ms();
         let mut seen = self.seen.lock();
-        if let Some(newest) = seen.iter_mut().rev().find(|one| one.shard == shard) {
+        if let Some(newest) = seen.iter_mut().rev().find(|record| record.shard == shard) {
             if newest.epoch == epoch.0 {
                 newest.until_ms = None;
             }
@@ -65,7 +66,7 @@ impl LeaderHistory {
             }
             newest.until_ms.get_or_insert(now_ms);
         }
-        // Epoch 0 stands for a hint that named no epoch.
+        // Epoch 0 means that the leader hint had no epoch.
         if epoch.0 == 0 {
             return;
         }
@@ -84,23 +85,23 @@ impl LeaderHistory {
         });
     }
 
-    /// This node, `me`, no longer serves the shard.
+    /// Records that this node, `me`, no longer serves the shard.
     pub fn ended(&self, shard: ShardId, me: NodeId) {
         let mut seen = self.seen.lock();
-        let newest = seen.iter_mut().rev().find(|one| one.shard == shard);
+        let newest = seen.iter_mut().rev().find(|record| record.shard == shard);
         if let Some(newest) = newest.filter(|newest| newest.node == me) {
             newest.until_ms.get_or_insert_with(now_ms);
         }
     }
 
-    /// The link to a node came up or broke.
+    /// Records that the link to a node came up or went down.
     pub fn link_changed(&self, node: NodeId, is_up: bool) {
         let (mut seen, mut shards) = (self.seen.lock(), BTreeSet::new());
-        for one in seen.iter_mut().rev() {
-            if shards.insert(one.shard) && one.node == node {
-                one.is_back = is_up;
+        for record in seen.iter_mut().rev() {
+            if shards.insert(record.shard) && record.node == node {
+                record.is_back = is_up;
                 if !is_up {
-                    one.lost_ms = Some(now_ms());
+                    record.lost_ms = Some(now_ms());
                 }
             }
         }
@@ -111,7 +112,7 @@ impl LeaderHistory {
     }
 }
 
-/// Follows who leads the meta group, until the node is gone. The cluster's hooks tell of the other shards only.
+/// Tracks the meta group's leader until the node stops. The cluster's hooks report only the other shards.
 pub async fn watch_meta(node: Weak<ClusterNode>, activity: Arc<RecentActivity>) {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -146,7 +147,7 @@ mod tests {
     const OTHER: NodeId = NodeId(2);
 
     #[test]
-    fn a_leader_is_remembered_once_and_ends_with_the_next() {
+    fn leader_is_recorded_once_and_ends_when_the_next_begins() {
         let history = LeaderHistory::default();
         history.began(SHARD, OTHER, Epoch(0));
         assert!(history.remembered().seen.is_empty());
@@ -158,11 +159,11 @@ mod tests {
         history.link_changed(OTHER, true);
         history.began(SHARD, OTHER, Epoch(4));
         let seen = history.remembered().seen;
-        let told: Vec<(u32, u64, bool, bool, bool)> = seen
+        let summary: Vec<(u32, u64, bool, bool, bool)> = seen
             .iter()
             .map(|one| (one.shard.0, one.epoch, one.until_ms.is_some(), one.lost_ms.is_some(), one.is_back))
             .collect();
-        assert_eq!(told, [(3, 4, true, true, false), (5, 9, false, true, true), (3, 5, false, false, false)]);
+        assert_eq!(summary, [(3, 4, true, true, false), (5, 9, false, true, true), (3, 5, false, false, false)]);
         history.ended(SHARD, OTHER);
         assert_eq!(history.remembered().seen[2].until_ms, None, "another node leads it");
         history.ended(SHARD, ME);
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_leaders_are_forgotten() {
+    fn oldest_leaders_are_evicted() {
         let history = LeaderHistory::default();
         for epoch in 1..=SEEN_MAX as u64 + 1 {
             history.began(SHARD, ME, Epoch(epoch));

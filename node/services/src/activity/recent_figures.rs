@@ -1,4 +1,4 @@
-//! Keeps the figures of this node over the last ten minutes: sockets, messages, CPU, memory and disk.
+//! Keeps this node's metrics for the last ten minutes: sockets, messages, CPU, memory and disk.
 //! Invariant: there is one entry for every `SAMPLE_INTERVAL`, and never more than `SAMPLES_MAX`.
 
 use crate::app::App;
@@ -13,9 +13,9 @@ use utoipa::ToSchema;
 
 /// Time between two entries.
 pub const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
-/// Entries of ten minutes.
+/// Enough entries for ten minutes.
 const SAMPLES_MAX: usize = 120;
-/// The metric that measures the way of a message, from a send's last byte to its ack.
+/// The histogram of message latency, from the last byte of a send to its ack.
 const ACKS: &str = "chat_message_process_seconds_bucket{le=\"";
 /// The unit of CPU times in `/proc` on Linux.
 const TICK: Duration = Duration::from_millis(10);
@@ -43,7 +43,7 @@ pub struct NodeFigure {
     pub disk_bytes: Option<u64>,
 }
 
-/// The last figures of this node, oldest first.
+/// This node's recent samples, oldest first.
 #[derive(Default)]
 pub struct RecentMetrics(Mutex<VecDeque<NodeFigure>>);
 
@@ -61,7 +61,7 @@ impl RecentMetrics {
     }
 }
 
-/// What the system says about this process and its disk.
+/// The operating system's metrics for this process and its disk.
 #[derive(Debug, Default)]
 struct SystemMetrics {
     /// CPU time since the start.
@@ -72,7 +72,7 @@ struct SystemMetrics {
 }
 
 impl SystemMetrics {
-    /// May wait for the disk.
+    /// May block on the disk.
     fn read(data_dir: &Path) -> SystemMetrics {
         let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -86,14 +86,14 @@ impl SystemMetrics {
     }
 }
 
-/// The disk that a directory lies on.
+/// The size and free space of the disk that contains a directory.
 #[derive(Debug, Clone, Copy)]
 pub struct DiskSpace {
     pub free_bytes: u64,
     pub bytes: u64,
 }
 
-/// Asks the system, which may wait for the disk. `None` when it does not say.
+/// May block on the disk. Returns `None` if the system call fails.
 pub fn disk_space(dir: &Path) -> Option<DiskSpace> {
     let disk = rustix::fs::statvfs(dir).ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize);
@@ -102,7 +102,7 @@ pub fn disk_space(dir: &Path) -> Option<DiskSpace> {
 
 /// User and system time in `/proc/self/stat`.
 fn cpu_of(stat: &str) -> Duration {
-    // The name in parentheses may contain blanks, so the fields are counted from its end.
+    // The process name in parentheses may contain spaces, so the fields are counted from its end.
     let fields = stat.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace();
     let ticks: u32 = fields.skip(11).take(2).filter_map(|field| field.parse::<u32>().ok()).sum();
     TICK * ticks
@@ -137,7 +137,7 @@ pub async fn follow(app: Data<App>) {
     }
 }
 
-/// How many acks took at most so long.
+/// A histogram bucket: the number of acks that took at most `bound_s` seconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Bucket {
     /// Infinite in the last bucket.
@@ -145,7 +145,7 @@ struct Bucket {
     count: u64,
 }
 
-/// Reads the buckets of the acks out of the text of `/metrics`.
+/// Parses the ack histogram from the text of `/metrics`.
 fn buckets_of(metrics: &str) -> Vec<Bucket> {
     let bucket = |line: &str| {
         let (bound, count) = line.strip_prefix(ACKS)?.split_once("\"} ")?;
@@ -154,14 +154,14 @@ fn buckets_of(metrics: &str) -> Vec<Bucket> {
     metrics.lines().filter_map(bucket).collect()
 }
 
-/// What was added to the buckets since.
+/// The increase of each bucket since `before`.
 fn bucket_deltas(before: &[Bucket], now: &[Bucket]) -> Vec<Bucket> {
     let known = |at: usize| before.get(at).map_or(0, |bucket| bucket.count);
     let new = |(at, bucket): (usize, &Bucket)| Bucket { count: bucket.count.saturating_sub(known(at)), ..*bucket };
     now.iter().enumerate().map(new).collect()
 }
 
-/// The time within which this share of the acks came, in milliseconds. Between the bounds of a bucket it is estimated.
+/// The ack latency at the quantile `share`, in milliseconds. It is interpolated within its bucket.
 fn quantile_ms(buckets: &[Bucket], share: f64) -> Option<f64> {
     let wanted = buckets.last().map(|bucket| bucket.count as f64 * share).filter(|wanted| *wanted > 0.0)?;
     let mut below = Bucket { bound_s: 0.0, count: 0 };
@@ -184,7 +184,7 @@ mod tests {
     use metrics_exporter_prometheus::{Matcher, PrometheusBuilder};
 
     #[test]
-    fn acks_are_read_from_the_metrics_and_counted_since_the_last_time() {
+    fn ack_buckets_are_parsed_and_counted_since_the_last_sample() {
         let builder = PrometheusBuilder::new();
         let builder =
             builder.set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &[0.00005, 0.01, 0.1]).unwrap();
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_system_tells_of_this_process_and_its_disk() {
+    fn system_metrics_cover_this_process_and_its_disk() {
         let figures = SystemMetrics::read(Path::new("/"));
         assert!(figures.memory_bytes > 1 << 20, "{figures:?}");
         assert!(figures.disk_free_bytes.unwrap() <= figures.disk_bytes.unwrap(), "{figures:?}");
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_figures_are_forgotten_after_ten_minutes() {
+    fn oldest_samples_are_evicted_after_ten_minutes() {
         let figures = RecentMetrics::default();
         let figure = |at_ms| NodeFigure {
             at_ms,

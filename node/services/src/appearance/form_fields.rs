@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 const FIELDS_MAX: usize = 8;
 const OPTIONS_MAX: usize = 50;
-/// Longest label, and longest value of an option, in bytes.
+/// The maximum length of a label or an option's value, in bytes.
 const LABEL_BYTES_MAX: usize = 200;
 
 /// A field of the form that visitors fill in before their first message.

@@ -1,5 +1,6 @@
-//! Shows and sets how a site looks to its visitors: name, color, logo, bubble, greeting, form, and which pages may embed the widget.
-//! Invariant: what is stored was checked, so pages and headers can use it as it is.
+//! Defines, validates and reads a site's appearance: name, color, logo, bubble, greeting, form, and the origins that
+//! may embed the widget. The routes are in `node/api`.
+//! Invariant: a stored appearance has been validated, so pages and headers can use it as is.
 
 mod form_fields;
 pub(crate) mod public_sites;
@@ -27,24 +28,25 @@ use utoipa::ToSchema;
 pub const ITEM: &str = "site";
 /// The logo's URL is stored separately, so that an upload and an edit cannot overwrite each other.
 pub const LOGO_ITEM: &str = "logo";
-/// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance with them, even its origins.
+/// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance
+/// with them, even its origins.
 pub const EXTENDED_SINCE: u16 = 4;
-/// Longest name, in bytes.
+/// The maximum length of the name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
-/// Most languages of one text.
+/// The maximum number of languages per text.
 const LANGUAGES_MAX: usize = 40;
-/// Longest tag of a language, in bytes (RFC 5646, section 4.4.1).
+/// The maximum length of a language tag, in bytes (RFC 5646, section 4.4.1).
 const LANGUAGE_BYTES_MAX: usize = 35;
-/// Longest greeting or topic, in bytes.
+/// The maximum length of a greeting or topic, in bytes.
 const TEXT_BYTES_MAX: usize = 500;
-/// Most topics in one language.
+/// The maximum number of topics per language.
 const TOPICS_MAX: usize = 8;
-/// Longest label of the bubble, in bytes.
+/// The maximum length of the bubble's label, in bytes.
 const LABEL_BYTES_MAX: usize = 100;
 const OFFSET_PIXELS_MAX: u32 = 500;
-/// Longest address, in bytes.
+/// The maximum length of a URL, in bytes.
 const URL_BYTES_MAX: usize = 1_024;
-/// Most pages, and most teams, that a site can list.
+/// The maximum number of origins, and of teams, that a site can list.
 const LISTED_MAX: usize = 64;
 
 /// The corner of the page where the widget's button appears.
@@ -115,53 +117,53 @@ pub struct Appearance {
 }
 
 impl Appearance {
-    /// Checks every field, and writes origins in the way that browsers do.
+    /// Validates every field, and normalizes origins to the form that browsers send.
     /// # Errors
-    /// A field is not usable; the text names it.
+    /// A field is invalid. The message names it.
     pub fn checked(mut self) -> Result<Appearance, Problem> {
-        let wrong = |field: &str, why: &str| Problem::refused(format!("{field}: {why}"));
+        let invalid = |field: &str, why: &str| Problem::refused(format!("{field}: {why}"));
         if self.name.as_ref().is_some_and(|name| !is_line(name, NAME_BYTES_MAX)) {
-            return Err(wrong("name", "must be 1 to 128 bytes, with no control characters"));
+            return Err(invalid("name", "must be 1 to 128 bytes, with no control characters"));
         }
         if self.color.as_ref().is_some_and(|color| !is_color(color)) {
-            return Err(wrong("color", "must be # followed by six hexadecimal digits, e.g. #0f6b4f"));
+            return Err(invalid("color", "must be # followed by six hexadecimal digits, e.g. #0f6b4f"));
         }
         let mut languages = self.greeting.keys().map(|tag| ("greeting", tag)).collect::<Vec<_>>();
         languages.extend(self.topics.keys().map(|tag| ("topics", tag)));
         if let Some((field, tag)) = languages.into_iter().find(|(_, tag)| !is_language(tag)) {
-            return Err(wrong(field, &format!("{tag:?} is not a valid language tag: use a tag like en or zh-CN")));
+            return Err(invalid(field, &format!("{tag:?} is not a valid language tag: use a tag like en or zh-CN")));
         }
         if self.greeting.len() > LANGUAGES_MAX || self.greeting.values().any(|text| !is_text(text, TEXT_BYTES_MAX)) {
-            return Err(wrong("greeting", "must have at most 40 languages, each with a text of 1 to 500 bytes"));
+            return Err(invalid("greeting", "must have at most 40 languages, each with a text of 1 to 500 bytes"));
         }
         let is_list =
             |list: &Vec<String>| list.len() <= TOPICS_MAX && list.iter().all(|text| is_text(text, TEXT_BYTES_MAX));
         if self.topics.len() > LANGUAGES_MAX || !self.topics.values().all(is_list) {
-            return Err(wrong("topics", "must have at most 40 languages, each with up to 8 texts of 1 to 500 bytes"));
+            return Err(invalid("topics", "must have at most 40 languages, each with up to 8 texts of 1 to 500 bytes"));
         }
         if !is_line_by_language(&self.label, LABEL_BYTES_MAX) {
-            return Err(wrong("label", "must have at most 40 language tags, each with one line of 1 to 100 bytes"));
+            return Err(invalid("label", "must have at most 40 language tags, each with one line of 1 to 100 bytes"));
         }
         for (field, offset) in [("offset_x", self.offset_x), ("offset_y", self.offset_y)] {
             if offset.is_some_and(|pixels| pixels > OFFSET_PIXELS_MAX) {
-                return Err(wrong(field, "must be 0 to 500"));
+                return Err(invalid(field, "must be 0 to 500"));
             }
         }
-        form_fields::check(&self.fields).map_err(|reason| wrong("fields", &reason))?;
+        form_fields::check(&self.fields).map_err(|reason| invalid("fields", &reason))?;
         if self.privacy_url.as_ref().is_some_and(|url| !is_page(url)) {
-            return Err(wrong("privacy_url", "must be a URL that starts with https:// or http://"));
+            return Err(invalid("privacy_url", "must be a URL that starts with https:// or http://"));
         }
         if self.teams.len() > LISTED_MAX {
-            return Err(wrong("teams", "must have at most 64 entries"));
+            return Err(invalid("teams", "must have at most 64 entries"));
         }
         if self.origins.len() > LISTED_MAX {
-            return Err(wrong("origins", "must have at most 64 entries"));
+            return Err(invalid("origins", "must have at most 64 entries"));
         }
         for origin in &mut self.origins {
             match origin_of(origin) {
-                Some(usual) => *origin = usual,
+                Some(normalized) => *origin = normalized,
                 None => {
-                    return Err(wrong(
+                    return Err(invalid(
                         "origins",
                         &format!("{origin:?} is not a valid origin: use one like https://shop.example"),
                     ));
@@ -198,12 +200,12 @@ pub fn tag_of(body: &[u8]) -> String {
 pub fn has_tag(headers: &HeaderMap, name: header::HeaderName, tag: &str) -> bool {
     let values = headers.get_all(name).filter_map(|value| value.to_str().ok());
     let mut tags = values.flat_map(|value| value.split(',')).map(str::trim);
-    // A proxy that compresses makes a tag weak. It still names the same content.
+    // A compressing proxy makes a tag weak, but it still identifies the same content.
     tags.any(|known| known == "*" || known.trim_start_matches("W/") == tag)
 }
 
 /// # Errors
-/// 412: the request has an `If-Match`, and `what` has another tag now.
+/// 412: the request's `If-Match` does not match the current tag of `what`.
 pub fn check_unchanged(request: &HttpRequest, tag: &str, what: &str) -> Result<(), Problem> {
     if !request.headers().contains_key(header::IF_MATCH) || has_tag(request.headers(), header::IF_MATCH, tag) {
         return Ok(());
@@ -239,13 +241,13 @@ fn is_page(url: &str) -> bool {
     is_line(url, URL_BYTES_MAX) && Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "https" | "http"))
 }
 
-/// An origin in the way that browsers write it. A first label `*` stands for any subdomain.
+/// Normalizes an origin to the form that browsers send. A leading `*` label matches any subdomain.
 fn origin_of(text: &str) -> Option<String> {
     let (scheme, rest) = text.trim().split_once("://")?;
     let (any, host) = rest.strip_prefix("*.").map_or(("", rest), |host| ("*.", host));
     let url = Url::parse(&format!("{scheme}://{host}")).ok()?;
     let has_more = url.path() != "/" || url.query().is_some() || url.fragment().is_some() || !url.username().is_empty();
-    // Blanks and semicolons separate the entries of the header in which this origin will stand.
+    // Spaces and semicolons are separators in the header that will contain this origin.
     let is_plain = |host: &str| host.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._[]:".contains(&b));
     if has_more || !matches!(url.scheme(), "https" | "http") || !url.host_str().is_some_and(is_plain) {
         return None;
@@ -258,14 +260,16 @@ fn origin_of(text: &str) -> Option<String> {
 fn covers(allowed: &str, origin: &str) -> bool {
     let Some((scheme, host)) = allowed.split_once("://*") else { return allowed.eq_ignore_ascii_case(origin) };
     let origin = origin.to_ascii_lowercase();
-    origin.split_once("://").is_some_and(|(of, at)| of == scheme && at.len() > host.len() && at.ends_with(host))
+    origin.split_once("://").is_some_and(|(origin_scheme, origin_host)| {
+        origin_scheme == scheme && origin_host.len() > host.len() && origin_host.ends_with(host)
+    })
 }
 
-/// The stored appearance of a site; an empty one if the site never set any.
+/// The stored appearance of a site, or an empty one if the site has none.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
-    // Nodes of the version before cannot read it.
+    // Nodes of the previous version cannot read it.
     if app.cluster.version() < ItemKind::Appearance.version() {
         return Ok(Appearance::default());
     }
@@ -275,7 +279,8 @@ pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
     Ok(Appearance { logo, ..all.remove(ITEM).unwrap_or_default() })
 }
 
-/// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be read now.
+/// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be
+/// read now.
 pub(super) async fn shown_name(node: &ClusterNode, site: SiteId) -> Option<String> {
     let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
     let shard = node.router.shard_of(Target::Desk(site));
@@ -296,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_the_field_that_is_wrong() {
+    fn validation_error_names_the_invalid_field() {
         let long = "x".repeat(2_000);
         for (field, wrong) in [
             ("name", json!("")),
@@ -322,10 +327,10 @@ mod tests {
             ("origins", json!(["https://shop.example; script-src *"])),
             ("origins", json!(["https://*"])),
         ] {
-            let told = checked(json!({ field: wrong })).expect_err(field);
-            assert!(told.starts_with(&format!("{field}: ")), "{field}: {told}");
+            let detail = checked(json!({ field: wrong })).expect_err(field);
+            assert!(detail.starts_with(&format!("{field}: ")), "{field}: {detail}");
         }
-        assert!(checked(json!({ "colour": "#000000" })).is_err_and(|told| told.contains("colour")));
+        assert!(checked(json!({ "colour": "#000000" })).is_err_and(|detail| detail.contains("colour")));
     }
 
     #[test]
@@ -347,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn origins_are_kept_as_browsers_write_them_and_cover_their_pages_alone() {
+    fn origins_are_normalized_and_match_only_their_own_pages() {
         let listed = json!(["HTTPS://Shop.example/", "https://*.pinemoss.example", "http://localhost:3000"]);
         let appearance = checked(json!({ "origins": listed })).unwrap();
         assert_eq!(appearance.origins[0], "https://shop.example");
@@ -368,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_is_found_in_lists_and_when_a_proxy_has_made_it_weak() {
+    fn etag_matches_in_lists_and_in_weak_form() {
         let mut headers = HeaderMap::new();
         headers.insert(header::IF_NONE_MATCH, header::HeaderValue::from_static("\"a\", W/\"b\""));
         let has = |tag| has_tag(&headers, header::IF_NONE_MATCH, tag);

@@ -1,5 +1,5 @@
-//! Caches what pages ask about a site, so that visitors do not overload the shard of its desk.
-//! Invariant: a change is known here within seconds. While the shard has no leader, the last answer stays in use.
+//! Caches a site's public data, so that visitors do not overload the shard of its desk.
+//! Invariant: a change appears here within seconds. While the shard has no leader, the last value stays in use.
 
 use crate::app::App;
 use crate::appearance::widget_view::WidgetView;
@@ -12,85 +12,86 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// How long an answer is used before it is read again.
+/// How long a cached value is used before it is read again.
 const CACHE_TTL: Duration = Duration::from_secs(3);
-/// How long the usual time to an answer is used before it is computed again.
+/// How long the typical reply time is cached.
 const REPLY_TIME_TTL: Duration = Duration::from_secs(600);
 const QUESTIONS_TTL: Duration = Duration::from_secs(30);
-/// Most sites in the cache. Others are read each time.
+/// The maximum number of cached sites. Others are read on every request.
 const SITES_MAX: usize = 10_000;
-/// Most pictures in the cache, of up to 36 KiB each.
+/// The maximum number of cached pictures, of up to 36 KiB each.
 const PICTURES_MAX: usize = 512;
 
-/// Cached answers by site, each with the time at which it was read.
-struct Recent<T> {
-    known: Mutex<HashMap<SiteId, (Instant, Arc<T>)>>,
-    keep: Duration,
+/// Cached values by site, each with the time at which it was read.
+struct SiteCache<T> {
+    entries: Mutex<HashMap<SiteId, (Instant, Arc<T>)>>,
+    ttl: Duration,
 }
 
-impl<T> Recent<T> {
-    fn new(keep: Duration) -> Recent<T> {
-        Recent { known: Mutex::default(), keep }
+impl<T> SiteCache<T> {
+    fn new(ttl: Duration) -> SiteCache<T> {
+        SiteCache { entries: Mutex::default(), ttl }
     }
 
-    /// The cached answer, or the result of `ask` when there is none or it is too old. If `ask` fails, the old answer is used.
-    async fn get(&self, site: SiteId, ask: impl Future<Output = Result<T, Problem>>) -> Result<Arc<T>, Problem> {
-        let last = match self.known.lock().get_mut(&site) {
-            Some((at, value)) if at.elapsed() < self.keep => return Ok(value.clone()),
+    /// Returns the cached value, or the result of `load` if it is missing or stale. If `load` fails, the stale value is
+    /// used.
+    async fn get(&self, site: SiteId, load: impl Future<Output = Result<T, Problem>>) -> Result<Arc<T>, Problem> {
+        let last = match self.entries.lock().get_mut(&site) {
+            Some((at, value)) if at.elapsed() < self.ttl => return Ok(value.clone()),
             Some((at, value)) => {
-                // One request reads again; the others use the old answer meanwhile.
+                // One request reloads the value, and the others use the stale one in the meantime.
                 *at = Instant::now();
                 Some(value.clone())
             }
             None => None,
         };
-        match ask.await {
+        match load.await {
             Ok(value) => Ok(self.put(site, Arc::new(value))),
             Err(problem) => last.ok_or(problem),
         }
     }
 
     fn put(&self, site: SiteId, value: Arc<T>) -> Arc<T> {
-        let mut known = self.known.lock();
-        if known.len() >= SITES_MAX {
-            known.retain(|_, (at, _)| at.elapsed() < self.keep);
+        let mut entries = self.entries.lock();
+        if entries.len() >= SITES_MAX {
+            entries.retain(|_, (at, _)| at.elapsed() < self.ttl);
         }
-        if known.len() < SITES_MAX {
-            known.insert(site, (Instant::now(), value.clone()));
+        if entries.len() < SITES_MAX {
+            entries.insert(site, (Instant::now(), value.clone()));
         }
         value
     }
 
     fn forget(&self, site: SiteId) {
-        self.known.lock().remove(&site);
+        self.entries.lock().remove(&site);
     }
 }
 
-/// What this node has cached about sites for their visitors.
+/// This node's cache of the site data that visitors request.
 pub struct PublicSites {
-    appearances: Recent<Appearance>,
-    widgets: Recent<WidgetView>,
-    /// The usual time to an answer, in minutes.
-    paces: Recent<Option<u64>>,
+    appearances: SiteCache<Appearance>,
+    widgets: SiteCache<WidgetView>,
+    /// The typical reply time, in minutes.
+    reply_times: SiteCache<Option<u64>>,
     /// The questions to suggest, as JSON.
-    questions: Recent<Bytes>,
+    questions: SiteCache<Bytes>,
     pictures: Mutex<HashMap<(AgentId, u64), Bytes>>,
 }
 
 impl Default for PublicSites {
     fn default() -> PublicSites {
         PublicSites {
-            appearances: Recent::new(CACHE_TTL),
-            widgets: Recent::new(CACHE_TTL),
-            paces: Recent::new(REPLY_TIME_TTL),
-            questions: Recent::new(QUESTIONS_TTL),
+            appearances: SiteCache::new(CACHE_TTL),
+            widgets: SiteCache::new(CACHE_TTL),
+            reply_times: SiteCache::new(REPLY_TIME_TTL),
+            questions: SiteCache::new(QUESTIONS_TTL),
             pictures: Mutex::default(),
         }
     }
 }
 
 impl PublicSites {
-    /// How a site looks, and which pages may embed its widget.
+    /// A site's appearance, including the origins that may embed its widget.
     /// # Errors
     /// Nothing is cached, and the shard of the desk has no leader.
     pub async fn appearance(&self, app: &App, site: SiteId) -> Result<Arc<Appearance>, Problem> {
@@ -100,39 +101,39 @@ impl PublicSites {
     pub async fn widget(
         &self,
         site: SiteId,
-        ask: impl Future<Output = Result<WidgetView, Problem>>,
+        load: impl Future<Output = Result<WidgetView, Problem>>,
     ) -> Result<Arc<WidgetView>, Problem> {
-        self.widgets.get(site, ask).await
+        self.widgets.get(site, load).await
     }
 
     pub async fn questions(
         &self,
         site: SiteId,
-        ask: impl Future<Output = Result<Bytes, Problem>>,
+        load: impl Future<Output = Result<Bytes, Problem>>,
     ) -> Result<Arc<Bytes>, Problem> {
-        self.questions.get(site, ask).await
+        self.questions.get(site, load).await
     }
 
-    pub async fn pace(&self, site: SiteId, ask: impl Future<Output = Result<Option<u64>, Problem>>) -> Option<u64> {
-        self.paces.get(site, ask).await.ok().and_then(|pace| *pace)
+    pub async fn pace(&self, site: SiteId, load: impl Future<Output = Result<Option<u64>, Problem>>) -> Option<u64> {
+        self.reply_times.get(site, load).await.ok().and_then(|pace| *pace)
     }
 
-    /// Drops the cached answers after a change at this node.
+    /// Invalidates the cached appearance and widget after a change on this node.
     pub fn forget(&self, site: SiteId) {
         self.appearances.forget(site);
         self.widgets.forget(site);
     }
 
-    pub fn picture(&self, of: (AgentId, u64)) -> Option<Bytes> {
-        self.pictures.lock().get(&of).cloned()
+    pub fn picture(&self, key: (AgentId, u64)) -> Option<Bytes> {
+        self.pictures.lock().get(&key).cloned()
     }
 
-    pub fn cache_picture(&self, of: (AgentId, u64), bytes: Bytes) {
+    pub fn cache_picture(&self, key: (AgentId, u64), bytes: Bytes) {
         let mut pictures = self.pictures.lock();
         if pictures.len() >= PICTURES_MAX {
             pictures.clear();
         }
-        pictures.insert(of, bytes);
+        pictures.insert(key, bytes);
     }
 }
 
@@ -142,21 +143,21 @@ mod tests {
 
     const SITE: SiteId = SiteId(1);
 
-    fn away() -> Problem {
+    fn no_leader() -> Problem {
         Problem::unavailable("no leader")
     }
 
     #[actix_web::test]
-    async fn what_is_known_stays_in_use_while_nobody_answers_and_is_asked_anew_once_forgotten() {
-        let fresh = Recent::new(Duration::from_secs(60));
-        assert!(fresh.get(SITE, async { Err::<u32, _>(away()) }).await.is_err());
+    async fn stale_value_survives_errors_and_reloads_after_invalidation() {
+        let fresh = SiteCache::new(Duration::from_secs(60));
+        assert!(fresh.get(SITE, async { Err::<u32, _>(no_leader()) }).await.is_err());
         assert_eq!(*fresh.get(SITE, async { Ok(1) }).await.unwrap(), 1);
         assert_eq!(*fresh.get(SITE, async { Ok(2) }).await.unwrap(), 1);
         fresh.forget(SITE);
         assert_eq!(*fresh.get(SITE, async { Ok(3) }).await.unwrap(), 3);
-        let old = Recent::new(Duration::ZERO);
+        let old = SiteCache::new(Duration::ZERO);
         assert_eq!(*old.get(SITE, async { Ok(1) }).await.unwrap(), 1);
-        assert_eq!(*old.get(SITE, async { Err(away()) }).await.unwrap(), 1);
+        assert_eq!(*old.get(SITE, async { Err(no_leader()) }).await.unwrap(), 1);
         assert_eq!(*old.get(SITE, async { Ok(2) }).await.unwrap(), 2);
     }
 }

@@ -1,5 +1,6 @@
-//! Limits the memory and the work that uploads take of a node.
-//! Invariant: an upload that waits for a slow line or for its turn takes no place of work, and visitors cannot use up the limits of agents.
+//! Limits the memory and CPU that uploads use on a node.
+//! Invariant: an upload holds no processing slot while it waits for a slow connection or in a queue, and visitors
+//! cannot use up the limits of agents.
 
 use node_base::http::problem::Problem;
 use node_base::util::client_address::network_of;
@@ -12,23 +13,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
-/// Bytes of uploads in memory at the same time: of all visitors, and of all agents and API keys.
+/// The maximum bytes of uploads in memory: for all visitors, and for all agents and API keys.
 const VISITORS_BYTES_MAX: usize = 256 << 20;
 const AGENTS_BYTES_MAX: usize = 128 << 20;
-/// Bytes that an upload counts with before its first byte has arrived. This limits the number of uploads.
+/// The bytes reserved for an upload before its first byte arrives. This limits the number of uploads.
 const BYTES_MIN: u32 = 64 << 10;
-/// Files that are processed and stored at the same time, for visitors and for agents each.
+/// The maximum number of files being processed and stored, separately for visitors and for agents.
 const CONCURRENT_MAX: usize = 8;
-/// Longest wait for such a turn.
+/// The maximum wait for a processing slot.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Uploads of one visitor, agent or API key at the same time. A message can have as many attachments.
+/// The maximum concurrent uploads of one visitor, agent or API key. A message can have this many attachments.
 const PER_SENDER_MAX: usize = 8;
-/// Uploads of visitors from one network address at the same time.
+/// The maximum concurrent uploads of visitors from one network address.
 const PER_ADDRESS_MAX: usize = 16;
-/// The retry time in the answer when there are too many, in milliseconds.
+/// The retry delay that is returned when there are too many uploads, in milliseconds.
 const RETRY_MS: u64 = 2_000;
 
-/// Who uploads a file.
+/// The sender of an upload.
 #[derive(Debug, Clone, Copy)]
 pub enum Sender {
     Visitor {
@@ -41,7 +42,7 @@ pub enum Sender {
     },
 }
 
-/// What uploads are counted by.
+/// The key under which uploads are counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum LimitKey {
     Session(SessionId),
@@ -51,7 +52,7 @@ enum LimitKey {
     Site(SiteId, bool),
 }
 
-/// The uploads under way of one sender, address or site.
+/// The uploads in progress of one sender, address or site.
 struct InFlight {
     count: usize,
     /// Lets only one of their images wait for the encoder, so that senders and sites take turns.
@@ -62,13 +63,13 @@ struct InFlight {
 pub struct Uploads {
     visitors: Share,
     agents: Share,
-    under_way: Mutex<HashMap<LimitKey, InFlight>>,
+    in_flight: Mutex<HashMap<LimitKey, InFlight>>,
 }
 
 struct Share {
     bytes: Arc<Semaphore>,
     work: Semaphore,
-    /// Lets one image be re-encoded at a time: a large one takes a processor and a few hundred MiB.
+    /// Only one image is re-encoded at a time, because a large one takes a core and a few hundred MiB.
     encoder: Arc<Semaphore>,
 }
 
@@ -87,7 +88,7 @@ impl Default for Uploads {
         Uploads {
             visitors: Share::new(VISITORS_BYTES_MAX),
             agents: Share::new(AGENTS_BYTES_MAX),
-            under_way: Mutex::default(),
+            in_flight: Mutex::default(),
         }
     }
 }
@@ -101,23 +102,23 @@ impl Uploads {
     /// # Errors
     /// 503: the sender, their address or this node has too many uploads.
     pub fn begin(&self, sender: Sender) -> Result<UploadPermit<'_>, Problem> {
-        let (one, address) = match sender {
+        let (sender_key, address) = match sender {
             Sender::Visitor { session, address } => (LimitKey::Session(session), address.map(network_of)),
             Sender::Agent { credential } => (LimitKey::Credential(credential), None),
         };
-        let whose = [Some((one, PER_SENDER_MAX)), address.map(|at| (LimitKey::Address(at), PER_ADDRESS_MAX))];
-        let mut room = UploadPermit { uploads: self, sender, counted: Vec::new(), held: None };
-        for (whose, most) in whose.into_iter().flatten() {
-            if room.count(whose).0 > most {
+        let limits = [Some((sender_key, PER_SENDER_MAX)), address.map(|at| (LimitKey::Address(at), PER_ADDRESS_MAX))];
+        let mut permit = UploadPermit { uploads: self, sender, counted: Vec::new(), held: None };
+        for (key, limit) in limits.into_iter().flatten() {
+            if permit.count(key).0 > limit {
                 return Err(busy("too many concurrent uploads: try again when one has finished"));
             }
         }
-        room.reserve_bytes(BYTES_MIN)?;
-        Ok(room)
+        permit.reserve_bytes(BYTES_MIN)?;
+        Ok(permit)
     }
 }
 
-/// The resources of one upload. They are given back when this is dropped.
+/// The resources of one upload. They are released on drop.
 pub struct UploadPermit<'a> {
     uploads: &'a Uploads,
     sender: Sender,
@@ -126,24 +127,24 @@ pub struct UploadPermit<'a> {
 }
 
 impl<'a> UploadPermit<'a> {
-    /// Counts this upload for somebody. Returns the number of their uploads, and their queue.
-    fn count(&mut self, whose: LimitKey) -> (usize, Arc<Semaphore>) {
-        let mut all = self.uploads.under_way.lock();
-        let theirs = all.entry(whose).or_insert_with(|| InFlight { count: 0, queue: Arc::new(Semaphore::new(1)) });
-        theirs.count += 1;
-        self.counted.push(whose);
-        (theirs.count, theirs.queue.clone())
+    /// Counts this upload under a key. Returns the key's number of uploads and its queue.
+    fn count(&mut self, key: LimitKey) -> (usize, Arc<Semaphore>) {
+        let mut all = self.uploads.in_flight.lock();
+        let entry = all.entry(key).or_insert_with(|| InFlight { count: 0, queue: Arc::new(Semaphore::new(1)) });
+        entry.count += 1;
+        self.counted.push(key);
+        (entry.count, entry.queue.clone())
     }
 
     /// Decodes or encodes an image, when it is the turn of this sender and site.
     /// # Errors
-    /// 503: too many images wait, or the node is stopping.
+    /// 503: too many images are waiting, or the node is stopping.
     pub async fn encode<T: Send + 'static>(
         &mut self,
         site: SiteId,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        let of_sender = self.uploads.under_way.lock()[&self.counted[0]].queue.clone();
+        let of_sender = self.uploads.in_flight.lock()[&self.counted[0]].queue.clone();
         let (_, of_site) = self.count(LimitKey::Site(site, matches!(self.sender, Sender::Visitor { .. })));
         let queues = [of_sender, of_site, self.uploads.share(self.sender).encoder.clone()];
         let waiting = async {
@@ -155,14 +156,14 @@ impl<'a> UploadPermit<'a> {
         };
         let turns = tokio::time::timeout(QUEUE_TIMEOUT, waiting).await;
         let turns = turns.map_err(|_| busy("this node has too many images to process: try again"))?;
-        // The turn ends with the work, even if the request has ended before.
+        // The permits are held until the work ends, even if the request ends earlier.
         let done = node_base::util::background::run(move || (work(), turns).0).await;
         done.ok_or_else(|| Problem::unavailable("the image could not be processed: try again"))
     }
 
     /// Reserves memory for bytes that have arrived.
     /// # Errors
-    /// 503: other uploads use all the memory for them.
+    /// 503: other uploads are using the whole memory budget.
     pub fn reserve_bytes(&mut self, count: u32) -> Result<(), Problem> {
         let bytes = self.uploads.share(self.sender).bytes.clone();
         let more = bytes
@@ -175,9 +176,9 @@ impl<'a> UploadPermit<'a> {
         Ok(())
     }
 
-    /// Waits for a turn to process the whole file.
+    /// Waits for a slot to process the whole file.
     /// # Errors
-    /// 503: no turn was free within half a minute.
+    /// 503: no slot became free within 30 seconds.
     pub async fn turn(&self) -> Result<SemaphorePermit<'a>, Problem> {
         let waiting = self.uploads.share(self.sender).work.acquire();
         let turn = tokio::time::timeout(QUEUE_TIMEOUT, waiting).await.ok().and_then(Result::ok);
@@ -187,12 +188,12 @@ impl<'a> UploadPermit<'a> {
 
 impl Drop for UploadPermit<'_> {
     fn drop(&mut self) {
-        let mut under_way = self.uploads.under_way.lock();
-        for whose in &self.counted {
-            if let Some(theirs) = under_way.get_mut(whose) {
-                theirs.count -= 1;
-                if theirs.count == 0 {
-                    under_way.remove(whose);
+        let mut in_flight = self.uploads.in_flight.lock();
+        for key in &self.counted {
+            if let Some(entry) = in_flight.get_mut(key) {
+                entry.count -= 1;
+                if entry.count == 0 {
+                    in_flight.remove(key);
                 }
             }
         }
@@ -215,21 +216,21 @@ mod tests {
     const AGENT: Sender = Sender::Agent { credential: [7; 32] };
 
     #[test]
-    fn one_visitor_and_one_address_have_a_few_uploads_each() {
+    fn concurrent_uploads_are_limited_per_visitor_and_address() {
         let uploads = Uploads::default();
         let open: Vec<_> = (0..PER_SENDER_MAX).map(|_| uploads.begin(visitor(1, "192.0.2.1")).ok().unwrap()).collect();
-        assert!(uploads.begin(visitor(1, "192.0.2.1")).is_err(), "one visitor has as many as they can");
+        assert!(uploads.begin(visitor(1, "192.0.2.1")).is_err(), "the visitor is at the limit");
         let more: Vec<_> =
             (PER_SENDER_MAX..PER_ADDRESS_MAX).map(|_| uploads.begin(visitor(2, "192.0.2.1")).ok().unwrap()).collect();
-        assert!(uploads.begin(visitor(3, "192.0.2.1")).is_err(), "so has the address");
+        assert!(uploads.begin(visitor(3, "192.0.2.1")).is_err(), "the address is at the limit");
         assert!(uploads.begin(visitor(3, "192.0.2.2")).is_ok() && uploads.begin(AGENT).is_ok());
         drop((open, more));
-        assert!(uploads.under_way.lock().is_empty(), "a refused one is not counted either");
+        assert!(uploads.in_flight.lock().is_empty(), "a refused upload is not counted");
         assert!(uploads.begin(visitor(1, "192.0.2.1")).is_ok());
     }
 
     #[tokio::test]
-    async fn one_visitor_s_images_delay_other_visitors_by_one_and_agents_by_none() {
+    async fn image_flood_delays_visitors_by_one_image_and_agents_by_none() {
         let (uploads, order) = (Uploads::default(), Arc::new(Mutex::new(Vec::new())));
         let (release, released) = std::sync::mpsc::sync_channel::<()>(1);
         let encode = async |sender, name: &'static str, wait: Option<std::sync::mpsc::Receiver<()>>| {
@@ -251,22 +252,22 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn slow_uploads_of_visitors_hold_up_neither_work_nor_agents() {
+    async fn slow_visitor_uploads_block_neither_processing_nor_agents() {
         let uploads = Uploads::default();
         let mut open = Vec::new();
         // Each has sent almost its whole file, and waits.
         for number in 0.. {
             let from = format!("10.0.{}.{}", number / 250, number % 250);
-            let Ok(mut room) = uploads.begin(visitor(number, &from)) else { break };
-            if room.reserve_bytes(10 << 20).is_err() {
+            let Ok(mut permit) = uploads.begin(visitor(number, &from)) else { break };
+            if permit.reserve_bytes(10 << 20).is_err() {
                 break;
             }
-            open.push(room);
+            open.push(permit);
         }
         assert!(open.len() > 20, "{}", open.len());
         let mut agent = uploads.begin(AGENT).ok().unwrap();
         agent.reserve_bytes(10 << 20).ok().unwrap();
         let _turn = agent.turn().await.ok().unwrap();
-        assert!(open[0].turn().await.is_ok(), "who waits for bytes holds no place of work");
+        assert!(open[0].turn().await.is_ok(), "a slow upload holds no processing slot");
     }
 }

@@ -1,5 +1,6 @@
-//! Takes the file out of a form (`multipart/form-data`), as `curl -F` and HTML forms send it.
-//! Invariant: a body is either the file itself or a form with one file. Whatever else a form holds is refused, and never stored as a file.
+//! Extracts the file from a `multipart/form-data` body, as `curl -F` and HTML forms send it.
+//! Invariant: a body is either the file itself or a form with exactly one file. Nothing else in a form is ever stored
+//! as a file.
 //! Source: RFC 7578, RFC 2046 section 5.1.
 
 use actix_web::http::header::{ContentDisposition, HeaderValue};
@@ -8,7 +9,7 @@ use bytes::Bytes;
 use node_base::http::problem::Problem;
 use std::convert::Infallible;
 
-/// What a form may add to the bytes of its file.
+/// The maximum bytes that a form may add to its file.
 pub const FORM_BYTES_MAX: usize = 64 << 10;
 
 /// Limits of a form: its parts, the header of one part, and its boundary (RFC 2046).
@@ -21,7 +22,7 @@ pub fn is_form(request: &HttpRequest) -> bool {
     kind.get(..10).is_some_and(|start| start.eq_ignore_ascii_case("multipart/"))
 }
 
-/// The file that a body holds, and its name if the body is a form.
+/// Returns the file in a body, and its name if the body is a form.
 /// # Errors
 /// The form cannot be read, or does not hold exactly one file.
 pub async fn extract_file(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), Problem> {
@@ -37,7 +38,7 @@ pub async fn extract_file(request: &HttpRequest, body: Vec<u8>) -> Result<(Optio
             return Err(Problem::bad_request("a form can have at most 64 parts, each with a header of at most 8 KiB"));
         }
         let name = part.headers().get("content-disposition").and_then(|value| parse_file_name(value.as_bytes()));
-        // A form with a field for a file that nobody chose sends an empty name.
+        // A form sends an empty name if no file was chosen.
         let Some(name) = name.filter(|name| !name.is_empty()) else { continue };
         if found.is_some() {
             return Err(Problem::bad_request("the form contains several files: send each in a separate request"));
@@ -63,7 +64,7 @@ fn parse_file_name(header: &[u8]) -> Option<String> {
         ContentDisposition::from_raw(&HeaderValue::from_str(&String::from_utf8_lossy(header)).ok()?).ok()?;
     match disposition.get_filename_ext() {
         Some(extended) => Some(String::from_utf8_lossy(&extended.value).into_owned()),
-        // Browsers write a quotation mark like this.
+        // Browsers encode a quotation mark as `%22`.
         None => disposition.get_filename().map(|name| name.replace("%22", "\"")),
     }
 }
@@ -89,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_of_a_form_is_taken_out_byte_for_byte() {
+    fn file_is_extracted_from_a_form_unchanged() {
         let bytes = "one\r\n--x\r\n\r\n退款";
         let file = &format!("{FILE}{bytes}");
         for (kind, body) in [
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_read_however_a_client_writes_it() {
+    fn file_name_is_parsed_in_every_encoding() {
         for (written, name) in [
             ("filename=\"退款 1.pdf\"", "退款 1.pdf"),
             ("filename=bill.pdf", "bill.pdf"),
@@ -128,9 +129,9 @@ mod tests {
     }
 
     #[test]
-    fn a_form_without_exactly_one_file_is_refused_with_the_way_to_do_it() {
+    fn form_without_exactly_one_file_is_refused_with_a_hint() {
         let nothing_chosen = FILE.replace("a.txt", "");
-        for (kind, body, told) in [
+        for (kind, body, expected) in [
             ("multipart/form-data; boundary=xY", form(&[FIELD]), "contains no file"),
             ("multipart/form-data; boundary=xY", form(&[&nothing_chosen]), "contains no file"),
             ("multipart/form-data; boundary=xY", form(&[FILE, FILE]), "several files"),
@@ -140,7 +141,7 @@ mod tests {
             ("multipart/form-data; boundary=xY", b"--xY".to_vec(), "ends early"),
         ] {
             let refused = read(kind, body).unwrap_err();
-            assert!(refused.contains(told), "{refused}");
+            assert!(refused.contains(expected), "{refused}");
         }
     }
 }

@@ -1,13 +1,14 @@
-//! Takes in and serves the files that are attached to messages. The session's shard stores them.
-//! Invariant: only images that were re-encoded here may be shown by a browser. Audio and video may be played. Every other file can only be downloaded.
+//! Receives and serves the files that are attached to messages. The session's shard stores them.
+//! Invariant: a browser may display only images that were re-encoded here. Audio and video may be played. Every other
+//! file can only be downloaded.
 
-/// From the upload to the session's shard.
+// Uploads.
 mod admission;
 mod form;
 mod portrait;
 mod upload;
 
-/// From the shard to the reader.
+// Downloads.
 mod range;
 mod serve;
 
@@ -30,10 +31,10 @@ use proto::log::command::{Target, TokenHash};
 use proto::model::attachment::AttachmentState;
 use proto::peer::{Refused, ShardCall, ShardReply};
 
-/// What images are stored as.
+/// The media types in which images are stored.
 const IMAGES: &[&str] = &["image/png", "image/jpeg", "image/gif"];
 
-/// The routes for visitors and browsers. Those that only agents use are in the API's table.
+/// The routes for visitors and browsers. The routes that only agents use are in `node/api`.
 pub fn open_routes() -> Vec<Route<Open>> {
     let read = |path, words, about, handler: fn() -> actix_web::Route, types| {
         let route = Route::get(path, Open::Readers, words, about, handler).query::<serve::Signed>();
@@ -72,7 +73,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
     ]
 }
 
-/// Adds the routes for visitors and browsers to the clients' listener.
+/// Adds the routes for visitors and browsers to the client listener.
 pub fn configure(config: &mut ServiceConfig) {
     let refuse = |method: &'static str| move || async move { only(method) };
     let (_, _, query, path) = crate::http::extractors::limits();
@@ -105,9 +106,10 @@ fn unknown() -> Problem {
     Problem::not_found("no such attachment")
 }
 
-/// Asks the session's leader for a finished attachment. `None`: there is none. If a token is given, it must be the visitor's.
+/// Fetches a finished attachment from the session's leader, or `None` if there is none. If a token is given, it must be
+/// the visitor's.
 /// # Errors
-/// The token is not the visitor's, or the leader cannot be asked.
+/// The token is not the visitor's, or the leader is unavailable.
 pub(crate) async fn find_attachment(
     app: &App,
     session: SessionId,

@@ -16,14 +16,14 @@ use node_media::shrink;
 use proto::ids::SiteId;
 use std::time::Duration;
 
-/// Longest upload, in bytes.
+/// The maximum size of an upload, in bytes.
 const UPLOAD_BYTES_MAX: usize = 5 << 20;
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
-/// Largest width and height of a logo, in pixels. The first one with which the file is small enough is used.
+/// The maximum width and height of a logo, in pixels. The first value that gives a small enough file is used.
 const LOGO_SIDES_PIXELS: [u32; 5] = [320, 240, 160, 120, 80];
 /// Width and height, in pixels.
 const SIDE_PIXELS: u32 = 256;
-/// JPEG qualities, from 1 to 100. The first one with which the picture is small enough is used.
+/// JPEG qualities, from 1 to 100. The first value that gives a small enough file is used.
 const QUALITIES: [u8; 4] = [88, 75, 55, 30];
 /// The picture is stored as Base64, in which three bytes take four characters.
 const BYTES_MAX: usize = RESOURCE_PICTURE_BYTES_MAX / 4 * 3;
@@ -45,30 +45,31 @@ pub async fn read_picture(request: &HttpRequest, body: Payload) -> Result<Bytes,
 /// Returns a square JPEG.
 /// # Errors
 /// The upload is not an image, or is too large to be decoded.
-pub async fn portrait(room: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
-    convert(room, site, bytes, made).await
+pub async fn portrait(permit: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
+    convert(permit, site, bytes, encode_portrait).await
 }
 
 /// Returns a PNG or JPEG that keeps the image's shape and transparency.
 /// # Errors
 /// The upload is not an image, or is too large to be decoded.
-pub async fn logo(room: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
-    convert(room, site, bytes, encode_logo).await
+pub async fn logo(permit: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
+    convert(permit, site, bytes, encode_logo).await
 }
 
 async fn convert(
-    room: &mut UploadPermit<'_>,
+    permit: &mut UploadPermit<'_>,
     site: SiteId,
     bytes: Bytes,
     encode: fn(&[u8]) -> Option<Vec<u8>>,
 ) -> Result<Vec<u8>, Problem> {
-    room.reserve_bytes(bytes.len() as u32)?;
+    permit.reserve_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let made = room.encode(site, move || std::panic::catch_unwind(|| encode(&bytes)).ok().flatten()).await?;
-    made.ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))
+    let encoded = permit.encode(site, move || std::panic::catch_unwind(|| encode(&bytes)).ok().flatten()).await?;
+    encoded
+        .ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))
 }
 
-fn made(bytes: &[u8]) -> Option<Vec<u8>> {
+fn encode_portrait(bytes: &[u8]) -> Option<Vec<u8>> {
     let (image, _) = decoded(bytes)?;
     // Use the middle of the image, where faces usually are.
     let side = image.width().min(image.height());
@@ -109,15 +110,15 @@ mod tests {
     }
 
     #[test]
-    fn a_portrait_is_a_small_square_whatever_it_was() {
+    fn any_image_becomes_a_small_square_portrait() {
         let noise = |x: u32, y: u32| (x.wrapping_mul(2_654_435_761) ^ y.wrapping_mul(2_246_822_519)).to_le_bytes();
         for (width, height) in [(1, 1), (900, 300), (300, 900), (256, 256)] {
-            let made = made(&png(width, height, noise)).unwrap();
-            assert!(made.len() <= BYTES_MAX, "{width} x {height}: {}", made.len());
-            let image = image::load_from_memory(&made).unwrap();
+            let encoded = encode_portrait(&png(width, height, noise)).unwrap();
+            assert!(encoded.len() <= BYTES_MAX, "{width} x {height}: {}", encoded.len());
+            let image = image::load_from_memory(&encoded).unwrap();
             assert_eq!((image.width(), image.height()), (SIDE_PIXELS, SIDE_PIXELS));
         }
-        assert_eq!(made(b"no picture"), None);
+        assert_eq!(encode_portrait(b"no picture"), None);
     }
 
     #[test]
@@ -130,9 +131,9 @@ mod tests {
     }
 
     #[test]
-    fn what_one_can_see_through_becomes_white() {
-        let made = made(&png(64, 64, |_, _| [0, 0, 0, 0])).unwrap();
-        let pixel = image::load_from_memory(&made).unwrap().to_rgb8().get_pixel(128, 128).0;
+    fn transparent_pixels_become_white() {
+        let encoded = encode_portrait(&png(64, 64, |_, _| [0, 0, 0, 0])).unwrap();
+        let pixel = image::load_from_memory(&encoded).unwrap().to_rgb8().get_pixel(128, 128).0;
         assert!(pixel.iter().all(|part| *part > 250), "{pixel:?}");
     }
 }

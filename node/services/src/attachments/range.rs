@@ -1,4 +1,4 @@
-//! Reads the `Range` header, with which players seek. Source: RFC 9110, section 14.
+//! Parses the `Range` header, which media players use to seek. Source: RFC 9110, section 14.
 
 use actix_web::http::header::{self, HeaderMap};
 use std::ops::Range;
@@ -14,7 +14,7 @@ pub enum Requested {
     PastTheEnd,
 }
 
-/// The part that a request asks for, of a file with this size. Malformed headers and lists of ranges get the whole file.
+/// The requested part of a file of this size. Malformed headers and lists of ranges get the whole file.
 pub fn requested(headers: &HeaderMap, bytes: u64) -> Requested {
     // Files have no validators, so an `If-Range` never matches.
     let value = headers.get(header::RANGE).filter(|_| !headers.contains_key(header::IF_RANGE));

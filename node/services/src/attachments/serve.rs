@@ -1,6 +1,6 @@
 //! Serves attachments to browsers and API clients.
-//! Invariant: nothing is said about an attachment before a token or a signature was checked. A file that was not re-encoded is never shown as a
-//! document: it is downloaded or played.
+//! Invariant: nothing about an attachment is revealed before a token or signature has been checked. A file that was not
+//! re-encoded is never displayed as a document: it is downloaded or played.
 
 use super::range::{self, Requested};
 use super::{bearer, find_attachment, unauthorized, unknown};
@@ -25,7 +25,7 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-/// How often a piece is asked for while its shard has no leader.
+/// How many times a chunk is requested while its shard has no leader.
 const TRIES_MAX: u32 = 5;
 
 /// The parameters in the path.
@@ -50,7 +50,7 @@ pub struct Signed {
 struct AttachmentRequest {
     session: SessionId,
     id: AttachmentId,
-    /// True if it is to be shown, false if it is to be downloaded.
+    /// True to display it inline, false to download it.
     as_image: bool,
     variant: Variant,
 }
@@ -63,7 +63,7 @@ impl AttachmentRequest {
     }
 }
 
-/// `GET /v1/images/{session}/{attachment}`: an image to be shown.
+/// `GET /v1/images/{session}/{attachment}`: displays an image.
 pub async fn image(
     app: Data<App>,
     request: HttpRequest,
@@ -74,7 +74,7 @@ pub async fn image(
     serve(app, &request, wanted, signed.into_inner()).await
 }
 
-/// `GET /v1/images/{session}/{attachment}/thumbnail`: an image's thumbnail.
+/// `GET /v1/images/{session}/{attachment}/thumbnail`: displays an image's thumbnail.
 pub async fn thumbnail(
     app: Data<App>,
     request: HttpRequest,
@@ -85,7 +85,7 @@ pub async fn thumbnail(
     serve(app, &request, wanted, signed.into_inner()).await
 }
 
-/// `GET /v1/files/{session}/{attachment}`: a file to be downloaded.
+/// `GET /v1/files/{session}/{attachment}`: downloads a file.
 pub async fn file(
     app: Data<App>,
     request: HttpRequest,
@@ -111,7 +111,7 @@ async fn serve(
         return Err(unknown());
     }
     let mut response = HttpResponse::Ok();
-    head(&mut response, &wanted, &state);
+    set_headers(&mut response, &wanted, &state);
     let range = match range::requested(request.headers(), bytes) {
         Requested::Whole => 0..bytes,
         Requested::Part(range) => {
@@ -137,7 +137,8 @@ fn past_the_end(bytes: u64) -> HttpResponse {
     response
 }
 
-/// Reads an image's preview and its media type, for a caller who may read the session. `None`: it is too large or cannot be read now.
+/// Reads an image's preview and its media type, for a caller who may read the session. `None`: it is too large or
+/// cannot be read now.
 pub async fn read_preview<'a>(
     app: &Data<App>,
     session: SessionId,
@@ -202,15 +203,15 @@ async fn authorize(
     find_attachment(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
 }
 
-/// Sets the headers of the response.
-fn head(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &AttachmentState) {
-    let (how, media, policy) = match wanted.as_image {
+fn set_headers(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &AttachmentState) {
+    let (disposition, media, policy) = match wanted.as_image {
         true => {
             let media = state.attachment.media.as_str();
             let is_small = wanted.variant == Variant::Thumbnail;
             ("inline", if is_small { picture::thumbnail_media(media) } else { media }, "cross-origin")
         }
-        // Players ignore the disposition. Other files all get one type: with its own, a browser might show the file.
+        // Players ignore the disposition. Other files get a generic type, because a browser might display them
+        // otherwise.
         false => match file_type::playable(&state.attachment.media) {
             Some(media) => ("attachment", media, "cross-origin"),
             None => ("attachment", "application/octet-stream", "same-origin"),
@@ -219,17 +220,17 @@ fn head(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &
     response
         .insert_header((header::CONTENT_TYPE, media))
         .insert_header((header::ACCEPT_RANGES, "bytes"))
-        .insert_header((header::CONTENT_DISPOSITION, name::disposition(how, &state.attachment.name)))
+        .insert_header((header::CONTENT_DISPOSITION, name::disposition(disposition, &state.attachment.name)))
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .insert_header((header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"))
         .insert_header(("cross-origin-resource-policy", policy))
         .insert_header((header::REFERRER_POLICY, "no-referrer"))
-        // Not longer than an hour, because the message may be recalled.
+        // Cache for at most an hour, because the message may be recalled.
         .insert_header((header::CACHE_CONTROL, "private, max-age=3600, immutable"));
 }
 
-/// Streams the parts. Each is read when the one before it was sent. If a part is missing, the stream ends with an error, and the client
-/// notices that the announced length was not reached.
+/// Streams the parts, reading each after the previous one was sent. If a part is missing, the stream ends with an
+/// error, and the client notices that the body is shorter than announced.
 fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Bytes, actix_web::Error>> {
     stream::try_unfold((Some(first), reader), async |(first, mut reader)| match first {
         Some(first) => Ok(Some((first, (None, reader)))),
@@ -238,7 +239,7 @@ fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Byte
     })
 }
 
-/// The position up to which a form of an attachment was read.
+/// A read position in one variant of an attachment.
 struct Reader {
     app: Data<App>,
     wanted: AttachmentRequest,
@@ -256,8 +257,8 @@ impl Reader {
     /// Reads the next bytes. Do not call this after the end.
     async fn next(&mut self) -> Result<Bytes, Problem> {
         let mut bytes = match &self.object {
-            Some(object) => self.part(object.clone()).await?,
-            None => match self.piece().await? {
+            Some(object) => self.read_from_archive(object.clone()).await?,
+            None => match self.read_from_shard().await? {
                 Some(bytes) => bytes,
                 // The file was moved to the archive while it was read, or was deleted.
                 None => {
@@ -266,7 +267,7 @@ impl Reader {
                         .ok_or_else(unknown)?;
                     let object = self.object_of(state).ok_or_else(unknown)?;
                     self.object = Some(object.clone());
-                    self.part(object).await?
+                    self.read_from_archive(object).await?
                 }
             },
         };
@@ -278,8 +279,8 @@ impl Reader {
         Ok(bytes)
     }
 
-    /// Reads from the archive: the rest of the part that contains the next byte.
-    async fn part(&self, object: FileObject) -> Result<Bytes, Problem> {
+    /// Reads the rest of the part that contains the next byte.
+    async fn read_from_archive(&self, object: FileObject) -> Result<Bytes, Problem> {
         let at = usize::try_from(self.at).unwrap_or(usize::MAX);
         let (archive, name) = (self.app.archive.clone(), object.name.clone());
         let fetched = self.app.on_raft(async move { archive.fetch_part(&object, at / FILE_PART_BYTES).await }).await;
@@ -305,8 +306,8 @@ impl Reader {
         }
     }
 
-    /// Reads from the shard: the rest of the chunk that contains the next byte. `None`: the file is no longer there.
-    async fn piece(&self) -> Result<Option<Bytes>, Problem> {
+    /// Reads the rest of the chunk that contains the next byte. Returns `None` if the file is no longer in the shard.
+    async fn read_from_shard(&self) -> Result<Option<Bytes>, Problem> {
         let AttachmentRequest { session, id, variant, .. } = self.wanted;
         let number = (self.at / CHUNK_BYTES_MAX as u64) as u32;
         let shard = self.app.cluster.router.shard_of(Target::Session(session));

@@ -1,5 +1,7 @@
-//! Takes an upload: reads it up to the size limit, re-encodes it if it is an image, and stores it in the session's shard piece by piece.
-//! Invariant: a file whose upload was answered is complete and on the disks of a quorum. With the same idempotency key it is stored once.
+//! Handles an upload: reads it up to the size limit, re-encodes it if it is an image, and stores it in the session's
+//! shard in chunks.
+//! Invariant: an acknowledged upload is complete and on the disks of a quorum. Retries with the same idempotency key
+//! store it once.
 
 use super::admission::{Sender, UploadPermit};
 use super::{bearer, find_attachment, form, unauthorized};
@@ -38,11 +40,12 @@ use utoipa::{IntoParams, ToSchema};
 
 /// Time limit for receiving the bytes of an upload.
 const BODY_WITHIN: Duration = Duration::from_secs(60);
-/// How long a piece is offered again to a shard that has no leader.
+/// How long a chunk is retried while its shard has no leader.
 const STORE_WITHIN: Duration = Duration::from_secs(20);
 /// Time between two attempts.
 pub(super) const PAUSE: Duration = Duration::from_millis(200);
-/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the log and the disk with it.
+/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the
+/// log and the disk with it.
 const CHUNK_PAUSE_FACTOR: u32 = 3;
 const CHUNK_PAUSE_MAX: Duration = Duration::from_millis(10);
 
@@ -89,21 +92,21 @@ pub struct Uploaded {
 }
 
 impl From<client::Attachment<'_>> for Uploaded {
-    fn from(told: client::Attachment<'_>) -> Uploaded {
+    fn from(attachment: client::Attachment<'_>) -> Uploaded {
         Uploaded {
-            id: told.id,
-            name: told.name.into_owned(),
-            media: told.media.into_owned(),
-            bytes: told.bytes,
-            width: told.width,
-            height: told.height,
-            url: told.url.into_owned(),
-            thumbnail: told.thumbnail.map(|url| url.into_owned()),
+            id: attachment.id,
+            name: attachment.name.into_owned(),
+            media: attachment.media.into_owned(),
+            bytes: attachment.bytes,
+            width: attachment.width,
+            height: attachment.height,
+            url: attachment.url.into_owned(),
+            thumbnail: attachment.thumbnail.map(|url| url.into_owned()),
         }
     }
 }
 
-/// An upload: the session it is for, and who sends it.
+/// An upload, with its session and its sender.
 struct Upload<'a> {
     app: &'a Data<App>,
     site: SiteId,
@@ -115,7 +118,7 @@ struct Upload<'a> {
     name: Option<String>,
 }
 
-/// `POST /v1/attachments`: an upload of a visitor.
+/// `POST /v1/attachments`: uploads a visitor's file.
 pub async fn from_visitor(
     app: Data<App>,
     request: HttpRequest,
@@ -137,7 +140,7 @@ pub async fn from_visitor(
     body_budget::set_sender(&request, body_budget::Sender::Visitor);
     let sender = Sender::Visitor { session, address };
     let upload = Upload { app: &app, site, session, by: Party::Visitor, sender, id, name };
-    upload.take(&request, known, body).await
+    upload.receive(&request, known, body).await
 }
 
 /// Applies the rate limits to a visitor's upload, before its body is read.
@@ -152,10 +155,10 @@ fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: O
     Ok(())
 }
 
-/// Checks that this text or name of a file would be accepted from the visitor over a socket. The same rules hold for files and for e-mails.
-/// Returns the visitor's site.
+/// Checks that this text or file name would be accepted from the visitor over a socket. The same rules apply to files
+/// and emails. Returns the visitor's site.
 /// # Errors
-/// The site is closed, or takes nothing like this from the visitor.
+/// The site is closed, or its moderation rules reject the visitor or the text.
 pub async fn check_visitor(
     app: &Data<App>,
     address: Option<IpAddr>,
@@ -175,7 +178,7 @@ pub async fn check_visitor(
     if app.cluster.with_meta(|state| state.is_closed(site)) == Some(true) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed"));
     }
-    // This node may not have the site's blocklist yet, if the visitor's socket is at another node.
+    // This node may not have the site's blocklist yet if the visitor's socket is on another node.
     app.on_raft(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
     if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
@@ -185,7 +188,7 @@ pub async fn check_visitor(
     Ok(site)
 }
 
-/// `POST /v1/conversations/{session}/attachments`: an upload of an agent or an API key.
+/// `POST /v1/conversations/{session}/attachments`: uploads the file of an agent or API key.
 pub async fn from_agent(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -204,7 +207,7 @@ pub async fn from_agent(
     let name = query.into_inner().name();
     let sender = Sender::Agent { credential: caller.hash };
     let upload = Upload { app: &app, site: caller.site, session, by: caller.party(), sender, id, name };
-    upload.take(&request, known, body).await
+    upload.receive(&request, known, body).await
 }
 
 /// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
@@ -226,15 +229,15 @@ pub async fn of_channel(
         return Ok(id);
     }
     let sender = Sender::Visitor { session, address: None };
-    let mut room = app.uploads.begin(sender)?;
-    room.reserve_bytes(bytes.len() as u32)?;
-    let (source, bytes) = source_hash(&room, bytes).await?;
+    let mut permit = app.uploads.begin(sender)?;
+    permit.reserve_bytes(bytes.len() as u32)?;
+    let (source, bytes) = source_hash(&permit, bytes).await?;
     let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
-    upload.process_and_store(&mut room, bytes, source).await?;
+    upload.process_and_store(&mut permit, bytes, source).await?;
     Ok(id)
 }
 
-/// The id of the attachment. It is always the same for one idempotency key of one credential; without a key it is random.
+/// The attachment's ID. It is derived from the credential and the idempotency key, or random if there is no key.
 fn id_of(
     request: &HttpRequest,
     session: SessionId,
@@ -252,8 +255,8 @@ fn id_of(
     Ok(hashed(hash))
 }
 
-fn hashed(what: Sha256) -> AttachmentId {
-    let hash: TokenHash = what.finalize().into();
+fn hashed(hasher: Sha256) -> AttachmentId {
+    let hash: TokenHash = hasher.finalize().into();
     AttachmentId(hash.first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes)))
 }
 
@@ -264,14 +267,14 @@ fn random_id() -> Result<[u8; 16], Problem> {
 }
 
 impl Upload<'_> {
-    async fn take(
+    async fn receive(
         mut self,
         request: &HttpRequest,
         known: Option<AttachmentState>,
         body: web::Payload,
     ) -> Answer<Uploaded> {
-        let mut room = self.app.uploads.begin(self.sender)?;
-        let (named, bytes) = form::extract_file(request, read(request, body, &mut room).await?).await?;
+        let mut permit = self.app.uploads.begin(self.sender)?;
+        let (named, bytes) = form::extract_file(request, read(request, body, &mut permit).await?).await?;
         check_size(&bytes)?;
         if self.name.is_none()
             && let Some(named) = named
@@ -282,10 +285,10 @@ impl Upload<'_> {
             }
             self.name = Some(name);
         }
-        let (source, bytes) = source_hash(&room, bytes).await?;
+        let (source, bytes) = source_hash(&permit, bytes).await?;
         let state = match known {
             Some(state) => state,
-            None => self.process_and_store(&mut room, bytes, source).await?,
+            None => self.process_and_store(&mut permit, bytes, source).await?,
         };
         if state.source != source || state.by != self.by {
             return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
@@ -296,12 +299,12 @@ impl Upload<'_> {
     /// Processes the file and stores it in the shard. Returns its state there.
     async fn process_and_store(
         &self,
-        room: &mut UploadPermit<'_>,
+        permit: &mut UploadPermit<'_>,
         bytes: Vec<u8>,
         source: TokenHash,
     ) -> Result<AttachmentState, Problem> {
         let started = Instant::now();
-        let (prepared, _turn) = self.prepare(room, bytes).await?;
+        let (prepared, _turn) = self.prepare(permit, bytes).await?;
         let Prepared { name, media, bytes, width, height, thumbnail } = prepared;
         let (sha256, bytes) = with_hash(bytes).await?;
         self.put(Variant::Whole, &bytes).await?;
@@ -320,34 +323,35 @@ impl Upload<'_> {
         self.propose(Command::AttachmentDone { session, by, attachment, source, sha256 }).await?;
         metrics::counter!("chat_attachments_kept_total").increment(1);
         metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
-        // If the upload was repeated in the meantime, this is the attachment that was finished first.
+        // If the upload was retried in the meantime, this returns the attachment that finished first.
         find_attachment(self.app, session, self.id, None)
             .await?
             .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
     }
 
-    /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the encoder.
+    /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the
+    /// encoder.
     async fn prepare<'r>(
         &self,
-        room: &mut UploadPermit<'r>,
+        permit: &mut UploadPermit<'r>,
         bytes: Vec<u8>,
     ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
         if picture::is_picture(&bytes) {
             let owner = (self.site, if let Party::Agent(agent) = self.by { Some(agent) } else { None });
             let reencode = move || cpu_time::measure(owner, || picture::reencode(name, bytes));
-            let image = room.encode(self.site, reencode).await?;
-            return Ok((image, room.turn().await?));
+            let image = permit.encode(self.site, reencode).await?;
+            return Ok((image, permit.turn().await?));
         }
-        let turn = room.turn().await?;
+        let turn = permit.turn().await?;
         Ok((in_background(move || picture::as_file(name, bytes)).await?, turn))
     }
 
-    /// Stores the file piece by piece, so that none delays the shard's messages for long.
+    /// Stores the file in chunks, so that it never delays the shard's messages for long.
     async fn put(&self, variant: Variant, bytes: &[u8]) -> Result<(), Problem> {
-        for (number, piece) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
+        for (number, chunk) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
             let (session, attachment, by) = (self.session, self.id, self.by);
-            let bytes = SecretBytes(piece.to_vec());
+            let bytes = SecretBytes(chunk.to_vec());
             let started = Instant::now();
             self.propose(Command::AttachmentChunk { session, attachment, by, variant, number, bytes }).await?;
             tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
@@ -355,7 +359,7 @@ impl Upload<'_> {
         Ok(())
     }
 
-    /// Repeats the command until the shard accepts or refuses it. Every command here may be repeated.
+    /// Retries the command until the shard accepts or refuses it. Every command here is idempotent.
     async fn propose(&self, command: Command) -> Result<(), Problem> {
         let shard = self.app.cluster.router.shard_of(Target::Session(self.session));
         let until = Instant::now() + STORE_WITHIN;
@@ -386,17 +390,17 @@ fn check_size(file: &[u8]) -> Result<(), Problem> {
     }
 }
 
-/// Reads the whole body, but never more than a file and its form may have.
-async fn read(request: &HttpRequest, body: web::Payload, room: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
+/// Reads the whole body, up to the size limit of a file and its form.
+async fn read(request: &HttpRequest, body: web::Payload, permit: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
     let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
-    let reading = read_body(request, body, bytes_max, |bytes| room.reserve_bytes(bytes as u32));
+    let reading = read_body(request, body, bytes_max, |bytes| permit.reserve_bytes(bytes as u32));
     let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_WITHIN.as_secs()));
     tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
 }
 
 /// Hashes a file as it was uploaded. The permit limits the number of threads.
-async fn source_hash(room: &UploadPermit<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
-    let _turn = room.turn().await?;
+async fn source_hash(permit: &UploadPermit<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+    let _turn = permit.turn().await?;
     with_hash(bytes).await
 }
 
@@ -405,7 +409,7 @@ async fn with_hash(bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
     in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
 }
 
-/// A pass over a large file takes some milliseconds, for which the sockets of an HTTP thread must not wait.
+/// Processing a large file takes milliseconds, which must not block the sockets of an HTTP thread.
 async fn in_background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
     background::run(work).await.ok_or_else(|| Problem::unavailable("the file could not be processed: try again"))
 }

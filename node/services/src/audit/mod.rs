@@ -1,6 +1,8 @@
-//! Writes the audit log: an entry before an administrative act, and one with its result. The entries are stored in the chains of `chat`.
-//! Invariant: no administrative act begins before its entry is on the disks of a quorum. The only exception are routes that must also work
-//! without a majority (`works_alone`): then a warning in the node's log replaces the entry.
+//! Writes the audit log: one entry before an administrative action, and one with its result. The entries are stored in
+//! hash chains in `chat`.
+//! Invariant: no administrative action begins before its entry is on the disks of a quorum. The only exceptions are
+//! routes that must also work without a majority (`works_alone`), for which a warning in the node's log replaces the
+//! entry.
 
 mod refusals;
 pub mod verify;
@@ -30,13 +32,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
-/// How long an answer waits until the result of the act is in the audit log. The attempts go on after that.
+/// How long a response waits for the action's result to reach the audit log. Retries continue after that.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a node tries to write the result of an act.
+/// How long a node tries to write the result of an action.
 const RESULT_RETRY_PERIOD: Duration = Duration::from_secs(60);
 /// Time between two attempts.
 const RESULT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// Results and refusals that may wait on one node to be written. Further ones are not logged.
+/// The maximum number of results and refusals waiting to be written on one node. Further ones are not logged.
 const WAITING_MAX: usize = 256;
 
 /// The state that a node needs to write the audit log.
@@ -54,33 +56,34 @@ impl Default for Audit {
 /// The caller, as the log names them, and the chain for their entries.
 #[derive(Debug, Clone)]
 pub struct Actor {
-    /// The chain of a site, or `OPERATORS` for that of the cluster's operators.
+    /// A site's chain, or `OPERATORS` for the operators' chain.
     pub chain: SiteId,
     pub who: String,
     pub role: &'static str,
 }
 
 impl Actor {
-    /// A caller without a credential. Their entries go to the operators' chain, because they have not proved that they belong to a site.
+    /// A caller without a credential. Their entries go to the operators' chain, because they have not proved that they
+    /// belong to a site.
     pub fn unknown() -> Actor {
         Actor { chain: OPERATORS, who: "unknown".into(), role: "" }
     }
 }
 
-/// A random number for an act.
+/// Generates a random ID for an action.
 /// # Errors
-/// The system gives no random bytes.
+/// The system cannot provide random bytes.
 pub fn new_action_id() -> Result<u128, getrandom::Error> {
     let mut act = [0; 16];
     getrandom::fill(&mut act).map(|()| u128::from_le_bytes(act))
 }
 
-/// The address from which a request came, as far as this node can tell. Empty if it is not known.
+/// The address from which a request came, or an empty string if it is unknown.
 pub fn address_text(address: Option<IpAddr>) -> String {
     address.map_or_else(String::new, |address| address.to_canonical().to_string())
 }
 
-/// A path and query as they are logged. The end of a text that is too long is replaced by its hash.
+/// Shortens a path and query for the log. The end of an overlong text is replaced by the text's hash.
 fn bounded(target: &str) -> String {
     if target.len() <= AUDIT_TARGET_BYTES_MAX {
         return target.to_owned();
@@ -108,7 +111,7 @@ fn build_entry<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceR
     })
 }
 
-/// Passes a request on to its route. For an administrative act, an entry is written before and after.
+/// Passes a request on to its route. For an administrative action, an entry is written before and after.
 /// # Errors
 /// The errors of the routes.
 pub async fn pass_on<A, B: MessageBody + 'static>(
@@ -148,20 +151,20 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };
     // Boxed, because the compiler cannot handle futures that are nested so deeply.
-    let answered = Box::pin(idempotency::pass_on(app, route, bearer, request, next)).await;
-    let status = match &answered {
+    let result = Box::pin(idempotency::pass_on(app, route, bearer, request, next)).await;
+    let status = match &result {
         Ok(response) => response.status(),
         Err(error) => error.as_response_error().status_code(),
     };
     let ended = AuditAct { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
-    if let Some(told) = write_in_background(app, actor.chain, ended) {
-        // With this wait, a caller who reads the log after the answer usually finds the result there.
-        let _ = tokio::time::timeout(RESULT_TIMEOUT, told).await;
+    if let Some(write_task) = write_in_background(app, actor.chain, ended) {
+        // With this wait, a caller who reads the log after the response usually finds the result there.
+        let _ = tokio::time::timeout(RESULT_TIMEOUT, write_task).await;
     }
-    answered
+    result
 }
 
-/// Writes the first entry of an act. Returns the act and the seq of the entry.
+/// Writes the first entry of an action. Returns the action and the entry's seq.
 async fn begin<A>(
     app: &Data<App>,
     route: &Route<A>,
@@ -169,10 +172,10 @@ async fn begin<A>(
     request: &mut ServiceRequest,
 ) -> Result<(AuditAct, u64), Problem> {
     let mut act = build_entry(app, actor, route, request)?;
-    // An import or a model is too large to read twice. Its handler reads it under a limit of its own.
+    // An import or a model is too large to read twice. Its handler reads it under its own limit.
     if !(route.has_file && route.is_once) {
         let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
-        // No hash of a body with a password: with it, readers of the log could test passwords.
+        // A body with a password is not hashed, because readers of the log could use the hash to test guesses.
         act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
         restore_body(request, body);
     }
@@ -186,7 +189,7 @@ async fn begin<A>(
     }
 }
 
-/// Why an entry was not written. After `Unavailable` it may have been written all the same.
+/// Why an entry was not written. After `Unavailable`, it may still have been written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuditWriteError {
     Refused,
@@ -206,9 +209,10 @@ pub async fn write(cluster: &ClusterNode, chain: SiteId, act: AuditAct) -> Resul
     }
 }
 
-/// Writes an entry in the background, with repeated attempts for up to [`RESULT_RETRY_PERIOD`]. `None`: too many entries wait.
+/// Writes an entry in the background, retrying for up to [`RESULT_RETRY_PERIOD`]. Returns `None` if too many entries
+/// are waiting.
 fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::JoinHandle<()>> {
-    let Ok(place) = app.audit.waiting.clone().try_acquire_owned() else {
+    let Ok(permit) = app.audit.waiting.clone().try_acquire_owned() else {
         metrics::counter!("chat_audit_untold_total").increment(1);
         return None;
     };
@@ -228,18 +232,18 @@ fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<
                 }
             }
         }
-        drop(place);
+        drop(permit);
     }))
 }
 
-/// Logs a request that was refused for lack of rights, unless there were too many lately.
+/// Logs a request that was refused for lack of permission, unless there have been too many recently.
 pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &ServiceRequest, status: u16) {
     if !app.audit.refusals.admit(actor.chain, status != 401, Instant::now()) {
         metrics::counter!("chat_audit_refusals_passed_over_total").increment(1);
         return;
     }
     if let Ok(act) = build_entry(app, actor, route, request) {
-        // Nobody waits for this task. It ends by itself.
+        // The task is detached, and ends by itself.
         drop(write_in_background(app, actor.chain, AuditAct { phase: AuditPhase::Refused { status }, ..act }));
     }
 }
@@ -249,7 +253,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_long_to_be_kept_is_still_told_apart() {
+    fn shortened_targets_stay_distinguishable() {
         assert_eq!(bounded("/v1/teams/t2?x=1"), "/v1/teams/t2?x=1");
         let long = |end: &str| format!("/v1/canned/{}{end}", "ü".repeat(AUDIT_TARGET_BYTES_MAX));
         let (one, other) = (bounded(&long("a")), bounded(&long("b")));
@@ -258,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_of_the_old_internet_is_written_in_one_way() {
+    fn ipv4_mapped_address_is_logged_as_ipv4() {
         assert_eq!(address_text("::ffff:192.0.2.7".parse().ok()), "192.0.2.7");
         assert_eq!(address_text(None), "");
     }

@@ -1,5 +1,6 @@
 //! Checks an audit chain entry by entry, using only what the entries contain.
-//! Invariant: no given hash is trusted. Each is computed again from the texts, as docs/operate/audit.md describes.
+//! Invariant: no stored hash is trusted. Each is recomputed from the entry's fields, as docs/operate/audit.md
+//! describes.
 
 use chat::audit_hash;
 use proto::model::audit::AuditLine;
@@ -92,11 +93,11 @@ impl fmt::Display for PointView {
 impl FromStr for PointView {
     type Err = &'static str;
     fn from_str(text: &str) -> Result<PointView, &'static str> {
-        let wrong = "a head must be SEQ:HASH, as printed by verify";
-        let (seq, hash) = text.trim().split_once(':').ok_or(wrong)?;
-        let seq = seq.parse().map_err(|_| wrong)?;
+        let invalid = "a head must be SEQ:HASH, as printed by verify";
+        let (seq, hash) = text.trim().split_once(':').ok_or(invalid)?;
+        let seq = seq.parse().map_err(|_| invalid)?;
         let is_hash = hash.len() == 64 && hash.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-        if is_hash { Ok(PointView { seq, hash: hash.to_owned() }) } else { Err(wrong) }
+        if is_hash { Ok(PointView { seq, hash: hash.to_owned() }) } else { Err(invalid) }
     }
 }
 
@@ -109,7 +110,7 @@ pub struct Broken {
 }
 
 impl EntryView {
-    /// The entry's hash, computed from its contents and the hash before it.
+    /// Computes the entry's hash from its contents and the previous hash.
     pub fn hash_after(&self, before: &str, chain: &str) -> String {
         let numbers = [self.seq.to_string(), self.ts_ms.to_string(), self.begun.to_string(), self.status.to_string()];
         let [seq, ts_ms, begun, status] = &numbers;
@@ -134,29 +135,29 @@ impl EntryView {
     }
 }
 
-/// Checks the entries of a chain in their order.
+/// Verifies the entries of a chain in order.
 pub struct Verifier {
     chain: String,
     at: PointView,
     ts_ms: u64,
-    /// A head of the chain that was saved elsewhere earlier, and must be found again.
-    kept: Option<PointView>,
+    /// A head of the chain that was saved elsewhere earlier. The chain must contain it.
+    saved: Option<PointView>,
     found: bool,
 }
 
 impl Verifier {
-    /// Starts after the entry `cut`. `kept`: a head of the chain that was saved earlier.
+    /// Starts after the entry `cut`. `saved` is a head of the chain that was saved earlier.
     /// # Errors
     /// The starting point is not valid, or is later than the saved head.
-    pub fn new(chain: &str, cut: PointView, kept: Option<PointView>) -> Result<Verifier, Broken> {
+    pub fn new(chain: &str, cut: PointView, saved: Option<PointView>) -> Result<Verifier, Broken> {
         if cut.seq == 0 && cut != PointView::origin() {
             return Err(Broken { seq: 0, why: "a chain must start with an all-zero hash".into() });
         }
-        if let Some(kept) = kept.as_ref().filter(|kept| kept.seq < cut.seq) {
-            let why = format!("the saved head is entry {}, but the log starts at {}", kept.seq, cut.seq + 1);
+        if let Some(saved) = saved.as_ref().filter(|saved| saved.seq < cut.seq) {
+            let why = format!("the saved head is entry {}, but the log starts at {}", saved.seq, cut.seq + 1);
             return Err(Broken { seq: cut.seq, why });
         }
-        let mut verifier = Verifier { chain: chain.to_owned(), at: cut, ts_ms: 0, kept, found: false };
+        let mut verifier = Verifier { chain: chain.to_owned(), at: cut, ts_ms: 0, saved, found: false };
         verifier.check_saved_head()?;
         Ok(verifier)
     }
@@ -167,9 +168,9 @@ impl Verifier {
     }
 
     fn check_saved_head(&mut self) -> Result<(), Broken> {
-        match &self.kept {
-            Some(kept) if kept.seq == self.at.seq => {
-                self.found = kept.hash == self.at.hash;
+        match &self.saved {
+            Some(saved) if saved.seq == self.at.seq => {
+                self.found = saved.hash == self.at.hash;
                 let why = "the log was rewritten: this entry does not match the saved head";
                 if self.found { Ok(()) } else { Err(self.broken(self.at.seq, why)) }
             }
@@ -183,7 +184,7 @@ impl Verifier {
 
     /// Checks the next entry.
     /// # Errors
-    /// It does not follow the one before it.
+    /// The entry does not follow from the previous one.
     pub fn next(&mut self, entry: &EntryView) -> Result<(), Broken> {
         let seq = self.at.seq + 1;
         if entry.seq != seq {
@@ -212,9 +213,10 @@ impl Verifier {
                 self.broken(self.at.seq + 1, format!("the entry is missing; the log claims to end at {}", head.seq))
             );
         }
-        match &self.kept {
-            Some(kept) if !self.found => {
-                Err(self.broken(self.at.seq + 1, format!("the entry is missing; the saved head is entry {}", kept.seq)))
+        match &self.saved {
+            Some(saved) if !self.found => {
+                Err(self
+                    .broken(self.at.seq + 1, format!("the entry is missing; the saved head is entry {}", saved.seq)))
             }
             _ => Ok(self.at),
         }
@@ -267,8 +269,8 @@ mod tests {
         entries.last().map_or_else(PointView::origin, |last| PointView { seq: last.seq, hash: last.hash.clone() })
     }
 
-    fn checked(entries: &[EntryView], head: &PointView, kept: Option<&PointView>) -> Result<PointView, Broken> {
-        let mut verifier = Verifier::new(CHAIN, PointView::origin(), kept.cloned())?;
+    fn checked(entries: &[EntryView], head: &PointView, saved: Option<&PointView>) -> Result<PointView, Broken> {
+        let mut verifier = Verifier::new(CHAIN, PointView::origin(), saved.cloned())?;
         entries.iter().try_for_each(|entry| verifier.next(entry))?;
         verifier.end(head)
     }
@@ -278,20 +280,20 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_that_nobody_touched_is_whole_and_every_head_of_it_is_found_again() {
+    fn intact_chain_verifies_against_every_earlier_head() {
         let all = good(40);
         let head = head_of(&all);
         assert_eq!(checked(&all, &head, None), Ok(head.clone()));
         assert_eq!(checked(&[], &PointView::origin(), None), Ok(PointView::origin()));
         for len in 0..=all.len() {
-            let kept = head_of(&all[..len]);
-            assert_eq!(checked(&all, &head, Some(&kept)), Ok(head.clone()));
-            assert_eq!(kept.to_string().parse(), Ok(kept));
+            let saved = head_of(&all[..len]);
+            assert_eq!(checked(&all, &head, Some(&saved)), Ok(head.clone()));
+            assert_eq!(saved.to_string().parse(), Ok(saved));
         }
     }
 
     #[test]
-    fn a_change_of_any_field_is_found_at_its_entry() {
+    fn change_to_any_field_is_detected_at_its_entry() {
         type Change = fn(&mut EntryView);
         let changes: [Change; 15] = [
             |entry| entry.seq += 1,
@@ -325,11 +327,11 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_a_swapped_and_an_inserted_entry_are_found() {
+    fn removed_swapped_and_inserted_entries_are_detected() {
         let mut removed = good(20);
         removed.remove(7);
         assert_eq!(broken_at(&removed), Some(8));
-        // This is also found if the entries after it are numbered again.
+        // The gap is also detected if the later entries are renumbered.
         removed.iter_mut().enumerate().for_each(|(at, entry)| entry.seq = at as u64 + 1);
         assert_eq!(broken_at(&removed), Some(8));
         let mut swapped = good(20);
@@ -344,41 +346,41 @@ mod tests {
         new.hash = new.hash_after(&inserted[3].hash, CHAIN);
         inserted.insert(4, new);
         inserted.iter_mut().enumerate().for_each(|(at, entry)| entry.seq = at as u64 + 1);
-        assert_eq!(broken_at(&inserted), Some(6), "it has a good hash itself, but what comes after it has not");
+        assert_eq!(broken_at(&inserted), Some(6), "its own hash is valid, but the next one is not");
     }
 
     #[test]
-    fn what_is_cut_off_at_the_end_or_written_anew_is_found_by_a_head_that_was_kept() {
+    fn saved_head_detects_a_truncated_or_rewritten_chain() {
         let all = good(20);
-        let kept = head_of(&all[..18]);
+        let saved = head_of(&all[..18]);
         let short = &all[..15];
-        assert_eq!(checked(short, &head_of(&all), None).unwrap_err().seq, 16, "the log itself says where it ends");
-        assert!(checked(short, &head_of(short), None).is_ok(), "without a head nobody can tell");
-        assert_eq!(checked(short, &head_of(short), Some(&kept)).unwrap_err().seq, 16);
-        let mut anew = all.clone();
-        anew[2].who = "agent:a1".into();
-        let anew = chained(anew);
-        assert!(checked(&anew, &head_of(&anew), None).is_ok(), "without a head nobody can tell");
-        assert_eq!(checked(&anew, &head_of(&anew), Some(&kept)).unwrap_err().seq, 18);
+        assert_eq!(checked(short, &head_of(&all), None).unwrap_err().seq, 16, "the log reports its own head");
+        assert!(checked(short, &head_of(short), None).is_ok(), "undetectable without a saved head");
+        assert_eq!(checked(short, &head_of(short), Some(&saved)).unwrap_err().seq, 16);
+        let mut rewritten = all.clone();
+        rewritten[2].who = "agent:a1".into();
+        let rewritten = chained(rewritten);
+        assert!(checked(&rewritten, &head_of(&rewritten), None).is_ok(), "undetectable without a saved head");
+        assert_eq!(checked(&rewritten, &head_of(&rewritten), Some(&saved)).unwrap_err().seq, 18);
     }
 
     #[test]
-    fn a_chain_goes_on_from_where_it_was_cut() {
+    fn chain_verifies_from_the_point_where_it_was_cut() {
         let all = good(20);
-        let from = |cut: usize, kept: Option<PointView>| {
-            let mut verifier = Verifier::new(CHAIN, head_of(&all[..cut]), kept)?;
+        let from = |cut: usize, saved: Option<PointView>| {
+            let mut verifier = Verifier::new(CHAIN, head_of(&all[..cut]), saved)?;
             all[cut..].iter().try_for_each(|entry| verifier.next(entry))?;
             verifier.end(&head_of(&all))
         };
         assert!(from(10, None).is_ok());
-        assert!(from(10, Some(head_of(&all[..10]))).is_ok(), "the cut itself was kept");
-        assert_eq!(from(10, Some(head_of(&all[..9]))).unwrap_err().seq, 10, "nobody can tell any more");
+        assert!(from(10, Some(head_of(&all[..10]))).is_ok(), "the saved head is the cut");
+        assert_eq!(from(10, Some(head_of(&all[..9]))).unwrap_err().seq, 10, "the saved head precedes the cut");
         let false_cut = PointView { seq: 0, hash: "1".repeat(64) };
         assert!(Verifier::new(CHAIN, false_cut, None).is_err());
     }
 
     #[test]
-    fn time_that_goes_back_and_ends_of_nothing_are_found_even_with_good_hashes() {
+    fn bad_timestamps_and_references_are_detected_despite_valid_hashes() {
         let mut late = good(20);
         late[9].ts_ms -= 1_000;
         assert_eq!(broken_at(&chained(late)), Some(10));
@@ -388,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_head_is_refused() {
+    fn malformed_head_is_refused() {
         for wrong in ["", "7", "7:", "x:00", &format!("7:{}", "A".repeat(64)), &format!("7:{}", "a".repeat(63))] {
             assert!(wrong.parse::<PointView>().is_err(), "{wrong}");
         }

@@ -1,4 +1,5 @@
-//! Decides who may use which route of a site's API. Invariant: what is not allowed by name is denied.
+//! Decides who may use each route of a site's API.
+//! Invariant: anything that is not explicitly allowed is denied.
 
 use crate::audit::Actor;
 use crate::auth::credentials::Credential;
@@ -21,9 +22,9 @@ pub enum Scope {
     ErasePeople,
     ReadAudit,
     ReadReports,
-    /// Changes what applies to the whole site: how long it keeps conversations, how visitors prove who they are, its e-mails.
+    /// Changes site-wide settings: conversation retention, identity verification and email.
     WriteSettings,
-    /// Brings the answers that visitors send by e-mail. A mail server needs nothing else.
+    /// Delivers the replies that visitors send by email. A mail server needs no other scope.
     ReceiveMail,
     ReadPlugins,
     /// A plug-in can read and change conversations, so this scope implies both.
@@ -66,7 +67,7 @@ pub struct Access {
     pub role: Option<AgentRole>,
     /// The scope that a key needs.
     pub scope: Scope,
-    /// Excludes the role agent, although lower roles may use it.
+    /// Excludes the `agent` role, even though lower roles may use the route.
     pub except_agents: bool,
 }
 
@@ -75,12 +76,12 @@ impl Access {
         Access { role: Some(role), scope, except_agents: false }
     }
 
-    /// Excludes agents who have conversations but do not follow those of others.
+    /// Excludes the `agent` role, which handles its own conversations but does not monitor those of others.
     pub fn except_agents(self) -> Access {
         Access { except_agents: true, ..self }
     }
 
-    /// The lowest role, as text for people.
+    /// The lowest role, as human-readable text.
     pub fn role_text(self) -> String {
         let but = if self.except_agents { ", not agent" } else { "" };
         self.role.map_or("-".to_owned(), |role| format!("{}{but}", role_name(role)))
@@ -89,14 +90,14 @@ impl Access {
     pub fn allows(self, who: &Who) -> bool {
         match who {
             Who::Agent { role, .. } => {
-                let is_out = self.except_agents && *role == AgentRole::Agent;
-                self.role.is_some_and(|least| *role >= least && !is_out)
+                let is_excluded = self.except_agents && *role == AgentRole::Agent;
+                self.role.is_some_and(|least| *role >= least && !is_excluded)
             }
             Who::Key { scopes, .. } => self.scope.name().is_some_and(|name| scopes.iter().any(|scope| scope == name)),
         }
     }
 
-    /// Who may use the route, as a sentence for people.
+    /// A sentence that describes who may use the route.
     pub fn description(self) -> String {
         let but = if self.except_agents { " (except the agent role)" } else { "" };
         let least = |role| format!("{} or higher{but}", role_name(role));
@@ -117,7 +118,7 @@ pub fn role_name(role: AgentRole) -> &'static str {
     }
 }
 
-/// Who sends the request: an agent, or a system with a key.
+/// The sender of a request: an agent, or an integration with an API key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Who {
     Agent { agent: AgentId, role: AgentRole },
@@ -135,7 +136,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// In whose name the caller writes in a session.
+    /// The party as which the caller writes in a session.
     pub fn party(&self) -> Party {
         match self.who {
             Who::Agent { agent, .. } => Party::Agent(agent),
@@ -166,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_role_includes_those_below_and_a_key_only_what_it_names() {
+    fn role_includes_lower_roles_and_key_has_only_its_scopes() {
         let access = Access::new(AgentRole::Supervisor, Scope::ReadEvents);
         let agent = |role| Who::Agent { agent: AgentId(1), role };
         let key = |scopes: &[&str]| Who::Key {

@@ -14,7 +14,7 @@ use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
-/// Longest wait until this node knows the credentials that others know.
+/// The maximum wait for this node to catch up with the meta group's credentials.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The first characters of every key.
@@ -24,9 +24,10 @@ pub fn invalid_token() -> Problem {
     Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required: send an agent's token or an API key")
 }
 
-/// Reads a credential from the meta group. A node that has just started or is behind catches up first, so that it refuses no valid credential.
-async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> Result<T, Problem> {
-    if let Some(found) = app.cluster.with_meta(&look).flatten() {
+/// Reads a credential from the meta group. A node that has just started or is behind catches up first, so that it
+/// refuses no valid credential.
+async fn find_in_meta<T>(app: &Data<App>, lookup: impl Fn(&MetaState) -> Option<T>) -> Result<T, Problem> {
+    if let Some(found) = app.cluster.with_meta(&lookup).flatten() {
         return Ok(found);
     }
     let cluster = app.cluster.clone();
@@ -34,7 +35,7 @@ async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> 
     if is_current != Some(true) {
         return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
     }
-    app.cluster.with_meta(&look).flatten().ok_or_else(invalid_token)
+    app.cluster.with_meta(&lookup).flatten().ok_or_else(invalid_token)
 }
 
 /// Finds the agent or key of a token.
@@ -46,7 +47,7 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
     }
     if token.starts_with(KEY_PREFIX) {
         let hash = secrets::hash_token(token);
-        let row = in_meta(app, |state| state.api_key(&hash).cloned()).await?;
+        let row = find_in_meta(app, |state| state.api_key(&hash).cloned()).await?;
         let now_ms = cluster::shard::now_ms();
         if row.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms) {
             return Err(invalid_token());
@@ -57,7 +58,8 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
     let Some((Bearer::Agent { agent, generation }, hash)) = secrets::parse_token(token) else {
         return Err(invalid_token());
     };
-    let (site, role) = in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
+    let (site, role) =
+        find_in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
     match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {
         ShardReply::Done => {

@@ -1,4 +1,5 @@
-//! Limits new anonymous visitors. Above the rate or under overload, a visitor gets in by solving a proof-of-work challenge (ALTCHA version 2).
+//! Limits new anonymous visitors. Above the rate or under overload, a visitor gets in by solving a proof-of-work
+//! challenge (ALTCHA version 2).
 //! Invariant: a solution is valid for one site and address, for two minutes, and once at each node.
 
 use crate::app::App;
@@ -15,13 +16,14 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 const VALID_FOR: Duration = Duration::from_secs(120);
-/// PBKDF2 iterations of one try, and the most tries that a challenge needs.
+/// The PBKDF2 iterations per attempt, and the maximum number of attempts that a challenge needs.
 const COST: u32 = 5_000;
 const TRIES_MAX: u32 = 512;
 
 /// Counts a new visitor. `network` is `None` for private addresses.
 /// # Errors
-/// The rate is exceeded, and `solution` is missing or not valid. Up to ten times the rate, the error includes a challenge.
+/// The rate is exceeded, and `solution` is missing or not valid. Up to ten times the rate, the error includes a
+/// challenge.
 pub async fn admit_visitor(
     app: &App,
     site: SiteId,
@@ -76,7 +78,7 @@ fn redeem(app: &App, solution: Value, data: &BTreeMap<String, Value>, secret: &s
         hmac_key_signature_secret: Some(format!("key {secret}")),
         ..VerifySolutionOptions::new(&challenge, &solution, secret)
     };
-    // Twice as long as a challenge is valid, because the clock of the node that made it may be ahead.
+    // Twice a challenge's lifetime, because the clock of the node that created it may be ahead.
     let once = Rate { interval: 2 * VALID_FOR, burst: 1 };
     challenge.parameters.data.as_ref() == Some(data)
         && altcha::verify_solution(options).is_ok_and(|result| result.verified)

@@ -1,5 +1,5 @@
-//! Checks whether a credential is still valid: at each request, and again and again for streams that stay open.
-//! Invariant: a new password, another role, a revocation or an expiry also ends streams and long waits, at every node.
+//! Checks whether a credential is still valid: on each request, and periodically for open streams.
+//! Invariant: a password change, role change, revocation or expiry also ends streams and long polls, on every node.
 
 use crate::app::App;
 use crate::auth::access::Access;
@@ -12,15 +12,15 @@ use proto::log::command::{Role, Target, TokenHash};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::time::{Duration, Instant};
 
-/// How often the agent's shard is asked whether the login was ended there.
-const LOGIN_LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How often to check with the agent's shard whether the login has ended.
+const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a caller has shown to get in.
+/// The credential with which a caller authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Credential {
     /// An agent's login.
     Login { agent: AgentId, generation: u32, token: TokenHash },
-    /// A key of a site.
+    /// A site's API key.
     Key(TokenHash),
     /// A token for the admin API, or a node's own credential.
     Operator(TokenHash),
@@ -35,61 +35,61 @@ enum Requirement {
     OfOperators(Role),
 }
 
-/// The right of a caller to stay connected, as long as `is_still_valid` says so.
+/// A caller's right to stay connected, for as long as `is_still_valid` returns true.
 #[derive(Debug, Clone, Copy)]
 pub struct Permit {
     credential: Credential,
     needs: Requirement,
-    looked: Instant,
+    checked_at: Instant,
 }
 
 impl Permit {
     pub fn of_site(credential: Credential, access: Access) -> Permit {
-        Permit { credential, needs: Requirement::OfSite(access), looked: Instant::now() }
+        Permit { credential, needs: Requirement::OfSite(access), checked_at: Instant::now() }
     }
 
     pub fn of_operators(credential: Credential, role: Role) -> Permit {
-        Permit { credential, needs: Requirement::OfOperators(role), looked: Instant::now() }
+        Permit { credential, needs: Requirement::OfOperators(role), checked_at: Instant::now() }
     }
 
     pub fn credential(&self) -> Credential {
         self.credential
     }
 
-    /// Whether the caller would be let in again. Cheap: call it each time before you send something.
+    /// Whether the caller would still be authorized. This is cheap, so call it before every send.
     pub async fn is_still_valid(&mut self, app: &App) -> bool {
         let local_token = *app.local_token.lock();
         if !app.cluster.with_meta(|state| self.is_valid_in(state, &local_token)).unwrap_or(false) {
             return false;
         }
         let Credential::Login { agent, token, .. } = self.credential else { return true };
-        if self.looked.elapsed() < LOGIN_LOOK_EVERY {
+        if self.checked_at.elapsed() < LOGIN_CHECK_INTERVAL {
             return true;
         }
-        self.looked = Instant::now();
+        self.checked_at = Instant::now();
         let shard = app.cluster.router.shard_of(Target::Agent(agent));
-        let asked = node_sockets::calls::shards::call_shard(app, shard, ShardCall::AgentToken { agent, token }).await;
-        // Without an answer from a leader the caller stays. The next check will tell.
-        !matches!(asked, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent))
+        let reply = node_sockets::calls::shards::call_shard(app, shard, ShardCall::AgentToken { agent, token }).await;
+        // Without a reply from the leader, the caller stays connected until the next check.
+        !matches!(reply, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent))
     }
 
     fn is_valid_in(&self, state: &MetaState, local_token: &TokenHash) -> bool {
         let now_ms = now_ms();
-        let is_timely = |expires_ms: Option<u64>| expires_ms.is_none_or(|expires_ms| now_ms < expires_ms);
+        let is_unexpired = |expires_ms: Option<u64>| expires_ms.is_none_or(|expires_ms| now_ms < expires_ms);
         match (self.credential, self.needs) {
             (Credential::Login { agent, generation, .. }, Requirement::OfSite(access)) => state
                 .logged_in(agent, generation)
                 .is_some_and(|row| access.allows(&crate::auth::access::Who::Agent { agent, role: row.role })),
             (Credential::Key(key), Requirement::OfSite(access)) => state.api_key(&key).is_some_and(|row| {
                 let who = crate::auth::access::Who::Key { name: row.name.clone(), scopes: row.scopes.clone() };
-                is_timely(row.expires_ms) && access.allows(&who)
+                is_unexpired(row.expires_ms) && access.allows(&who)
             }),
-            (Credential::Operator(token), Requirement::OfOperators(least)) => {
-                let is_founders = state.cluster.as_ref().is_some_and(|row| same_hash(&row.admin_token, &token));
-                let made = state.api_tokens.get(&token).filter(|_| !state.is_revoked_founder_token(&token));
-                is_founders
+            (Credential::Operator(token), Requirement::OfOperators(min_role)) => {
+                let is_founder_token = state.cluster.as_ref().is_some_and(|row| same_hash(&row.admin_token, &token));
+                let created = state.api_tokens.get(&token).filter(|_| !state.is_revoked_founder_token(&token));
+                is_founder_token
                     || same_hash(local_token, &token)
-                    || made.is_some_and(|row| is_timely(row.expires_ms) && row.role >= least)
+                    || created.is_some_and(|row| is_unexpired(row.expires_ms) && row.role >= min_role)
             }
             (Credential::Password(stored), Requirement::OfOperators(_)) => {
                 let now = state.cluster.as_ref().map(|row| node_base::util::secrets::hash_token(&row.admin_password));
@@ -100,7 +100,7 @@ impl Permit {
     }
 }
 
-/// Longest life of a token that expires, in seconds: ten years.
+/// The maximum lifetime of an expiring token, in seconds: ten years.
 const LIFETIME_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
 
 /// When a token that is created now expires, in milliseconds since 1970.

@@ -1,6 +1,6 @@
-//! Limits how often passwords may be tried at this node, and how many are checked at once.
-//! Invariant: an attempt counts before its password is checked, so attempts at the same time cannot pass the limit. Nobody can lock out an agent at an
-//! address where that agent has logged in before.
+//! Limits password attempts on this node, and how many passwords are checked at once.
+//! Invariant: an attempt is counted before its password is checked, so concurrent attempts cannot exceed the limit.
+//! Nobody can lock out an agent at an address where that agent has logged in before.
 
 use node_base::util::background::half_the_cores;
 use node_base::util::client_address::network_of;
@@ -14,47 +14,50 @@ use std::sync::{Arc, LazyLock, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Most failed logins of one account from one address per window. Further ones are refused until the window ends.
+/// The maximum failed logins of one account from one address per window. Further attempts are refused until the window
+/// ends.
 const FAILURES_MAX: u32 = 10;
-/// The same for all addresses together where the account has never logged in, against guessing from many places.
+/// The same limit summed over all addresses where the account has never logged in. It stops distributed guessing.
 const FAILURES_TOTAL_MAX: u32 = 100;
-/// The same for one address over all accounts that have never logged in there. Logins in progress count, so it exceeds what an office sends at once.
+/// The same limit for one address, summed over all accounts that have never logged in there. Logins in progress count,
+/// so it is higher than what an office sends at once.
 const FAILURES_PER_ADDRESS_MAX: u32 = 200;
 /// A window starts with the first failure.
 const WINDOW: Duration = Duration::from_secs(60);
-/// Most counters that are kept, about 2 MiB: more than the password checks of one window can touch.
+/// The maximum number of counters, about 2 MiB. This is more than the password checks of one window can touch.
 const COUNTS_MAX: usize = 32_768;
 /// How long an address stays known after an account logged in there.
 const KNOWN_FOR: Duration = Duration::from_secs(30 * 86_400);
-/// Most known addresses that are kept.
+/// The maximum number of known addresses.
 const KNOWN_MAX: usize = 16_384;
-/// Most password checks at once: each takes 19 MiB and 30 ms of a core.
+/// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core.
 const CHECKS_MAX: usize = 4;
-/// Most checks that wait or run in one queue, e.g. of a team that begins at nine.
+/// The maximum number of waiting or running checks in one queue, such as when a whole team starts its shift.
 const QUEUED_MAX: usize = 256;
-/// The same for all queues together.
+/// The same limit for all queues together.
 const QUEUED_TOTAL_MAX: usize = 2_048;
-/// Longest wait for a check.
+/// The maximum wait for a check.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Whose password is tried. Operators have a counter of their own, which the clients' port cannot reach.
+/// The account whose password is tried. Operators have their own counter, which the client port cannot reach.
 #[derive(Debug, Clone, Copy)]
 pub enum Account<'a> {
     Agent {
         site: &'a str,
         name: &'a str,
     },
-    /// An agent who is logged in and enters the password again. It counts apart, so that a stolen login cannot lock its owner out.
+    /// A logged-in agent who enters the password again. This is counted separately, so that a stolen login cannot lock
+    /// its owner out.
     LoggedIn(AgentId),
-    /// Somebody who returns from a site's single sign-on provider.
+    /// A user who returns from a site's single sign-on provider.
     Provider(SiteId),
     Operator,
-    /// Somebody with a wrong link for the first owner.
+    /// A caller with an invalid setup link for the first owner.
     Setup,
 }
 
 impl Account<'_> {
-    /// Hashed, because the client chooses how long a name is.
+    /// The key is hashed, because the client controls the length of the name.
     fn hash(self, address: &str) -> TokenHash {
         secrets::hash_token(&match self {
             // `Ann` is the same account as `ann`.
@@ -103,7 +106,8 @@ pub struct Attempt {
     here: TokenHash,
     /// The counter of the account at all addresses; `None` when it has logged in from here before.
     everywhere: Option<TokenHash>,
-    /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in from here before.
+    /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in
+    /// from here before.
     address: Option<TokenHash>,
 }
 
@@ -118,14 +122,15 @@ pub enum Queue {
     Operators,
 }
 
-/// The right to check or hash one password.
+/// A permit to check or hash one password.
 pub struct Turn {
     _queue: OwnedSemaphorePermit,
     _check: OwnedSemaphorePermit,
 }
 
 impl Turn {
-    /// Runs `work` on a background thread. The turn lasts until it ends, also if the client disconnects. Returns `None` if it panics.
+    /// Runs `work` on a background thread. The permit is held until the work ends, even if the client disconnects.
+    /// Returns `None` if it panics.
     pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         let work = move || {
             let _turn = self;
@@ -138,13 +143,13 @@ impl Turn {
 impl LoginLimit {
     /// Counts an attempt as failed. Call `passed` or `undo` if it did not fail.
     /// # Errors
-    /// Too many attempts have failed: the time to wait.
+    /// Too many attempts have failed. The error is the time to wait.
     pub fn admit(&self, account: Account<'_>, address: Option<IpAddr>, now: Instant) -> Result<Attempt, Duration> {
         let address = address.map(|address| network_of(address).to_string()).unwrap_or_default();
         let here = account.hash(&address);
         let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_FOR);
-        let is_stranger = !is_known && matches!(account, Account::Agent { .. });
-        let address = is_stranger.then(|| secrets::hash_token(&format!("address/{address}")));
+        let is_new_here = !is_known && matches!(account, Account::Agent { .. });
+        let address = is_new_here.then(|| secrets::hash_token(&format!("address/{address}")));
         let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
         let added = attempt.keys().count();
         let mut failed = self.failed.lock();
@@ -154,12 +159,13 @@ impl LoginLimit {
                 return Err(WINDOW);
             }
         }
-        // All limits are checked before any counter grows: a refused attempt must not use up what others have.
-        for (key, most) in attempt.keys() {
+        // All limits are checked before any counter grows, so that a refused attempt does not use up the allowance of
+        // others.
+        for (key, limit) in attempt.keys() {
             let age = failed.get(&key).map(|failures| (now.duration_since(failures.since), failures.count));
             if let Some((age, count)) = age
                 && age < WINDOW
-                && count >= most
+                && count >= limit
             {
                 return Err(WINDOW - age);
             }
@@ -174,7 +180,7 @@ impl LoginLimit {
         Ok(attempt)
     }
 
-    /// The password was right: the account's counter here starts at zero, and the address is known from now on.
+    /// Records a correct password: resets the account's counter at this address, and marks the address as known.
     pub fn passed(&self, attempt: &Attempt, now: Instant) {
         self.failed.lock().remove(&attempt.here);
         self.undo_in(attempt.everywhere);
@@ -203,7 +209,7 @@ impl LoginLimit {
         }
     }
 
-    /// Waits for a turn to check or hash a password; `None` when too many wait already, or when it takes too long.
+    /// Waits for a turn to check or hash a password. Returns `None` if too many are waiting or the wait times out.
     pub async fn turn(&self, queue: Queue) -> Option<Turn> {
         let queue = self.join(queue)?;
         let turn = async {
@@ -241,7 +247,7 @@ impl Attempt {
     }
 }
 
-/// Password checks use at most half of the cores, so that messages find a free one.
+/// Password checks use at most half of the cores, which leaves the rest for messages.
 fn checks_max() -> usize {
     static MAX: LazyLock<usize> = LazyLock::new(|| half_the_cores().min(CHECKS_MAX));
     *MAX
@@ -263,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_failures_of_a_name_from_one_address_wait_for_the_end_of_their_minute() {
+    fn ten_failures_block_an_account_at_that_address_for_a_minute() {
         let (limit, start) = (LoginLimit::default(), Instant::now());
         for second in 0..10 {
             assert_eq!(fail(&limit, ANN, "192.0.2.1", start + Duration::from_secs(second)), Ok(()));
@@ -272,7 +278,7 @@ mod tests {
         assert_eq!(fail(&limit, ANN, "192.0.2.1", later), Err(Duration::from_secs(40)));
         let by_another_case = Account::Agent { site: "Demo", name: "ANN" };
         assert!(fail(&limit, by_another_case, "192.0.2.1", later).is_err(), "the same account");
-        assert_eq!(fail(&limit, ANN, "192.0.2.2", later), Ok(()), "ann herself is elsewhere");
+        assert_eq!(fail(&limit, ANN, "192.0.2.2", later), Ok(()), "another address is not blocked");
         let (bob, other) =
             (Account::Agent { site: "demo", name: "bob" }, Account::Agent { site: "other", name: "ann" });
         assert_eq!((fail(&limit, bob, "192.0.2.1", later), fail(&limit, other, "192.0.2.1", later)), (Ok(()), Ok(())));
@@ -287,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn who_guesses_from_everywhere_locks_out_nobody_who_logged_in_before() {
+    fn distributed_guessing_does_not_lock_out_a_known_address() {
         let (limit, now) = (LoginLimit::default(), Instant::now());
         let attempt = limit.admit(ANN, at("198.51.100.7"), now).unwrap();
         limit.passed(&attempt, now);
@@ -298,10 +304,10 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_looked_at_and_what_passed_does_not_count() {
+    fn unchecked_and_successful_attempts_do_not_count() {
         let (limit, now) = (LoginLimit::default(), Instant::now());
         for round in 0..300 {
-            let attempt = limit.admit(ANN, at("192.0.2.1"), now).expect("taken back each time");
+            let attempt = limit.admit(ANN, at("192.0.2.1"), now).expect("no attempt stays counted");
             if round % 2 == 0 { limit.passed(&attempt, now) } else { limit.undo(&attempt) }
         }
         assert!(limit.failed.lock().is_empty());
@@ -320,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tables_are_bounded_and_make_room_when_a_window_has_passed() {
+    fn counters_are_bounded_and_expire_after_the_window() {
         let (limit, now) = (LoginLimit::default(), Instant::now());
         let try_number = |number: usize, now| {
             let account = Account::Agent { site: "demo", name: &number.to_string() };
@@ -328,7 +334,7 @@ mod tests {
         };
         let admitted = (0..).take_while(|number| try_number(*number, now).is_ok()).count();
         assert_eq!(admitted, COUNTS_MAX / 3);
-        assert_eq!(try_number(7, now), Ok(()), "a known name is counted on");
+        assert_eq!(try_number(7, now), Ok(()), "an existing counter still works");
         assert_eq!(try_number(admitted, now + WINDOW), Ok(()));
         assert_eq!(limit.failed.lock().len(), 3);
     }

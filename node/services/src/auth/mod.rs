@@ -1,4 +1,4 @@
-//! Verifies who a caller is: revocable credentials, and the identities of visitors.
+//! Authenticates and authorizes callers: agents, API keys, operators and visitors.
 
 pub mod access;
 pub mod caller;

@@ -15,7 +15,7 @@ use signin::signer::Signer;
 use url::Url;
 use utoipa::ToSchema;
 
-/// How often a change is computed again because another one came first.
+/// How many times a change is attempted when it conflicts with another one.
 const ATTEMPTS_MAX: usize = 5;
 
 /// The record of an agent, or of the admin password. Its secret is that of the authenticator app.
@@ -23,11 +23,11 @@ const ATTEMPTS_MAX: usize = 5;
 #[serde(default)]
 pub struct Account {
     pub factors: Factors,
-    /// The provider at which the account's identity is.
+    /// The provider that issued the account's identity.
     pub issuer: Option<String>,
 }
 
-/// The record of a site. Its secret is the client secret at the provider.
+/// The record of a site. Its secret is the client secret for the provider.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Policy {
@@ -75,7 +75,8 @@ pub fn is_linked(state: &MetaState, site: SiteId, agent: AgentId) -> bool {
     sso.is_some_and(|sso| Some(sso.issuer) == issuer)
 }
 
-/// Changes a record, and returns the result of `change` once the change is committed. Nothing is stored if `change` fails.
+/// Changes a record, and returns the result of `change` once the change is committed. Nothing is stored if `change`
+/// fails.
 pub async fn update<T, R>(
     app: &App,
     owner: SignInOwner,
@@ -145,7 +146,7 @@ pub struct SsoSettings {
 }
 
 impl SsoSettings {
-    /// Trims what was pasted, and checks the result.
+    /// Trims and validates the fields.
     pub fn normalize(self) -> Result<SsoSettings, Problem> {
         let field = |name: &str, text: &str| match text.trim() {
             text if (1..=FIELD_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control) => Ok(text.into()),

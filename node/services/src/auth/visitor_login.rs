@@ -1,6 +1,7 @@
-//! Finds the session of a visitor's token, and checks that the site still has the key that proved the visitor. Whether the token itself is valid,
-//! the session's leader checks.
-//! Invariant: removing an identity key ends the logins that it proved, at every node, unless the site says that they stay.
+//! Finds the session of a visitor's token, and checks that the site still has the identity key that verified the
+//! visitor. The session's leader checks the token itself.
+//! Invariant: removing an identity key ends the logins that it verified, on every node, unless the site chooses to keep
+//! them.
 
 use crate::app::App;
 use crate::attachments::{bearer, find_attachment};
@@ -13,9 +14,10 @@ use node_sockets::identity::keys::{LoginStatus, login_status};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::TokenHash;
 
-/// The session of a visitor's token, and the hash by which its leader knows the token. `None` when it is not a visitor's token.
+/// The session of a visitor's token, and the hash by which its leader knows the token. `None` when it is not a
+/// visitor's token.
 /// # Errors
-/// 401: the login has ended. 503: nobody can tell now.
+/// 401: the login has ended. 503: it cannot be checked now.
 pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, TokenHash)>, Problem> {
     let Some((Bearer::Visitor { session, proven_by }, hash)) = secrets::parse_token(token) else { return Ok(None) };
     if proven_by.is_some() {
@@ -31,14 +33,14 @@ pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, Token
     Ok(Some((session, hash)))
 }
 
-/// The session of the visitor whose token the request has.
+/// Returns the session of the visitor whose token is in the request.
 /// # Errors
 /// 401: the token is missing or invalid. 503: it cannot be checked now.
 pub async fn authenticate(app: &App, request: &HttpRequest) -> Result<SessionId, Problem> {
     let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = of_token(app, token).await?.ok_or_else(unauthorized)?;
-    // This attachment does not exist, but the session's leader checks the token before it says so.
+    // This attachment does not exist, but the session's leader checks the token before it looks for it.
     find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
         if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
     })?;

@@ -67,7 +67,8 @@ fn count(record: &BotRecord) {
     }
 }
 
-/// Looks at a shard's bot conversations when this node begins to lead it, and at those of a bot that was turned off or deleted.
+/// Rechecks a shard's bot conversations when this node becomes its leader, and a bot's conversations when it is turned
+/// off or deleted.
 pub(super) async fn watch(bots: Weak<Bots>) {
     let (mut resumed, mut were_on) = (BTreeSet::<(ShardId, Epoch)>::new(), BTreeSet::new());
     loop {

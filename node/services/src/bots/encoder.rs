@@ -28,9 +28,9 @@ pub fn status() -> EncoderStatus {
 
 pub(super) struct Slot {
     loaded: Mutex<Option<Arc<Encoder>>>,
-    /// When the encoder of the last check was installed.
+    /// When the encoder that the last check found was installed.
     seen: Mutex<Option<SystemTime>>,
-    /// Questions that are encoded at the same time.
+    /// Limits how many questions are encoded at the same time.
     pub turns: Semaphore,
 }
 
@@ -51,9 +51,9 @@ impl Bots {
     pub(super) async fn reload_encoder(&self) {
         let Some(dir) = self.data_dir.as_ref().map(|dir| dir.join(encoder::cli::FOLDER)) else { return };
         let folder = dir.clone();
-        let look =
+        let installed_at =
             move || std::fs::metadata(folder.join(encoder::MANIFEST)).and_then(|manifest| manifest.modified()).ok();
-        let Ok(installed) = tokio::task::spawn_blocking(look).await else { return };
+        let Ok(installed) = tokio::task::spawn_blocking(installed_at).await else { return };
         if std::mem::replace(&mut *self.encoder.seen.lock(), installed) == installed {
             return;
         }

@@ -1,5 +1,5 @@
 //! Calls a site's LLM within its limits: concurrency, the daily token budget, timeouts and the circuit breaker.
-//! Invariant: every call that was sent counts toward the budget, also if it fails or is cancelled.
+//! Invariant: every call that was sent counts toward the budget, even if it fails or is cancelled.
 
 use super::settings::LlmSettings;
 use super::{Bots, Site};

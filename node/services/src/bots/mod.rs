@@ -1,5 +1,7 @@
-//! Runs the bots of all sites on this node: keeps their knowledge bases and models in memory, and answers the questions of the shards that it leads.
-//! Invariant: nothing here is authoritative. Settings are in the meta group, entries at the site's desk, and pending questions in their sessions.
+//! Runs the bots of all sites on this node: keeps their knowledge bases and models in memory, and answers the questions
+//! of the shards that it leads.
+//! Invariant: nothing here is authoritative. Settings are in the meta group, entries at the site's desk, and pending
+//! questions in their sessions.
 
 mod conversations;
 mod demo;
@@ -50,7 +52,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CHECKS_MAX: usize = 8;
 const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
 const CACHED_ANSWERS_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
-/// LLM calls of one node at the same time.
+/// The maximum concurrent LLM calls on one node.
 const LLM_CALLS_MAX: usize = 64;
 
 /// The bots of this node.
@@ -67,7 +69,8 @@ pub struct Bots {
     /// The bots that were offered a conversation since the last check for bots that were turned off.
     offered: Mutex<BTreeSet<(SiteId, BotId)>>,
     answers: Mutex<LruCache<u128, BotAnswer>>,
-    /// One training on words and one with the encoder run at a time, so that minutes of encoding never delay a site's first model.
+    /// One training on words and one with the encoder run at a time, so that minutes of encoding never delay a site's
+    /// first model.
     trainings: [Semaphore; 2],
     /// One evaluation or import runs at a time.
     batch_work: Arc<Semaphore>,

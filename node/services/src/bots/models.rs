@@ -18,13 +18,14 @@ use xxhash_rust::xxh3::xxh3_128;
 
 /// After waiting this long for the encoder, a question is matched by words only.
 const ENCODER_WAIT_MAX: Duration = Duration::from_millis(100);
-/// Training has two rounds, which run independently. The first makes everything that needs no encoder, including a model of words for each bot
-/// that has none, because the second can take minutes.
+/// Training has two rounds, which run independently. The first builds everything that needs no encoder, including a
+/// word-based model for each bot that has none, because the second can take minutes.
 const WORDS_ROUND: usize = 0;
 const ENCODER_ROUND: usize = 1;
 const VECTORS_FILE: &str = "vectors";
 
-/// The models of a site, by the name of the bot. The model without a name covers all entries and suggests replies to agents.
+/// The models of a site, by the name of the bot. The model without a name covers all entries and suggests replies to
+/// agents.
 #[derive(Default)]
 pub(super) struct Models {
     by_bot: BTreeMap<Option<String>, ModelState>,
@@ -192,7 +193,8 @@ impl Bots {
         Some(self.make_model(site, key, read).await)
     }
 
-    /// Makes a model in the background, and saves it. A file that was not fully written fails its checksum and is made again.
+    /// Makes a model in the background, and saves it. A file that was not fully written fails its checksum and is made
+    /// again.
     async fn make_model(
         &self,
         site: &Site,
@@ -263,7 +265,8 @@ impl Bots {
         self.encoder.get().filter(|encoder| model.encoder_hash() == Some(encoder.hash()))
     }
 
-    /// Ranks the entries for a question. The encoder runs on a background thread, and only if the words alone are not sure.
+    /// Ranks the entries for a question. The encoder runs on a background thread, and only if matching by words is not
+    /// confident enough.
     pub async fn rank(&self, state: &ModelState, text: &str, threshold: f32) -> Ranking {
         let Some(model) = state.model.clone() else {
             return Ranking { matches: Vec::new(), confidence: 0.0, used_encoder: false };

@@ -1,5 +1,7 @@
-//! Adds a site's bots and experiments to the visitor's message that opens a conversation. Replicas then choose among them from the command alone.
-//! Invariant: a wrong guess is safe. The bots are ignored if a conversation is open, and without them a new one goes to agents.
+//! Adds a site's bots and experiments to the visitor's message that opens a conversation. Replicas then choose among
+//! them from the command alone.
+//! Invariant: a wrong guess is safe. The bots are ignored if a conversation is open, and without them a new one goes to
+//! agents.
 
 use super::Bots;
 use crate::experiments;
@@ -13,7 +15,8 @@ use proto::model::experiment::ExperimentStep;
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
-/// How long a conversation counts as open after a message. It is shorter than the minimum idle time after which a bot closes one.
+/// How long a conversation counts as open after a message. It is shorter than the minimum idle time after which a bot
+/// closes one.
 const OPEN_FOR: Duration = Duration::from_secs(30);
 
 /// Remembers for a session's actor that its conversation is open, so that most messages read no state.
@@ -23,7 +26,8 @@ pub struct Opening {
 }
 
 impl Opening {
-    /// The command to propose instead of this one, if a bot or an experiment may apply to the conversation that it opens.
+    /// The command to propose instead of this one, if a bot or an experiment may apply to the conversation that it
+    /// opens.
     pub fn with_bots(&mut self, bots: &Bots, shard: &Shard, command: &Command) -> Option<Command> {
         let (session, device) = match command {
             Command::Send { from: Party::Visitor, session, device, .. } => (*session, device),

@@ -1,4 +1,5 @@
-//! Runs a bot's plug-ins as a step of its pipeline. Invariant: a plug-in that fails adds nothing, and the pipeline continues.
+//! Runs a bot's plug-ins as a step of its pipeline.
+//! Invariant: a plug-in that fails adds nothing, and the pipeline continues.
 
 use super::Bots;
 use super::settings::Bot;

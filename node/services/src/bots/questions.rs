@@ -77,7 +77,8 @@ fn read(shard: &Shard, session: SessionId) -> Option<(SessionView, Vec<Event>)> 
 }
 
 impl Bots {
-    /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the question's deadline.
+    /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the
+    /// question's deadline.
     pub(super) async fn attend(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
         let (started, epoch) = (Instant::now(), shard.serving());
         while epoch.is_some() && shard.serving() == epoch {
@@ -142,7 +143,8 @@ impl Bots {
         find()
     }
 
-    /// What a bot would do with a visitor's first message, and how it ranks the entries. Nothing is stored. `None`: a custom bot would get it.
+    /// What a bot would do with a visitor's first message, and how it ranks the entries. Nothing is stored. `None`: a
+    /// custom bot would get it.
     pub async fn test(
         self: &Arc<Self>,
         site: &Arc<Site>,
@@ -195,14 +197,14 @@ fn message(seq: u64, text: &str) -> Message {
     Message { seq, text: text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
 }
 
-/// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so agents' requests, which may
-/// contain notes, use another user than the visitor's.
+/// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so
+/// agents' requests, which may contain notes, use another user than the visitor's.
 pub fn user_of(session: SessionId, is_agent: bool) -> String {
     hex::encode(&node_base::util::secrets::hash_token(&format!("{session} {is_agent}"))[..16])
 }
 
-/// The form of a text in the key of the answer cache. It keeps everything that an LLM could read as an instruction, so that one visitor cannot
-/// choose the answer that others get.
+/// The form of a text in the key of the answer cache. It keeps everything that an LLM could read as an instruction, so
+/// that one visitor cannot choose the answer that others get.
 fn cache_form(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").trim_end_matches(['?', '？', '.', '。']).to_lowercase()
 }
@@ -234,8 +236,8 @@ impl Run<'_> {
         };
         let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
         let made_from = (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, self.model.key);
-        let said: Vec<String> = self.history.iter().map(|(_, turn)| cache_form(&turn.text)).collect();
-        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, said, cache_form(&message.text))));
+        let history: Vec<String> = self.history.iter().map(|(_, turn)| cache_form(&turn.text)).collect();
+        let key = xxh3_128(&proto::codec::encode_bare(&(made_from, history, cache_form(&message.text))));
         if let Some(mut answer) = self.bots.answers.lock().get(&key).cloned() {
             metrics::counter!("chat_bot_cache_hits_total").increment(1);
             answer.record.question_seq = message.seq;

@@ -1,4 +1,4 @@
-//! The settings of bots and LLMs, as the API and the meta group have them.
+//! The settings of bots and LLMs, as the API exposes them and the meta group stores them.
 //! Invariant: settings that this build cannot read count as a bot or LLM that does not exist.
 
 use bots::Steps;
@@ -145,7 +145,7 @@ pub(crate) fn conditions(views: &[ConditionView]) -> Result<Vec<Condition>, Stri
 
 impl Bot {
     /// # Errors
-    /// What is wrong with the settings.
+    /// The settings are invalid. The text gives the reason.
     pub fn new(name: &str, stored: StoredBot) -> Result<Bot, String> {
         let settings = &stored.settings;
         if let Some(fault) = settings.fault() {

@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, watch};
 
 /// A site without bots is dropped after this many checks without use.
 const UNUSED_CHECKS_MAX: u32 = 600;
-/// LLM calls of one site on one node at the same time.
+/// The maximum concurrent LLM calls of one site on one node.
 const LLM_CALLS_MAX: usize = 8;
 
 pub struct Site {
@@ -30,7 +30,7 @@ pub struct Site {
     base: Mutex<Option<Arc<KnowledgeBase>>>,
     loading: Semaphore,
     pub(super) models: watch::Sender<Models>,
-    /// The turns of the two rounds of training.
+    /// One permit for each of the two training rounds.
     pub(super) training: [Semaphore; 2],
     pub(super) llm_calls: Semaphore,
     /// The LLM endpoints that refuse a response schema, by URL and model.
@@ -93,7 +93,8 @@ impl Bots {
         bots
     }
 
-    /// Returns the current knowledge base, and starts training if it has changed. `None`: the site's desk has no leader.
+    /// Returns the current knowledge base, and starts training if it has changed. `None`: the site's desk has no
+    /// leader.
     pub async fn refresh(self: &Arc<Self>, site: &Arc<Site>) -> Option<Arc<KnowledgeBase>> {
         if self.node()?.version() < BOTS_SINCE {
             return Some(Arc::default());
@@ -106,7 +107,8 @@ impl Bots {
         let base = match site.base().filter(|base| base.revision == revision) {
             Some(base) => base,
             None => {
-                // If the entries change between two pages, the revision does too, and the next refresh loads them again.
+                // If the entries change between two pages, the revision does too, and the next refresh loads them
+                // again.
                 let items = self.resources(site.id, ItemKind::Knowledge).await?;
                 let load = move || {
                     knowledge::detect::warm_up();

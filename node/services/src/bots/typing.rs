@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const FRAME_INTERVAL: Duration = Duration::from_millis(150);
 const FRAME_BYTES_MAX: usize = 1_024;
-/// Without new text, every this many intervals has an empty frame. Clients drop the indicator after 6 s.
+/// Without new text, an empty frame is sent after this many intervals. Clients drop the indicator after 6 s.
 const KEEPALIVE_INTERVALS: u32 = 20;
 
 /// The text of an answer so far.

@@ -1,5 +1,6 @@
 //! Sends questions to custom bots: the site's webhooks that have subscribed to the kind `question`.
-//! Invariant: a question is sent once by each leader, without the retries of other events, because it is useless after its deadline.
+//! Invariant: a question is sent once by each leader, without the retries of other events, because it is useless after
+//! its deadline.
 
 use super::Bots;
 use crate::webhooks::sign;

@@ -16,11 +16,11 @@ use std::time::Instant;
 use tokio::sync::Semaphore;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// As many as a cluster can have.
+/// The maximum number of accounts in a cluster.
 const ACCOUNTS_MAX: NonZeroUsize = NonZeroUsize::new(5_000).expect("not zero");
-/// Sends and downloads of one account at the same time. Each account has its own, so a slow platform delays no other.
+/// The maximum concurrent sends and downloads per account, so that a slow platform delays no other.
 const CALLS_MAX: usize = 16;
-/// Authentic callbacks of one account that are being stored.
+/// The maximum number of verified callbacks being stored per account.
 const CALLBACKS_MAX: usize = 1_024;
 
 static ACCOUNTS: LazyLock<Mutex<LruCache<ConnectorKey, Arc<LiveAccount>>>> =

@@ -1,5 +1,6 @@
 //! The routes that messaging platforms call.
-//! Invariant: nothing is stored before the platform's signature is verified, and a request succeeds only after its messages are acknowledged.
+//! Invariant: nothing is stored before the platform's signature is verified, and a request succeeds only after its
+//! messages are acknowledged.
 
 use super::accounts::{self, LiveAccount};
 use super::{polling, receive, status};
@@ -80,7 +81,7 @@ async fn callback(
 
 async fn store(app: &Data<App>, account: &Arc<LiveAccount>, inbound: Inbound) -> Result<host::Response, Problem> {
     let busy = |_| Problem::unavailable("this node is busy with the channel's callbacks: try again");
-    let _place = account.callbacks.try_acquire().map_err(busy)?;
+    let _permit = account.callbacks.try_acquire().map_err(busy)?;
     let unavailable = |error: host::Error| Problem::unavailable(error.detail);
     Box::pin(receive::store_all(app, account, inbound.events)).await.map_err(unavailable)?;
     if let Some(hint) = inbound.poll {
@@ -92,7 +93,7 @@ async fn store(app: &Data<App>, account: &Arc<LiveAccount>, inbound: Inbound) ->
     Ok(inbound.response)
 }
 
-/// The accounts that the path may mean.
+/// The accounts that the path may refer to.
 fn candidates(app: &App, path: &CallbackPath) -> Result<Vec<Arc<LiveAccount>>, Problem> {
     let site = read_meta(app, |state| {
         state.site_by_name(&path.site).map(|(site, _)| site).filter(|site| !state.is_closed(*site))

@@ -1,5 +1,7 @@
-//! Sends the queued messages of the shards that this node leads to their platforms, and copies the files that a callback had no time for.
-//! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover repeats at most that part.
+//! Sends the queued messages of the shards that this node leads to their platforms, and copies the files that a
+//! callback had no time for.
+//! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
+//! repeats at most that part.
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, ignore_refusal};
@@ -27,7 +29,7 @@ use tokio_util::task::AbortOnDropHandle;
 /// How often a shard is checked for new work, and how often if the cluster has no channels.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// For how long a message or a file is retried, in milliseconds.
+/// How long a message or file is retried, in milliseconds.
 const GIVE_UP_MS: u64 = 86_400_000;
 
 /// Runs a task for each shard that this node leads.
@@ -85,8 +87,8 @@ impl Worker {
                 continue;
             };
             status::report_error(&self.app, &account, &failure.to_string());
-            let asked = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
-            let pause = asked.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
+            let retry_after = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
+            let pause = retry_after.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
             self.wait(&account, pause).await;
             pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
         }

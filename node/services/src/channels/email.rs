@@ -1,5 +1,6 @@
 //! Runs email channels: stores the emails from the inbound route and from IMAP, and sends replies by SMTP.
-//! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in the operator's networks.
+//! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in
+//! the operator's networks.
 
 mod imap;
 mod polling;
@@ -31,7 +32,7 @@ use std::time::Duration;
 
 /// How often a batch that is still open is checked.
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Longest time for the test of one server.
+/// The time limit for testing one server.
 const TEST_WITHIN: Duration = Duration::from_secs(12);
 
 /// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
@@ -79,7 +80,7 @@ async fn store(app: &Data<App>, account: &LiveAccount, email: Incoming) -> Resul
 
 /// Signs in to the account's servers.
 /// # Errors
-/// What an admin must fix.
+/// A server is unreachable or misconfigured. The error describes what an admin must fix.
 pub async fn connect(app: &Data<App>, account: &LiveAccount) -> Result<(), Failure> {
     let late = |what: &str| Failure::retry(format!("the {what} server did not answer in time"));
     if let Some(server) = MailServer::imap(account) {
@@ -168,8 +169,8 @@ fn no_mailer() -> Failure {
 async fn smtp_server(app: &App, account: &Account, from: &Address) -> Result<Option<Server>, Failure> {
     let Some(server) = MailServer::smtp(account) else { return Ok(None) };
     let checked = resolve(app, account, &server).await;
-    let made = checked.and_then(|checked| Server::of_mailbox(&server, checked, Mailbox::login(account), from));
-    made.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
+    let created = checked.and_then(|checked| Server::of_mailbox(&server, checked, Mailbox::login(account), from));
+    created.map(Some).map_err(|why| Failure::Setup(format!("SMTP: {why}")))
 }
 
 async fn resolve(app: &App, account: &Account, server: &MailServer) -> Result<Checked, String> {

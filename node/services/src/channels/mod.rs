@@ -1,5 +1,7 @@
-//! Runs the messaging channels on this node: receives callbacks, polls, and delivers the messages of the shards that it leads.
-//! Invariant: nothing here is authoritative. Accounts are in the meta group, cursors at the site's desk, and waiting messages in their sessions.
+//! Runs the messaging channels on this node: receives callbacks, polls, and delivers the messages of the shards that it
+//! leads.
+//! Invariant: nothing here is authoritative. Accounts are in the meta group, cursors at the site's desk, and waiting
+//! messages in their sessions.
 
 pub mod accounts;
 mod callback;

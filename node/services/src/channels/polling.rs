@@ -1,5 +1,6 @@
 //! Fetches messages from platforms that do not put them in callbacks. The leader of a site's desk also polls regularly.
-//! Invariant: a cursor is stored only after the messages before it are acknowledged. An old cursor is harmless, because sessions drop duplicates.
+//! Invariant: a cursor is stored only after the messages before it are acknowledged. An old cursor is harmless, because
+//! sessions drop duplicates.
 
 use super::accounts::{self, LiveAccount};
 use super::status::{self, Statuses};
@@ -16,10 +17,11 @@ use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a failed poll doubles between these, because providers lock a mailbox after repeated wrong passwords.
+/// The pause after a failed poll doubles between these, because providers lock a mailbox after repeated wrong
+/// passwords.
 const RETRY_MIN: Duration = Duration::from_secs(15);
 const RETRY_MAX: Duration = Duration::from_secs(300);
-/// The pages that one poll reads. The next poll continues.
+/// The maximum number of pages that one poll reads. The next poll continues from there.
 const PAGES_MAX: usize = 1_000;
 
 /// Keeps one task for each account that this node must poll.

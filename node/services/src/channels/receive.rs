@@ -26,7 +26,7 @@ pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<Inbou
     Ok(())
 }
 
-/// Does what follows from a stored event.
+/// Updates the status and metrics for a stored event, and sends the away text if it is due.
 pub async fn record(app: &Data<App>, account: &LiveAccount, outcome: Outcome) -> Result<(), Error> {
     let result = match outcome {
         Outcome::Stored(session) => {
@@ -54,7 +54,7 @@ pub fn count(account: &LiveAccount, direction: &'static str, result: &'static st
     messages(account.platform.spec().name, direction, result).increment(1);
 }
 
-/// Shows every series of the metric before its first message.
+/// Registers every series of the metric, so that it exists before the first message.
 pub fn register_metrics() {
     let series = [("in", "stored"), ("in", "duplicate"), ("in", "refused"), ("out", "sent"), ("out", "failed")];
     for platform in channels::platforms::ALL {

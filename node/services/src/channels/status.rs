@@ -1,5 +1,6 @@
-//! Stores what admins see of a channel account, and its cursor, as resources at the site's desk.
-//! Invariant: only the cursor affects delivery. The other items are written when possible, and a node writes them rarely.
+//! Stores a channel account's status for admins, and its cursor, as resources at the site's desk.
+//! Invariant: only the cursor affects delivery. The other items are written when possible, and a node writes them
+//! rarely.
 
 use super::accounts::LiveAccount;
 use crate::app::App;
@@ -17,7 +18,7 @@ use utoipa::ToSchema;
 const KIND: ItemKind = ItemKind::ChannelState;
 /// How often a node writes the same item of an account.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
-/// The undelivered messages that a site lists. Each also shows its state in its conversation.
+/// The maximum number of undelivered messages that a site lists. Each also shows its state in its conversation.
 const FAILURES_MAX: usize = 200;
 const FAILED: &str = "/failed/";
 

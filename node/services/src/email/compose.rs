@@ -1,5 +1,6 @@
-//! Writes the headers, the plain text and the HTML of emails.
-//! Invariant: what people wrote adds no markup beyond the Markdown subset. No name can add a header, and writing the same email again gives the same result.
+//! Composes the headers, plain text and HTML of emails.
+//! Invariant: user content adds no markup beyond the Markdown subset. No name can add a header, and composing the same
+//! email again gives the same result.
 
 use super::texts;
 use crate::transcript::{Line, Reader, ShownNames, Transcript, document, escaped, lines};
@@ -16,18 +17,18 @@ use proto::log::command::{Event, Party};
 use proto::model::action::Whose;
 use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
 
-/// Characters of a sender name that the site chose. The site's own name follows it.
+/// The maximum characters of a sender name that the site chose. The site's own name follows it.
 const SENDER_CHARS_MAX: usize = 60;
-/// Messages in one email, and characters of them all. A transcript with more keeps the newest.
+/// The maximum messages in one email, and their total characters. A longer transcript keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
 const CHARS_MAX: usize = 200_000;
 /// Days for which a confirmation link is valid after the day on which it was sent.
 const CONFIRM_DAYS: u16 = 7;
 
-/// What the shard knows about the conversation of an email.
+/// The shard's data about the conversation of an email.
 pub struct Facts {
     pub events: Vec<Event>,
-    /// There are earlier messages that are not in `events`.
+    /// Whether there are earlier messages that are not in `events`.
     pub cut: bool,
     /// The last seq that the visitor has read.
     pub read: u64,
@@ -36,7 +37,7 @@ pub struct Facts {
     pub facts: Vec<(String, String)>,
     /// Signs the links and the reply address.
     pub key: Option<EmailKey>,
-    /// The time from which they expire, in milliseconds since 1970.
+    /// The time from which their expiry is counted, in milliseconds since 1970.
     pub now_ms: u64,
 }
 
@@ -50,12 +51,12 @@ impl Facts {
         self.facts.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    /// Whether agents or the site have set the visitor's address. One that only the page reported is not proved.
+    /// Whether agents or the site have set the visitor's address. An address that only the page reported is unverified.
     fn is_verified(&self) -> bool {
         self.attribute("email").and_then(address).is_some()
     }
 
-    /// The visitor's address. One that agents or the site have set is used before one that the page reported.
+    /// The visitor's address. One that agents or the site have set takes precedence over one that the page reported.
     pub fn address(&self) -> Option<Address> {
         self.attribute("email").and_then(address).or_else(|| self.fact("email").and_then(address))
     }
@@ -64,7 +65,7 @@ impl Facts {
         Reader::new(self.fact("language"), self.fact("timezone"), site.rules.language)
     }
 
-    /// The address to which `visitor` can reply, if the site takes replies.
+    /// The address to which `visitor` can reply, if the site accepts replies.
     fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
         reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms)
     }
@@ -81,7 +82,7 @@ pub struct Site<'a> {
     pub rules: &'a EmailRules,
     pub clock: &'a SiteClock,
     pub names: &'a ShownNames,
-    /// The address to which visitors answer, without a signature. `None`: answers do not reach the conversation.
+    /// The reply address, without a signature. `None`: replies do not reach the conversation.
     pub replies_to: Option<&'a Address>,
 }
 
@@ -105,7 +106,8 @@ impl Site<'_> {
     }
 }
 
-/// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own name.
+/// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own
+/// name.
 pub(super) fn sender_name(site: &str, chosen: &str) -> String {
     let (chosen, own) = (one_line(chosen), one_line(site));
     match chosen.to_lowercase() {
@@ -125,7 +127,7 @@ pub(super) struct Parts {
     pub unsubscribe: Option<String>,
 }
 
-/// Writes an email. `None`: it is no longer needed, or there is no address.
+/// Composes an email. Returns `None` if it is no longer needed or there is no address.
 pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
     let parts = match email.kind {
         EmailKind::Missed => missed(site, email, facts)?,
@@ -142,9 +144,9 @@ pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> O
     Some(message(from, &site.sender_name(), &id, parts))
 }
 
-/// An email that tests whether emails arrive.
+/// Composes a test email.
 /// # Errors
-/// The email cannot be written.
+/// The email cannot be composed.
 pub fn test(
     from: &Address,
     (site, name): (SiteId, &str),
@@ -271,14 +273,14 @@ fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -
 fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
     let texts = reader.texts;
     let files = |line: &Line| render_files(line, site, email.session, facts.now_ms);
-    let mut room = CHARS_MAX;
+    let mut chars_left = CHARS_MAX;
     let mut kept = 0;
     for line in lines.iter().rev().take(MESSAGES_MAX) {
         let chars = files(line).0.len() + line.text.as_deref().map_or(0, |text| text.chars().count());
-        if chars > room {
+        if chars > chars_left {
             break;
         }
-        (room, kept) = (room - chars, kept + 1);
+        (chars_left, kept) = (chars_left - chars, kept + 1);
     }
     let cut = kept < lines.len() || facts.cut && email.kind == EmailKind::Transcript;
     let (mut text, mut html) = (String::new(), String::new());
@@ -309,9 +311,9 @@ fn messages(site: &Site<'_>, email: &Email, facts: &Facts, reader: &Reader, of_a
     lines
 }
 
-/// Writes an email that asks the receiver to confirm the address. This is needed when only the visitor's page reported the address,
-/// because anybody can be a visitor. It contains none of the messages.
-/// `None`: the address is proved already, or there is nothing to send.
+/// Composes an email that asks the recipient to confirm the address. This is needed when only the visitor's page
+/// reported the address, because anyone can be a visitor. It contains none of the messages.
+/// Returns `None` if the address is already verified or there is nothing to send.
 pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
     let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
     let texts = facts.reader(site).texts;
@@ -346,10 +348,10 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
         Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
         None => (String::new(), String::new()),
     };
-    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
-    let text = format!("{}\n\n{said_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
-    let stop_html = link(texts.unsubscribe, &unsubscribe);
-    let body = format!("{}{said_html}{answer_html}{stop_html}", paragraph(texts.missed_about));
+    let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);
+    let text = format!("{}\n\n{messages_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
+    let unsubscribe_html = link(texts.unsubscribe, &unsubscribe);
+    let body = format!("{}{messages_html}{answer_html}{unsubscribe_html}", paragraph(texts.missed_about));
     let subject = format!("{} {sender}", texts.missed);
     let html = page(texts.lang, &body);
     Some(Parts { to, reply_to, subject, text, html, unsubscribe: Some(unsubscribe) })
@@ -364,14 +366,14 @@ fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     if messages.is_empty() {
         return None;
     }
-    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
+    let (messages_text, messages_html) = render_messages(&messages, &reader, site, email, facts);
     let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
     let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
     let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
     let known = known.join("\n");
-    let text = format!("{about}\n\n{said_text}{details}\n{known}\n\n{}\n", email.session);
+    let text = format!("{about}\n\n{messages_text}{details}\n{known}\n\n{}\n", email.session);
     let session = paragraph(&email.session.to_string());
-    let body = [paragraph(about), said_html, paragraph(details), paragraph(&known), session].concat();
+    let body = [paragraph(about), messages_html, paragraph(details), paragraph(&known), session].concat();
     let subject = format!("{subject} {name}");
     Some(Parts { to, reply_to: facts.address(), subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
@@ -385,7 +387,7 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let whole: Vec<Line> = all.into_iter().filter(|line| line.seq <= email.upto).collect();
     let (text, body) = render_messages(&whole, &reader, site, email, facts);
     let subject = format!("{} {sender}", texts.transcript);
-    // Anybody else who gets a transcript must not be able to write as the visitor.
+    // Anyone else who gets a transcript must not be able to write as the visitor.
     let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
     let reply_to = own.and_then(|own| facts.reply_to(site, email.session, &own));
     Some(Parts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })

@@ -1,4 +1,4 @@
-//! Tests of the contents of emails, also with names and texts that try to add headers or markup.
+//! Tests the contents of emails, including names and texts that try to inject headers or markup.
 
 use super::*;
 use mail_parser::MessageParser;
@@ -58,7 +58,7 @@ fn email(kind: EmailKind) -> Email {
     }
 }
 
-fn said(seq: u64, from: Party, text: &str) -> Event {
+fn message_event(seq: u64, from: Party, text: &str) -> Event {
     let (device, cid) = ("".into(), "".into());
     let body =
         EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() };
@@ -78,13 +78,13 @@ fn facts(events: Vec<Event>) -> Facts {
     }
 }
 
-fn written(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &Facts) -> Vec<u8> {
+fn composed(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &Facts) -> Vec<u8> {
     let clock = SiteClock::in_zone("Asia/Shanghai");
     let replies_to: Option<Address> = "reply@shop.example".parse().ok();
     let names = ShownNames { site: None, agents: [(AgentId(5), "Fern".to_owned())].into() };
     let site =
         Site { id: SiteId(7), name: site_name, rules, clock: &clock, names: &names, replies_to: replies_to.as_ref() };
-    write(&from(), &site, &email(kind), facts).expect("somebody needs it").expect("it can be written").formatted()
+    write(&from(), &site, &email(kind), facts).expect("the email is needed").expect("it is valid").formatted()
 }
 
 /// Names of the headers of the whole email, in order.
@@ -96,17 +96,17 @@ fn headers(bytes: &[u8]) -> Vec<String> {
 const AGENT: Party = Party::Agent(AgentId(4));
 
 #[test]
-fn whatever_people_are_called_or_write_an_e_mail_has_the_same_headers() {
+fn hostile_names_and_texts_do_not_change_the_headers() {
     for kind in [EmailKind::Missed, EmailKind::Form, EmailKind::Transcript] {
-        let plain = vec![said(1, Party::Visitor, "hello"), said(2, AGENT, "good day")];
-        let usual = headers(&written(kind, "shop", &rules(), &facts(plain)));
+        let plain = vec![message_event(1, Party::Visitor, "hello"), message_event(2, AGENT, "good day")];
+        let usual = headers(&composed(kind, "shop", &rules(), &facts(plain)));
         assert!(usual.iter().any(|name| name.eq_ignore_ascii_case("message-id")), "{usual:?}");
         for hostile in CORPUS {
-            let events = vec![said(1, Party::Visitor, hostile), said(2, AGENT, hostile)];
+            let events = vec![message_event(1, Party::Visitor, hostile), message_event(2, AGENT, hostile)];
             let mut known = facts(events);
             known.attributes[1].2 = hostile.to_owned();
             known.attributes.push((Whose::Conversation, hostile.to_owned(), hostile.to_owned()));
-            let bytes = written(kind, hostile, &EmailRules { sender: hostile.into(), ..rules() }, &known);
+            let bytes = composed(kind, hostile, &EmailRules { sender: hostile.into(), ..rules() }, &known);
             assert_eq!(headers(&bytes), usual, "{hostile:?}");
             let parsed = MessageParser::default().parse(&bytes).unwrap();
             let to: Vec<&str> = parsed.to().unwrap().iter().filter_map(|to| to.address()).collect();
@@ -124,11 +124,11 @@ fn whatever_people_are_called_or_write_an_e_mail_has_the_same_headers() {
 }
 
 #[test]
-fn a_very_long_name_or_text_makes_a_mail_that_servers_take() {
+fn long_names_and_texts_stay_within_smtp_limits() {
     let long = "好".repeat(50_000);
-    let known = facts(vec![said(1, Party::Visitor, &long), said(2, AGENT, &"x".repeat(150_000))]);
+    let known = facts(vec![message_event(1, Party::Visitor, &long), message_event(2, AGENT, &"x".repeat(150_000))]);
     for kind in [EmailKind::Missed, EmailKind::Form, EmailKind::Transcript] {
-        let bytes = written(kind, &"n".repeat(5_000), &rules(), &known);
+        let bytes = composed(kind, &"n".repeat(5_000), &rules(), &known);
         assert!(!bytes.split(|byte| *byte == b'\n').any(|line| line.len() > 998), "a line is too long");
         assert!(bytes.len() < 2 << 20, "{}", bytes.len());
         assert!(MessageParser::default().parse(&bytes).unwrap().subject().unwrap().chars().count() <= 120);
@@ -136,17 +136,17 @@ fn a_very_long_name_or_text_makes_a_mail_that_servers_take() {
 }
 
 #[test]
-fn a_missed_message_says_what_was_missed_in_the_visitors_language_and_how_to_stop_it() {
+fn missed_email_has_unread_messages_and_an_unsubscribe_link() {
     let events = vec![
-        said(1, AGENT, "read already"),
-        said(2, Party::Visitor, "my own"),
-        said(3, AGENT, "a < b\n你好"),
-        said(4, AGENT, ""),
+        message_event(1, AGENT, "read already"),
+        message_event(2, Party::Visitor, "my own"),
+        message_event(3, AGENT, "a < b\n你好"),
+        message_event(4, AGENT, ""),
     ];
     let mut known = facts(events);
     known.read = 1;
     known.facts.push(("language".into(), "zh-CN".into()));
-    let bytes = written(EmailKind::Missed, "shop", &rules(), &known);
+    let bytes = composed(EmailKind::Missed, "shop", &rules(), &known);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let (text, html) = (parsed.body_text(0).unwrap(), parsed.body_html(0).unwrap());
     assert!(text.contains("a < b\r\n你好") || text.contains("a < b\n你好"), "{text}");
@@ -164,9 +164,9 @@ fn a_missed_message_says_what_was_missed_in_the_visitors_language_and_how_to_sto
     let signed = reply_address::Signed::parse(answer).unwrap();
     assert!(answer.starts_with("reply+") && answer.ends_with("@shop.example") && signed.session == SESSION, "{answer}");
     assert!(text.contains("直接回复此邮件") && html.contains("直接回复此邮件"), "{text}");
-    // Mail servers do not call an http address by themselves.
+    // One-click unsubscribing is not offered for an http URL.
     let plain = EmailRules { base_url: "http://chat.shop.example/".into(), ..rules() };
-    let bytes = written(EmailKind::Missed, "shop", &plain, &known);
+    let bytes = composed(EmailKind::Missed, "shop", &plain, &known);
     let raw = String::from_utf8_lossy(&bytes);
     assert!(raw.contains("List-Unsubscribe: <http://") && !raw.contains("List-Unsubscribe-Post"), "{raw}");
     // The visitor has read everything, so no email is needed.
@@ -179,11 +179,11 @@ fn a_missed_message_says_what_was_missed_in_the_visitors_language_and_how_to_sto
 }
 
 #[test]
-fn a_form_comes_with_what_is_known_and_is_answered_to_the_visitor() {
-    let mut known = facts(vec![said(1, Party::Visitor, "are you there?")]);
+fn form_email_has_visitor_details_and_replies_go_to_the_visitor() {
+    let mut known = facts(vec![message_event(1, Party::Visitor, "are you there?")]);
     known.facts.push(("page".into(), "https://shop.example/鞋".into()));
     let rules = EmailRules { language: EmailLanguage::Chinese, ..rules() };
-    let bytes = written(EmailKind::Form, "shop", &rules, &known);
+    let bytes = composed(EmailKind::Form, "shop", &rules, &known);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let text = parsed.body_text(0).unwrap();
     assert!(text.contains("are you there?") && text.contains("page: https://shop.example/鞋"), "{text}");
@@ -193,11 +193,11 @@ fn a_form_comes_with_what_is_known_and_is_answered_to_the_visitor() {
 }
 
 #[test]
-fn a_visitor_gets_no_notes_and_reads_the_site_where_an_agent_wrote() {
+fn visitor_transcript_omits_notes_and_shows_agents_as_the_site() {
     let act = proto::model::action::Act::Note { text: "difficult".into(), mentions: Vec::new() };
     let (device, cid) = ("".into(), "".into());
     let note = Event { seq: 2, ts_ms: 5, body: EventBody::Act { from: AGENT, device, n: 0, cid, act } };
-    let events = [said(1, Party::Visitor, "hello"), note, said(3, AGENT, "good day")];
+    let events = [message_event(1, Party::Visitor, "hello"), note, message_event(3, AGENT, "good day")];
     let rules = EmailRules { sender: "The shop".into(), ..rules() };
     let clock = SiteClock::default();
     let site = Site {
@@ -216,9 +216,10 @@ fn a_visitor_gets_no_notes_and_reads_the_site_where_an_agent_wrote() {
 
 #[test]
 fn missed_email_uses_shown_names_markdown_and_the_visitors_language_and_zone() {
-    let mut known = facts(vec![said(1, Party::Agent(AgentId(5)), "**Tuesday**"), said(2, AGENT, "or later")]);
+    let mut known =
+        facts(vec![message_event(1, Party::Agent(AgentId(5)), "**Tuesday**"), message_event(2, AGENT, "or later")]);
     known.facts.extend([("language".into(), "ja-JP".into()), ("timezone".into(), "Asia/Tokyo".into())]);
-    let bytes = written(EmailKind::Missed, "shop", &rules(), &known);
+    let bytes = composed(EmailKind::Missed, "shop", &rules(), &known);
     let parsed = MessageParser::default().parse(&bytes).unwrap();
     let (text, html) = (parsed.body_text(0).unwrap().replace('\r', ""), parsed.body_html(0).unwrap());
     assert_eq!(parsed.subject(), Some("新着メッセージ： shop"));
@@ -227,7 +228,7 @@ fn missed_email_uses_shown_names_markdown_and_the_visitors_language_and_zone() {
 }
 
 #[test]
-fn only_what_can_be_written_to_is_an_address() {
+fn only_deliverable_addresses_are_accepted() {
     for good in ["ada@example.com", " a.b+c@mail.example.co.uk ", "x_y-z@1.example"] {
         assert!(address(good).is_some(), "{good}");
     }

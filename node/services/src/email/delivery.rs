@@ -1,5 +1,7 @@
-//! Handles the emails of one shard as long as this node leads it: finds messages in the feed that need an email, and sends what is due.
-//! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the server has accepted it.
+//! Handles the emails of one shard as long as this node leads it: finds messages in the feed that need an email, and
+//! sends what is due.
+//! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the
+//! server has accepted it.
 
 use super::compose::{self, Facts, MESSAGES_MAX, Site};
 use super::in_flight::InFlight;
@@ -32,26 +34,26 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const LOOKBACK_MS: u64 = 2_000;
 /// Entries of the feed that are read at a time.
 const SCAN_MAX: usize = 1_000;
-/// Entries of the feed that may be read before the progress is logged.
+/// The maximum number of feed entries that are read before the progress is logged.
 const UNLOGGED_ENTRIES_MAX: u64 = 10_000;
-/// The longest time without logging the progress while a site sends emails. A new leader reads the entries since then again, and business
-/// hours may have changed.
+/// The longest time without logging the progress while a site sends emails. A new leader reads the entries since then
+/// again, and business hours may have changed.
 const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(30);
-/// Emails that are handled at the same time.
+/// The maximum number of emails in flight.
 const DUE_MAX: usize = 4;
 /// If the visitor has a page open, they are checked again after this time. Each check is an entry in the log.
 const PRESENT_RETRY_MS: u64 = 30_000;
 /// Pause for a site that has reached its limit per hour.
 const RATE_LIMIT_RETRY_MS: u64 = 60_000;
-/// The first version in which receivers are asked to confirm an address.
+/// The first version in which recipients are asked to confirm an address.
 const CONFIRMATION_SINCE: u16 = 2;
-/// How long they may take to confirm it. Missed messages are collected until then, and they are not asked again.
+/// How long a recipient has to confirm. Missed messages are collected until then, and the request is not repeated.
 const CONFIRMATION_TIMEOUT_MS: u64 = 7 * 86_400_000;
 /// Pause after the server refused the account instead of the email. Other emails are tried first.
 const ACCOUNT_RETRY_MS: u64 = 60_000;
 /// While the account is refused, an email that has been due for this long gets a new due time.
 const POSTPONE_MS: u64 = 3_600_000;
-/// Emails that get a new due time at once.
+/// The maximum number of emails that are postponed at once.
 const POSTPONED_MAX: usize = 200;
 /// Pause before the second attempt. Each further pause is twice as long.
 const PAUSE_MS_MIN: u64 = 4_000;
@@ -61,13 +63,13 @@ const PAUSE_MS_MAX: u64 = 3_600_000;
 const STALE_MS: u64 = 2 * 86_400_000;
 /// Attempts to send an email stop after this time.
 const GIVE_UP_MS: u64 = 86_400_000;
-/// How long an email that was given up is kept.
+/// How long a permanently failed email is kept.
 const DEAD_KEPT_MS: u64 = 7 * 86_400_000;
-/// Longest wait for a change to be logged.
+/// The maximum wait for a change to be logged.
 const LOGGED_WITHIN: Duration = Duration::from_secs(10);
-/// Longest wait for the newest state of the meta group.
+/// The maximum wait for the latest state of the meta group.
 const META_WITHIN: Duration = Duration::from_secs(3);
-/// Longest wait for an answer of a site's desk.
+/// The maximum wait for a reply from a site's desk.
 const DESK_WITHIN: Duration = Duration::from_secs(3);
 
 /// The sender of one shard's emails.
@@ -77,19 +79,19 @@ struct EmailWorker {
     node: Arc<ClusterNode>,
     mailer: Arc<Mailer>,
     /// The sites that send emails.
-    sites: BTreeMap<SiteId, Writes>,
+    sites: BTreeMap<SiteId, SiteSettings>,
 }
 
 /// The next step for an email.
 enum Next {
-    Told(EmailOutcome),
+    Record(EmailOutcome),
     Send(Box<lettre::Message>),
-    /// Asks the receiver first to confirm the address.
+    /// Asks the recipient to confirm the address first.
     Ask(Box<lettre::Message>),
 }
 
 /// The name and the email settings of a site that sends emails.
-type Writes = (String, EmailRules);
+type SiteSettings = (String, EmailRules);
 
 /// How far the feed was read. The entries after the logged progress needed no email.
 struct FeedProgress {
@@ -103,50 +105,50 @@ struct FeedProgress {
 /// Runs until it is dropped, or until this node no longer leads the shard.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
-    let mut under_way = InFlight::default();
+    let mut in_flight = InFlight::default();
     while shard.serving() == Some(epoch) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { return };
         let sites = sites(&node);
-        let postman = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
+        let worker = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
         // Emails are sent even if the feed cannot be read now.
-        let (found, sent) = (postman.find(&mut read).await, postman.send_due(&mut under_way).await);
-        let mut goes_on = false;
+        let (found, sent) = (worker.find(&mut read).await, worker.send_due(&mut in_flight).await);
+        let mut has_more = false;
         for done in [found, sent] {
             match done {
-                Ok(more) => goes_on |= more,
+                Ok(more) => has_more |= more,
                 Err(error) => shard.unreadable(&error),
             }
         }
-        drop(postman);
-        if !goes_on {
-            under_way.wait(CHECK_INTERVAL).await;
+        drop(worker);
+        if !has_more {
+            in_flight.wait(CHECK_INTERVAL).await;
         }
     }
 }
 
 /// The sites that send emails.
-fn sites(node: &ClusterNode) -> BTreeMap<SiteId, Writes> {
+fn sites(node: &ClusterNode) -> BTreeMap<SiteId, SiteSettings> {
     let read = |state: &MetaState| {
         let all = state.site_emails.keys();
-        all.filter_map(|site| Some((*site, writes(state, *site)?))).collect()
+        all.filter_map(|site| Some((*site, site_settings(state, *site)?))).collect()
     };
     node.with_meta(read).unwrap_or_default()
 }
 
 /// A site's name and settings, if it sends emails.
-fn writes(state: &MetaState, site: SiteId) -> Option<Writes> {
+fn site_settings(state: &MetaState, site: SiteId) -> Option<SiteSettings> {
     let row = state.site_emails.get(&site).filter(|row| row.rules.on)?;
     Some((state.sites.get(&site)?.name.clone(), row.rules.clone()))
 }
 
 impl EmailWorker {
-    /// Reads a part of the feed. True when there may be more.
+    /// Reads part of the feed. Returns true if there may be more.
     async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
-        let EmailProgress { position: stands, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
-        let Some((version, after)) = stands else {
-            // Start a little before the newest entry: a site may have switched emails on, and got messages, before this first check. Messages
-            // from before it did so are left out by their time.
+        let EmailProgress { position, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
+        let Some((version, after)) = position else {
+            // Start a little before the newest entry, because a site may have turned emails on and received messages
+            // before this first check. Messages from before it was turned on are skipped by their timestamp.
             let after = head.saturating_sub(SCAN_MAX as u64);
             let step = EmailStep { version: 0, after, missed: 0, found: Vec::new() };
             self.log(EmailChange::Step(Box::new(step))).await;
@@ -171,7 +173,8 @@ impl EmailWorker {
         Ok(self.log(EmailChange::Step(Box::new(step))).await && is_behind)
     }
 
-    /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages that need an email.
+    /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages
+    /// that need an email.
     async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
         let is_on = |site: SiteId| self.sites.contains_key(&site);
         let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
@@ -227,15 +230,16 @@ impl EmailWorker {
         }
     }
 
-    /// Handles emails that are due. True when the log has stored a result. An email under way is not handled again before that.
-    async fn send_due(&self, under_way: &mut InFlight) -> Result<bool, chat::ApplyError> {
-        let told = under_way.ended();
-        if !told.is_empty() {
-            let is_taken = self.log_results(told).await;
-            if is_taken {
-                under_way.clear_finished();
+    /// Handles the emails that are due. Returns true if a result was logged. An email in flight is not handled again
+    /// before its result is logged.
+    async fn send_due(&self, in_flight: &mut InFlight) -> Result<bool, chat::ApplyError> {
+        let results = in_flight.ended();
+        if !results.is_empty() {
+            let is_logged = self.log_results(results).await;
+            if is_logged {
+                in_flight.clear_finished();
             }
-            return Ok(is_taken);
+            return Ok(is_logged);
         }
         self.requeue().await;
         if self.mailer.is_paused() && self.postpone().await? {
@@ -246,58 +250,58 @@ impl EmailWorker {
             State::Trial => (true, 1),
             State::Closed => (false, DUE_MAX),
         };
-        let (now, count) = (now_ms(), under_way.count());
-        let room = limit.saturating_sub(count);
-        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, room + count))?;
-        let due: Vec<Email> = due.into_iter().filter(|email| !under_way.holds(email)).take(room).collect();
-        let seen_to = due.iter().map(|email| self.next_step(email, is_trial));
-        let mut told = Vec::new();
-        for (next, email) in futures_util::future::join_all(seen_to).await.into_iter().zip(due) {
+        let (now, count) = (now_ms(), in_flight.count());
+        let free_slots = limit.saturating_sub(count);
+        let due = self.shard.peek(|state, rows| state.emails_due(rows, now, free_slots + count))?;
+        let due: Vec<Email> = due.into_iter().filter(|email| !in_flight.holds(email)).take(free_slots).collect();
+        let next_steps = due.iter().map(|email| self.next_step(email, is_trial));
+        let mut results = Vec::new();
+        for (next, email) in futures_util::future::join_all(next_steps).await.into_iter().zip(due) {
             match next {
                 None => {}
-                Some(Next::Told(fate)) => told.push(result_of(&email, fate)),
-                Some(Next::Send(message)) => self.send(under_way, email, *message, (is_trial, EmailOutcome::Over)),
+                Some(Next::Record(outcome)) => results.push(result_of(&email, outcome)),
+                Some(Next::Send(message)) => self.send(in_flight, email, *message, (is_trial, EmailOutcome::Over)),
                 Some(Next::Ask(message)) => {
                     let asked = EmailOutcome::Asked { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
-                    self.send(under_way, email, *message, (is_trial, asked));
+                    self.send(in_flight, email, *message, (is_trial, asked));
                 }
             }
         }
-        if told.is_empty() {
+        if results.is_empty() {
             return Ok(false);
         }
-        let is_taken = self.log_results(&told).await;
-        if !is_taken {
-            under_way.keep(told);
+        let is_logged = self.log_results(&results).await;
+        if !is_logged {
+            in_flight.keep(results);
         }
-        Ok(is_taken)
+        Ok(is_logged)
     }
 
-    /// Sends an email in the background. `taken`: the result to log once the server has accepted it.
+    /// Sends an email in the background. `on_success` is the result to log once the server has accepted it.
     fn send(
         &self,
-        under_way: &mut InFlight,
+        in_flight: &mut InFlight,
         email: Email,
         message: lettre::Message,
-        (is_trial, taken): (bool, EmailOutcome),
+        (is_trial, on_success): (bool, EmailOutcome),
     ) {
         let sending = self.mailer.clone().send(message, Some((email.session, email.number)), is_trial);
-        under_way.begin(email.clone(), async move {
+        in_flight.begin(email.clone(), async move {
             let sent = sending.await;
-            result_of(&email, if sent.is_ok() { taken } else { outcome_of(&email, sent) })
+            result_of(&email, if sent.is_ok() { on_success } else { outcome_of(&email, sent) })
         });
     }
 
-    async fn log_results(&self, told: &[EmailResult]) -> bool {
-        let given_up = told.iter().filter(|told| matches!(told.fate, EmailOutcome::Dead { .. })).count();
-        let is_taken = self.log(EmailChange::Told(told.to_vec())).await;
-        if is_taken {
+    async fn log_results(&self, results: &[EmailResult]) -> bool {
+        let given_up = results.iter().filter(|result| matches!(result.fate, EmailOutcome::Dead { .. })).count();
+        let is_logged = self.log(EmailChange::Told(results.to_vec())).await;
+        if is_logged {
             metrics::counter!("chat_email_given_up_total").increment(given_up as u64);
         }
-        is_taken
+        is_logged
     }
 
-    /// Sends emails again that were given up although only the account was refused.
+    /// Requeues the emails that were marked as failed when the fault was the account's.
     async fn requeue(&self) {
         let router = &self.node.router;
         for (session, number) in self.mailer.take_requeued() {
@@ -315,91 +319,93 @@ impl EmailWorker {
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
         let is_old = |email: &&Email| email.stage != EmailStage::Dead && email.due_ms + POSTPONE_MS < now;
         let later = |email: &Email| result_of(email, EmailOutcome::Later { due_ms: now });
-        let told: Vec<EmailResult> = due.iter().filter(is_old).map(later).collect();
-        Ok(!told.is_empty() && self.log_results(&told).await)
+        let results: Vec<EmailResult> = due.iter().filter(is_old).map(later).collect();
+        Ok(!results.is_empty() && self.log_results(&results).await)
     }
 
-    /// The site's name and settings, if it sends emails. The outer `None`: this cannot be found out now.
-    /// This node's state of the meta group may be older than the email, so it is updated before a site counts as unknown.
-    async fn site_of(&self, site: SiteId) -> Option<Option<Cow<'_, Writes>>> {
+    /// The site's name and settings, if it sends emails. The outer `None` means that this cannot be determined now.
+    /// This node's copy of the meta group may be older than the email, so it catches up before a site counts as
+    /// unknown.
+    async fn site_of(&self, site: SiteId) -> Option<Option<Cow<'_, SiteSettings>>> {
         if let Some(known) = self.sites.get(&site) {
             return Some(Some(Cow::Borrowed(known)));
         }
-        let read = |state: &MetaState| writes(state, site).map(Cow::Owned);
+        let read = |state: &MetaState| site_settings(state, site).map(Cow::Owned);
         self.node.meta_catch_up(META_WITHIN).await.then(|| self.node.with_meta(read).flatten())
     }
 
     /// Decides the next step for an email that is due. `None`: it must wait.
     async fn next_step(&self, email: &Email, is_trial: bool) -> Option<Next> {
-        let told = |fate| Some(Next::Told(fate));
+        let record = |outcome| Some(Next::Record(outcome));
         let mailer = &self.mailer;
         let session = email.session;
         let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
-        let stand = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
-        let Some(view) = view else { return told(EmailOutcome::Over) };
-        let Some(writes) = self.site_of(email.site).await? else { return told(EmailOutcome::Over) };
-        let (name, rules) = writes.as_ref();
+        let preferences = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
+        let Some(view) = view else { return record(EmailOutcome::Over) };
+        let Some(settings) = self.site_of(email.site).await? else { return record(EmailOutcome::Over) };
+        let (name, rules) = settings.as_ref();
         let is_stale = email.tries == 0 && email.due_ms + STALE_MS < now_ms();
         if email.stage == EmailStage::Dead || is_stale {
-            return told(EmailOutcome::Over);
+            return record(EmailOutcome::Over);
         }
         if email.kind != EmailKind::Transcript && view.merged_into.is_some() {
             // The visitor and the conversation have moved to another session.
-            return told(EmailOutcome::Over);
+            return record(EmailOutcome::Over);
         }
         let is_missed = email.kind == EmailKind::Missed;
-        if is_missed && (view.visitor_cursor.read >= email.upto || stand.unsubscribed) {
-            return told(EmailOutcome::Over);
+        if is_missed && (view.visitor_cursor.read >= email.upto || preferences.unsubscribed) {
+            return record(EmailOutcome::Over);
         }
         // The address was not confirmed in time.
         if email.why == AWAITING_CONFIRMATION_TEXT {
-            return told(EmailOutcome::Over);
+            return record(EmailOutcome::Over);
         }
         if email.stage == EmailStage::Gathers {
             if email.kind == EmailKind::Form && !has_no_recipient(&view) {
-                return told(EmailOutcome::Over);
+                return record(EmailOutcome::Over);
             }
             if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
-                return told(EmailOutcome::Later { due_ms: now_ms() + PRESENT_RETRY_MS });
+                return record(EmailOutcome::Later { due_ms: now_ms() + PRESENT_RETRY_MS });
             }
         }
         // Sealing also gives the session a key. A transcript is the first to need one, or the last one was revoked.
-        if email.stage == EmailStage::Gathers || stand.key.is_none() {
+        if email.stage == EmailStage::Gathers || preferences.key.is_none() {
             let mut secret = vec![0; chat::limits::EMAIL_SECRET_BYTES];
             getrandom::fill(&mut secret).ok()?;
-            return told(EmailOutcome::Sealed { secret: SecretBytes(secret) });
+            return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
         if !mailer.has_room(email.site) {
-            return told(EmailOutcome::Later { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
+            return record(EmailOutcome::Later { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
-        // The shards of version 1 cannot check the signature of an answer.
+        // The shards of version 1 cannot check the signature of a reply.
         let replies_to =
             mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
-        let Ok(facts) = self.facts(email, &view, stand.key) else {
-            return told(failed(email, "what was said cannot be read now".to_owned()));
+        let Ok(facts) = self.facts(email, &view, preferences.key) else {
+            return record(failed(email, "what was said cannot be read now".to_owned()));
         };
         let names = ShownNames::read(&self.node, email.site, ShownNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         // Builds of version 1 do not know the state `Asked`.
-        let is_asking = is_missed && self.node.version() >= CONFIRMATION_SINCE;
-        let asks = if is_asking { compose::ask(mailer.from(), &site, email, &facts) } else { None };
-        let is_ask = asks.is_some();
-        let message = match asks.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
-            None => return told(EmailOutcome::Over),
-            Some(Err(why)) => return told(dead(why)),
+        let may_confirm = is_missed && self.node.version() >= CONFIRMATION_SINCE;
+        let confirmation = if may_confirm { compose::ask(mailer.from(), &site, email, &facts) } else { None };
+        let is_confirmation = confirmation.is_some();
+        let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
+            None => return record(EmailOutcome::Over),
+            Some(Err(why)) => return record(dead(why)),
             Some(Ok(message)) => message,
         };
         // Another task is already testing whether the server is back.
         if is_trial && !mailer.try_once() {
             return None;
         }
-        Some(if is_ask { Next::Ask(Box::new(message)) } else { Next::Send(Box::new(message)) })
+        Some(if is_confirmation { Next::Ask(Box::new(message)) } else { Next::Send(Box::new(message)) })
     }
 
-    /// Reads what the shard knows about the conversation of an email.
+    /// Reads the shard's data about the conversation of an email.
     fn facts(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Result<Facts, chat::ApplyError> {
-        // Read beyond the email's last event, because edits come after the message that they change. A transcript gets its newest events.
+        // Read beyond the email's last event, because edits come after the message that they change. A transcript gets
+        // its newest events.
         let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
         let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
         let mut events = Vec::new();
@@ -413,14 +419,14 @@ impl EmailWorker {
             next = last.seq + 1;
             events.extend(page);
         }
-        // A visitor who answers has read the messages before, even if their page closed before it reported that.
+        // A visitor who replies has read the earlier messages, even if their page closed before it reported that.
         let answer = events.iter().rev().find(|event| is_of_visitor(event)).map_or(0, |event| event.seq);
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
         Ok(Facts { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
     }
 
-    /// Logs a change. False when it was refused, or when the result is not known.
+    /// Logs a change. Returns false if it was refused or the result is unknown.
     async fn log(&self, change: EmailChange) -> bool {
         let reply = self.shard.propose_and_wait(&Command::Email { change });
         matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
@@ -463,7 +469,8 @@ fn failed(email: &Email, why: String) -> EmailOutcome {
     EmailOutcome::Failed { why, due_ms: now + pause_ms(email) }
 }
 
-/// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together again.
+/// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together
+/// again.
 fn pause_ms(email: &Email) -> u64 {
     let pause = PAUSE_MS_MIN.saturating_mul(1 << email.tries.min(20)).min(PAUSE_MS_MAX);
     pause + pause / 4 * (email.number % 16) / 16

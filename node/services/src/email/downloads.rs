@@ -5,10 +5,10 @@ use proto::ids::SessionId;
 use std::collections::HashMap;
 use std::time::Instant;
 
-/// Transcripts that one visitor may read from one node in a minute.
+/// The maximum transcripts that one visitor may download from one node per minute.
 const DOWNLOADS_PER_MINUTE: u32 = 10;
 
-/// Visitors whose downloads are counted. Above it, further visitors are refused until the minute is over.
+/// The maximum number of visitors whose downloads are counted. Further visitors are refused until the minute is over.
 const VISITORS_MAX: usize = 100_000;
 
 const MINUTE_S: u64 = 60;

@@ -1,4 +1,5 @@
-//! Keeps the emails of one shard that are being sent. An answer may take ten minutes, and others must not wait for it.
+//! Tracks the emails of one shard that are being sent. The server may take ten minutes to respond, and other emails
+//! must not wait for it.
 //! Invariant: an email stays here until its result is in the log, so it is not sent a second time.
 
 use futures_util::future::{BoxFuture, FutureExt};
@@ -25,9 +26,9 @@ impl InFlight {
     }
 
     /// Keeps results that may not have been logged, to log them again.
-    pub fn keep(&mut self, told: Vec<EmailResult>) {
-        self.keys.extend(told.iter().map(key_of));
-        self.ended.extend(told);
+    pub fn keep(&mut self, results: Vec<EmailResult>) {
+        self.keys.extend(results.iter().map(key_of));
+        self.ended.extend(results);
     }
 
     pub fn holds(&self, email: &Email) -> bool {
@@ -40,16 +41,16 @@ impl InFlight {
 
     /// The results of all emails that are no longer being sent, for the log.
     pub fn ended(&mut self) -> &[EmailResult] {
-        while let Some(Some(told)) = self.sending.next().now_or_never() {
-            self.ended.push(told);
+        while let Some(Some(result)) = self.sending.next().now_or_never() {
+            self.ended.push(result);
         }
         &self.ended
     }
 
     /// Removes the emails whose results are now in the log.
     pub fn clear_finished(&mut self) {
-        for told in self.ended.drain(..) {
-            self.keys.remove(&key_of(&told));
+        for result in self.ended.drain(..) {
+            self.keys.remove(&key_of(&result));
         }
     }
 
@@ -59,12 +60,12 @@ impl InFlight {
         if self.sending.is_empty() {
             return tokio::time::sleep(within).await;
         }
-        if let Ok(Some(told)) = tokio::time::timeout(within, self.sending.next()).await {
-            self.ended.push(told);
+        if let Ok(Some(result)) = tokio::time::timeout(within, self.sending.next()).await {
+            self.ended.push(result);
         }
     }
 }
 
-fn key_of(told: &EmailResult) -> Key {
-    (told.session, told.kind, told.number)
+fn key_of(result: &EmailResult) -> Key {
+    (result.session, result.kind, result.number)
 }

@@ -1,13 +1,13 @@
 //! Limits how many inbound emails a node holds in memory, and gives each site a share.
-//! Invariant: a site gets another place only while it holds fewer than are free, so one site never holds more than half.
+//! Invariant: a site gets another slot only while it holds fewer than are free, so one site never holds more than half.
 
 use parking_lot::Mutex;
 use proto::ids::SiteId;
 
-/// Emails that a node receives at the same time.
+/// The maximum number of emails that a node receives at the same time.
 const SLOTS_MAX: usize = 8;
 
-/// Largest email, in bytes. Gmail sends up to 25 MiB of files, which the encoding makes longer by more than a third.
+/// The maximum size of an email, in bytes. Gmail sends up to 25 MiB of files, and encoding adds more than a third.
 pub const INBOUND_BYTES_MAX: usize = 36 << 20;
 
 pub static INBOUND_SLOTS: InboundSlots = InboundSlots::new();
@@ -15,7 +15,7 @@ pub static INBOUND_SLOTS: InboundSlots = InboundSlots::new();
 /// The site of each email that is being received.
 pub struct InboundSlots(Mutex<Vec<SiteId>>);
 
-/// Frees its place when it is dropped.
+/// Frees its slot on drop.
 pub struct InboundSlot<'a>(&'a InboundSlots, SiteId);
 
 impl InboundSlots {
@@ -48,9 +48,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slow_emails_of_one_site_leave_places_for_others() {
-        let places = InboundSlots::new();
-        let all_of = |site| std::iter::from_fn(|| places.take(SiteId(site))).collect::<Vec<_>>();
+    fn slow_emails_of_one_site_leave_slots_for_others() {
+        let slots = InboundSlots::new();
+        let all_of = |site| std::iter::from_fn(|| slots.take(SiteId(site))).collect::<Vec<_>>();
         let held = [1, 2, 3, 4, 5].map(all_of);
         assert_eq!(held.each_ref().map(Vec::len), [4, 2, 1, 1, 0]);
         drop(held);

@@ -1,4 +1,4 @@
-//! Writes the emails that carry an agent's password link. They are in the console's languages, English and Chinese.
+//! Composes the emails that carry an agent's password link. They are in the console's languages, English and Chinese.
 
 use super::compose::{Parts, link, message, page, paragraph, sender_name};
 use super::texts;
@@ -30,7 +30,7 @@ pub struct LinkEmail<'a> {
 
 impl LinkEmail<'_> {
     /// # Errors
-    /// The email cannot be written.
+    /// The email cannot be composed.
     pub fn write(self, from: &Address, rules: &EmailRules) -> Result<Message, String> {
         let is_chinese = texts::for_reader(self.language, rules.language).lang.starts_with("zh");
         let (site, username) = (one_line(self.site), one_line(self.username));

@@ -1,29 +1,31 @@
-//! Sends emails about missed messages, messages left outside business hours, and transcripts. Waiting emails are stored in the shards.
-//! `channels::email` reads the replies.
-//! Invariant: for each shard one delivery task runs, at the shard's leader, and all its progress is in the log.
+//! Sends emails about missed messages, messages left outside business hours, and transcripts. Waiting emails are stored
+//! in the shards.
+//! `channels::email` parses the replies, and the routes are in `node/api`.
+//! Invariant: each shard has one delivery task, on its leader, and all its progress is in the log.
 
-/// From the feed to waiting emails, and from there to the server.
+// Finds the emails to send in the feed, and sends them.
 mod delivery;
 mod in_flight;
 
-/// The contents of emails.
+// The contents of emails.
 pub mod compose;
 mod link_email;
 pub mod texts;
 
-/// Answers of visitors.
+// Limits on inbound emails.
 mod inbound_slots;
 
-/// The connection to the SMTP server.
+// The connection to the SMTP server.
 mod refusals;
 mod sender;
 mod smtp;
 
-/// Whether a visitor has a page open.
+// Whether a visitor has a page open.
 pub mod presence;
 
+// The limit on transcript downloads.
 pub(crate) mod downloads;
-/// Requests of visitors and their browsers.
+
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
@@ -47,10 +49,11 @@ use std::time::Duration;
 
 /// Time between two checks of which shards this node leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Emails in one answer.
+/// The maximum number of emails in one response.
 const LIST_MAX: usize = 1_000;
 
-/// Keeps a delivery task running for every shard that this node leads, until the node stops. Without a `mailer`, this node sends nothing.
+/// Keeps a delivery task running for every shard that this node leads, until the node stops. Without a `mailer`, this
+/// node sends nothing.
 pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     let Some(mailer) = mailer else { return };
     let mut tasks = LeaderTasks::default();
@@ -61,8 +64,8 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
         tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
         let (mut waiting, mut dead) = (0, 0);
         for shard in node.router.led() {
-            if let Ok((more, gone)) = shard.peek(|state, rows| state.emails_count(rows)) {
-                (waiting, dead) = (waiting + more, dead + gone);
+            if let Ok((shard_waiting, shard_dead)) = shard.peek(|state, rows| state.emails_count(rows)) {
+                (waiting, dead) = (waiting + shard_waiting, dead + shard_dead);
             }
         }
         metrics::gauge!("chat_email_waiting").set(waiting as f64);
@@ -70,7 +73,7 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     }
 }
 
-/// A site's waiting emails in the shard, with everything acknowledged before.
+/// Lists a site's waiting emails in the shard. The result reflects every change that was acknowledged before the call.
 pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(LIST_MAX);
     let reply = |(emails, total)| ShardReply::Emails { emails, total };

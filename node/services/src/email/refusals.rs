@@ -1,22 +1,22 @@
 //! Decides whether a refusal of the SMTP server concerns one email, or the account with which all are sent.
-//! Invariant: while the account is refused, no email is given up because of that.
+//! Invariant: while the account is refused, no email fails permanently for that reason.
 //!
-//! Servers report a refused account at different commands: some only after they got the recipient, or the text. So when emails to several
-//! receivers are refused in a row, with none accepted in between, that also counts as a refusal of the account.
+//! Servers report a refused account at different commands, some only after they have received the recipient or the
+//! text. Consecutive refusals for several recipients therefore also count as a refusal of the account.
 
 use super::smtp::{Failure, Stage};
 use proto::ids::SessionId;
 use std::time::{Duration, Instant};
 
-/// When emails to this many different receivers were refused in a row, the account counts as refused.
-const RECEIVERS_MAX: usize = 3;
-/// Refused emails that are remembered, to send them again later.
+/// After consecutive refusals for this many different recipients, the account counts as refused.
+const RECIPIENTS_MAX: usize = 3;
+/// The maximum number of refused emails that are remembered for requeueing.
 const REMEMBERED_MAX: usize = 100;
-/// After this time, the log knows that they were given up.
+/// After this time, their failure is in the log, so they can be requeued.
 const REQUEUE_AFTER: Duration = Duration::from_secs(5);
 /// The first pause while the account is refused. Each further pause is twice as long.
 const PAUSE_MIN: Duration = Duration::from_secs(30);
-/// The longest pause, and so the longest time until emails are sent again after somebody has repaired the account.
+/// The longest pause, which is also the longest time until sending resumes after the account is fixed.
 const PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// The cause of a failure.
@@ -24,7 +24,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(300);
 pub enum Fault {
     /// This email. Another attempt would fail in the same way.
     Email,
-    /// The account, its sender address, or the connection settings. Nothing can be sent until somebody corrects them.
+    /// The account, its sender address, or the connection settings. Nothing can be sent until they are corrected.
     Account,
     /// A temporary problem.
     Transient,
@@ -33,14 +33,14 @@ pub enum Fault {
 /// The session and number of an email that the server refused permanently.
 pub type Refused = (SessionId, u64);
 
-/// The server's recent answers.
+/// The server's recent refusals.
 #[derive(Debug, Default)]
 pub struct Refusals {
-    /// Emails refused since the server last accepted one: the receiver, and which email it was.
+    /// The emails refused since the server last accepted one, each with its recipient.
     refused: Vec<(String, Option<Refused>)>,
     paused: Option<Pause>,
-    /// Emails that were given up before it was known that the account is refused, and when that became known.
-    revived: Vec<(Instant, Refused)>,
+    /// The emails that failed before the account was known to be refused, and when that became known.
+    to_requeue: Vec<(Instant, Refused)>,
 }
 
 #[derive(Debug)]
@@ -51,7 +51,7 @@ struct Pause {
 }
 
 impl Refusals {
-    /// Finds the cause of a failure. `email`: the email, if it waits in a shard.
+    /// Finds the cause of a failure. `email` is set if the email is queued in a shard.
     pub fn classify(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
         let is_permanent = failure.is_unfit || failure.code.is_some_and(|code| code >= 500);
         if !is_permanent {
@@ -62,43 +62,43 @@ impl Refusals {
         }
         let length = self.paused.as_ref().map_or(PAUSE_MIN, |pause| (pause.length * 2).min(PAUSE_MAX));
         self.paused = Some(Pause { until: now + length, length, why: failure.why.clone() });
-        self.revived.extend(self.refused.iter_mut().filter_map(|(_, email)| Some((now, email.take()?))));
+        self.to_requeue.extend(self.refused.iter_mut().filter_map(|(_, email)| Some((now, email.take()?))));
         Fault::Account
     }
 
-    /// Whether this refusal is one of several in a row, to different receivers.
+    /// Whether this refusal is one of several in a row for different recipients.
     fn is_streak(&mut self, failure: &Failure, to: &str, email: Option<Refused>) -> bool {
-        // The server named the receiver's address or mailbox, so this says nothing about the account.
-        if is_about_receiver(&failure.why) {
+        // The server blamed the recipient's address or mailbox, so the account is not at fault.
+        if is_about_recipient(&failure.why) {
             return false;
         }
         if self.refused.len() < REMEMBERED_MAX {
             self.refused.push((to.to_owned(), email));
         }
-        let mut receivers: Vec<&str> = self.refused.iter().map(|(to, _)| to.as_str()).collect();
-        receivers.sort_unstable();
-        receivers.dedup();
-        receivers.len() >= RECEIVERS_MAX || self.paused.is_some()
+        let mut recipients: Vec<&str> = self.refused.iter().map(|(to, _)| to.as_str()).collect();
+        recipients.sort_unstable();
+        recipients.dedup();
+        recipients.len() >= RECIPIENTS_MAX || self.paused.is_some()
     }
 
-    /// Call this when the server has accepted an email. True: the account was refused before.
+    /// Call this when the server has accepted an email. Returns true if the account was refused before.
     pub fn record_success(&mut self) -> bool {
         self.refused.clear();
         self.paused.take().is_some()
     }
 
-    /// The emails that were given up before it was known that the account is refused. Each is returned once.
+    /// The emails that failed before the account was known to be refused. Each is returned once.
     pub fn take_requeued(&mut self, now: Instant) -> Vec<Refused> {
         let is_due = |(since, _): &mut (Instant, Refused)| now.saturating_duration_since(*since) >= REQUEUE_AFTER;
-        self.revived.extract_if(.., is_due).map(|(_, email)| email).collect()
+        self.to_requeue.extract_if(.., is_due).map(|(_, email)| email).collect()
     }
 
-    /// How long nothing may be sent; `None`: the account works. Zero: one email may be tried.
+    /// How long sending is paused. `None` means that the account works, and zero that one email may be tried.
     pub fn pause(&self, now: Instant) -> Option<Duration> {
         self.paused.as_ref().map(|pause| pause.until.saturating_duration_since(now))
     }
 
-    /// Reserves the one attempt. Nobody else gets it during the time `within`.
+    /// Reserves the single trial attempt. No other caller gets one for the duration `within`.
     pub fn try_once(&mut self, now: Instant, within: Duration) -> bool {
         match &mut self.paused {
             Some(pause) if pause.until <= now => {
@@ -109,15 +109,16 @@ impl Refusals {
         }
     }
 
-    /// Why the server refuses the account, in its own words.
+    /// The server's reason for refusing the account.
     pub fn why(&self) -> Option<&str> {
         self.paused.as_ref().map(|pause| pause.why.as_str())
     }
 }
 
-/// Whether the enhanced status code blames the receiver: 5.1.1 to 5.1.6 and 5.1.10 stand for the address, 5.2.x for the mailbox.
+/// Whether the enhanced status code blames the recipient: 5.1.1 to 5.1.6 and 5.1.10 refer to the address, and 5.2.x to
+/// the mailbox.
 /// Source: RFC 3463, sections 3.2 and 3.3; RFC 7505.
-fn is_about_receiver(why: &str) -> bool {
+fn is_about_recipient(why: &str) -> bool {
     let status = why.split([' ', '-', '\n']).find(|word| word.starts_with("5.") && word.matches('.').count() == 2);
     status.is_some_and(|status| {
         status.starts_with("5.2.")
@@ -134,11 +135,11 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_login_or_sender_is_the_accounts_fault_and_a_refused_text_the_e_mails() {
+    fn smtp_stage_decides_between_account_and_email_fault() {
         let now = Instant::now();
         let classify =
             |stage, code, text| Refusals::default().classify(now, &failure(stage, code, text), "a@b.c", None);
-        // Answers of Microsoft 365, Amazon SES and Postfix.
+        // Responses from Microsoft 365, Amazon SES and Postfix.
         assert_eq!(classify(Stage::Login, 550, "5.7.30 Basic authentication is not supported"), Fault::Account);
         assert_eq!(classify(Stage::Sender, 530, "5.7.0 Authentication required"), Fault::Account);
         assert_eq!(classify(Stage::Text, 554, "Message rejected: it looks like spam"), Fault::Email);
@@ -148,18 +149,18 @@ mod tests {
     }
 
     #[test]
-    fn refusals_to_several_receivers_in_a_row_are_the_accounts_fault_and_revive_what_was_given_up() {
+    fn refusals_for_several_recipients_pause_and_requeue_emails() {
         let (now, mut refusals) = (Instant::now(), Refusals::default());
         let owned = failure(Stage::Recipient, 553, "5.7.1 <chat@a>: not owned by user");
         let email = |number| Some((SessionId(7), number));
         assert_eq!(refusals.classify(now, &owned, "a@b.c", email(1)), Fault::Email);
-        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(2)), Fault::Email, "the same receiver");
+        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(2)), Fault::Email, "the same recipient");
         assert_eq!(refusals.classify(now, &owned, "b@b.c", email(3)), Fault::Email);
         assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty());
         assert_eq!(refusals.classify(now, &owned, "c@b.c", None), Fault::Account);
-        assert!(refusals.take_requeued(now).is_empty(), "the log may not know yet that they are dead");
-        let revived = refusals.take_requeued(now + REQUEUE_AFTER);
-        assert_eq!(revived, [(SessionId(7), 1), (SessionId(7), 2), (SessionId(7), 3)]);
+        assert!(refusals.take_requeued(now).is_empty(), "their failure may not be logged yet");
+        let requeued = refusals.take_requeued(now + REQUEUE_AFTER);
+        assert_eq!(requeued, [(SessionId(7), 1), (SessionId(7), 2), (SessionId(7), 3)]);
         assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty(), "once");
         assert_eq!(refusals.pause(now), Some(PAUSE_MIN));
         assert!(!refusals.try_once(now, PAUSE_MAX) && refusals.try_once(now + PAUSE_MIN, PAUSE_MAX));
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn many_wrong_addresses_in_a_row_are_nobody_elses_fault() {
+    fn unknown_recipients_do_not_pause_the_account() {
         let (now, mut refusals) = (Instant::now(), Refusals::default());
         for to in 0..20 {
             let unknown = failure(Stage::Recipient, 550, "5.1.1 no such mailbox");

@@ -1,5 +1,6 @@
 //! Sends emails through the operator's SMTP server.
-//! Invariant: the password appears nowhere. If the server does not answer or refuses the account, all senders pause.
+//! Invariant: the password is never logged or returned. If the server does not respond or refuses the account, all
+//! senders pause.
 
 use super::refusals::{Fault, Refusals, Refused};
 use super::smtp::{Failure, Server};
@@ -19,11 +20,11 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-/// How long a test of a failing server may take. Nobody else tries it during that time.
+/// The time limit for a trial of a failing server. No other caller tries it during that time.
 const TRY_WITHIN: Duration = Duration::from_secs(60);
-/// Connections to the server at the same time.
+/// The maximum concurrent connections to the server.
 const CONNECTIONS_MAX: usize = 4;
-/// Longest email in its encoded form, in bytes.
+/// The maximum size of an encoded email, in bytes.
 const EMAIL_BYTES_MAX: usize = 2 << 20;
 const HOUR_MS: u64 = 3_600_000;
 /// The environment variable with the password. It is used when no password file is given.
@@ -69,7 +70,7 @@ pub struct Mailer {
     replies_to: Vec<RepliesTo>,
     breaker: Mutex<Breaker>,
     refusals: Mutex<Refusals>,
-    places: Semaphore,
+    connections: Semaphore,
     per_hour: u32,
     /// For each site the current hour, and how many emails were sent in it.
     sent: Mutex<BTreeMap<SiteId, (u64, u32)>>,
@@ -78,7 +79,7 @@ pub struct Mailer {
 /// Why an email was not sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SendError {
-    /// The reason as text for people.
+    /// The reason, as human-readable text.
     pub why: String,
     pub fault: Fault,
 }
@@ -113,7 +114,7 @@ impl Mailer {
             replies_to: settings.mail_replies_to.clone(),
             breaker: Mutex::new(Breaker::default().named("email")),
             refusals: Mutex::default(),
-            places: Semaphore::new(CONNECTIONS_MAX),
+            connections: Semaphore::new(CONNECTIONS_MAX),
             per_hour: settings.mails_per_hour,
             sent: Mutex::default(),
         })))
@@ -124,7 +125,7 @@ impl Mailer {
         &self.from
     }
 
-    /// The address to which visitors of this site answer, without a signature. `None`: they cannot.
+    /// The site's reply address, without a signature. Returns `None` if visitors cannot reply.
     pub fn replies_to(&self, site: &str) -> Option<&Address> {
         reply_address::of_site(&self.replies_to, site)
     }
@@ -139,7 +140,7 @@ impl Mailer {
         }
     }
 
-    /// Reserves the one attempt while the server is paused.
+    /// Reserves the single trial attempt while sending is paused.
     pub fn try_once(&self) -> bool {
         let (now, mut refusals) = (Instant::now(), self.refusals.lock());
         match refusals.pause(now) {
@@ -148,17 +149,17 @@ impl Mailer {
         }
     }
 
-    /// Whether the account is refused, so that nothing can be sent until somebody corrects it.
+    /// Whether the account is refused, so that nothing can be sent until it is corrected.
     pub fn is_paused(&self) -> bool {
         self.refusals.lock().why().is_some()
     }
 
-    /// The emails that were given up before it was known that the account is refused.
+    /// The emails that failed before the account was known to be refused.
     pub fn take_requeued(&self) -> Vec<Refused> {
         self.refusals.lock().take_requeued(Instant::now())
     }
 
-    /// Counts one more email of the site for this hour. False: the limit is reached.
+    /// Counts one more email for the site in this hour. Returns false if the limit is reached.
     pub fn has_room(&self, site: SiteId) -> bool {
         let hour = now_ms() / HOUR_MS;
         let mut sent = self.sent.lock();
@@ -169,8 +170,8 @@ impl Mailer {
         has_room
     }
 
-    /// Sends an email in a task of its own. So a caller who stops waiting does not interrupt an email that the server may have accepted
-    /// already. `email`: the email, if it waits in a shard.
+    /// Sends an email in its own task, so that a caller who stops waiting does not interrupt an email that the server
+    /// may already have accepted. `email` is set if the email is queued in a shard.
     /// # Errors
     /// `SendError`.
     pub async fn send(
@@ -205,11 +206,11 @@ impl Mailer {
     }
 
     async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
-        let _place = self.places.acquire().await;
+        let _permit = self.connections.acquire().await;
         let started = Instant::now();
         let sent = self.server.deliver(&message).await;
-        let told = self.classify(sent, &message, email, is_trial);
-        let result = match &told {
+        let outcome = self.classify(sent, &message, email, is_trial);
+        let result = match &outcome {
             Ok(()) => "sent",
             Err(SendError { fault: Fault::Email, .. }) => "refused",
             Err(SendError { fault: Fault::Account, .. }) => "account",
@@ -217,10 +218,10 @@ impl Mailer {
         };
         metrics::counter!("chat_email_sent_total", "result" => result).increment(1);
         metrics::histogram!("chat_email_send_seconds").record(started.elapsed().as_secs_f64());
-        told
+        outcome
     }
 
-    /// Finds out what an answer means for this email and for the following ones.
+    /// Determines what the server's response means for this email and for later ones.
     fn classify(
         &self,
         sent: Result<(), Failure>,
@@ -255,7 +256,8 @@ impl Mailer {
     }
 }
 
-/// Whether a server with this answer would accept another email. That is not so if it is closing or cannot check accounts.
+/// Whether a server that returned this code would accept another email. It would not if it is closing or cannot
+/// authenticate.
 fn is_healthy(code: Option<u16>) -> bool {
     code.is_some_and(|code| !matches!(code, 421 | 454))
 }
@@ -272,7 +274,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_server_is_named_without_a_password_and_settings_that_cannot_work_are_named() {
+    async fn invalid_smtp_settings_are_reported_without_the_password() {
         assert!(Mailer::new(&SmtpSettings::default(), &Handle::current()).unwrap().is_none());
         for (url, part) in [
             ("smtp://ada:secret@mail.example", "--smtp-password-file"),
@@ -300,7 +302,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_site_sends_so_many_in_an_hour_and_another_one_all_the_same() {
+    async fn hourly_limit_applies_to_each_site_separately() {
         let mailer = mailer("smtp-plain://127.0.0.1:1", 2).unwrap().unwrap();
         let room: Vec<bool> = (0..4).map(|_| mailer.has_room(SiteId(1))).collect();
         // The hour may change during the test.
@@ -310,10 +312,10 @@ mod tests {
     }
 
     #[test]
-    fn a_mailer_may_go_when_its_runtime_is_gone() {
+    fn mailer_can_be_dropped_after_its_runtime() {
         let runtime = tokio::runtime::Runtime::new().unwrap();
-        let made = runtime.block_on(async { mailer("smtp-plain://127.0.0.1:1", 1) }).unwrap();
+        let created = runtime.block_on(async { mailer("smtp-plain://127.0.0.1:1", 1) }).unwrap();
         drop(runtime);
-        assert_eq!(made.map(|mailer| mailer.per_hour), Some(1));
+        assert_eq!(created.map(|mailer| mailer.per_hour), Some(1));
     }
 }

@@ -1,5 +1,5 @@
-//! Talks to the SMTP server: opens one connection per email, and reports at which command a failure happened.
-//! Invariant: an answer always belongs to the last command, because a connection is never used for a second email.
+//! The SMTP client. It opens one connection per email, and reports at which command a failure happened.
+//! Invariant: a response always belongs to the last command, because a connection is never used for a second email.
 
 use channels::email::MailServer;
 use chat::percent;
@@ -14,15 +14,16 @@ use node_base::util::secrets::Secret;
 use std::time::Duration;
 use url::Url;
 
-/// Longest wait for a connection with TLS and greeting, and for each answer before the text. Giving up here is safe, because the server has
-/// not received the email yet.
+/// The timeout for connecting, including TLS and the greeting, and for each response before the text. Giving up here is
+/// safe, because the server has not received the email yet.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
-/// Longest wait for the answer to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section 4.5.3.2.6.
+/// The timeout for the response to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section
+/// 4.5.3.2.6.
 const DATA_TIMEOUT: Duration = Duration::from_secs(600);
-/// Longest wait for the answer to `QUIT`.
+/// The timeout for the response to `QUIT`.
 const QUIT_WITHIN: Duration = Duration::from_secs(2);
 
-/// The step of the SMTP dialogue in which an answer came.
+/// The step of the SMTP dialogue at which a response arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     /// Everything up to the greeting, with TLS.
@@ -41,11 +42,11 @@ pub enum Stage {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub stage: Stage,
-    /// The status code of the answer. `None`: there was no answer, or none that could be read.
+    /// The response's status code. `None`: there was no readable response.
     pub code: Option<u16>,
     /// The server does not support something that is needed, e.g. TLS.
     pub is_unfit: bool,
-    /// The reason as text for people.
+    /// The reason, as human-readable text.
     pub why: String,
 }
 
@@ -71,27 +72,27 @@ impl Server {
     /// # Errors
     /// A setting is not valid. The text names the flag.
     pub fn new(url: &str, password: Option<Secret>, from: &Address) -> Result<Server, String> {
-        let wrong = |why: &str| format!("--smtp-url {why}");
-        let url: Url = url.parse().map_err(|_| wrong("must be a valid URL"))?;
+        let invalid = |why: &str| format!("--smtp-url {why}");
+        let url: Url = url.parse().map_err(|_| invalid("must be a valid URL"))?;
         if url.password().is_some() {
-            return Err(wrong("must not contain the password: use --smtp-password-file"));
+            return Err(invalid("must not contain the password: use --smtp-password-file"));
         }
-        let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| wrong("must include a host"))?;
+        let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| invalid("must include a host"))?;
         // An error means that another part has installed it already.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let tls = || TlsParameters::new(host.to_owned()).map_err(|error| wrong(&error.to_string()));
+        let tls = || TlsParameters::new(host.to_owned()).map_err(|error| invalid(&error.to_string()));
         let (encryption, port) = match url.scheme() {
             "smtp" => (Encryption::StartTls(tls()?), 587),
             "smtps" => (Encryption::ImplicitTls(tls()?), 465),
             "smtp-plain" => (Encryption::Never, 25),
-            _ => return Err(wrong("must start with smtp://, smtps:// or smtp-plain://")),
+            _ => return Err(invalid("must start with smtp://, smtps:// or smtp-plain://")),
         };
         let mut credentials = None;
         if !url.username().is_empty() {
             let user = String::from_utf8(percent::decoded(url.username()))
-                .map_err(|_| wrong("has a username that is not valid UTF-8"))?;
+                .map_err(|_| invalid("has a username that is not valid UTF-8"))?;
             let password = password.ok_or_else(|| {
-                wrong("has a username but no password is set: use --smtp-password-file or EVERDESK_SMTP_PASSWORD")
+                invalid("has a username but no password is set: use --smtp-password-file or EVERDESK_SMTP_PASSWORD")
             })?;
             credentials = Some(Credentials::new(user, password.expose().to_owned()));
         }
@@ -136,10 +137,10 @@ impl Server {
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
         let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
-        let handed = self.send_message(&mut connection, message).await;
-        // The result of the email is known already, so the answer to `QUIT` does not matter.
+        let sent = self.send_message(&mut connection, message).await;
+        // The email's result is already known, so the response to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
-        handed
+        sent
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {
@@ -203,7 +204,7 @@ async fn within<T>(stage: Stage, time: Duration, answer: impl Future<Output = Re
     }
 }
 
-/// The innermost error, because the outer ones say less.
+/// The innermost error, because the outer ones are less specific.
 fn reason(error: &Error) -> String {
     let mut inner: &dyn std::error::Error = error;
     while let Some(deeper) = inner.source() {

@@ -13,7 +13,7 @@ pub struct Texts {
     pub missed_about: &'static str,
     /// Shown below missed messages if the visitor can reply by email.
     pub answer: &'static str,
-    /// Text of the email that asks a receiver to confirm the address.
+    /// Text of the email that asks a recipient to confirm the address.
     pub confirm_about: &'static str,
     pub confirm: &'static str,
     pub confirmed: &'static str,
@@ -23,7 +23,7 @@ pub struct Texts {
     /// Subject of a transcript. The site's name follows.
     pub transcript: &'static str,
     pub visitor: &'static str,
-    /// How a time is written, as `strftime` takes it.
+    /// The `strftime` format for times.
     pub time_form: &'static str,
     pub cut: &'static str,
     pub taken_back: &'static str,
@@ -101,7 +101,8 @@ pub fn of_test(language: EmailLanguage) -> (&'static str, &'static str) {
     }
 }
 
-/// For an email with messages left outside business hours: the start of its subject, its first line, and the heading of the visitor's details.
+/// For an email with messages left outside business hours: the start of its subject, its first line, and the heading of
+/// the visitor's details.
 pub fn of_form(language: EmailLanguage) -> [&'static str; 3] {
     match language {
         EmailLanguage::English => {
@@ -111,7 +112,8 @@ pub fn of_form(language: EmailLanguage) -> [&'static str; 3] {
     }
 }
 
-/// The texts for a reader's language tag: English if there is no translation, and the site's language if there is no tag.
+/// The texts for a reader's language tag: English if there is no translation, and the site's language if there is no
+/// tag.
 pub fn for_reader(tag: Option<&str>, site: EmailLanguage) -> &'static Texts {
     let Some(tag) = tag.map(str::to_ascii_lowercase) else { return of(site) };
     let mut parts = tag.split(['-', '_']);
@@ -127,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_visitors_language_comes_before_the_sites() {
+    fn visitor_language_takes_precedence_over_site_language() {
         assert_eq!(for_reader(None, EmailLanguage::Chinese).lang, "zh");
         let variants = [("zh-CN", "zh"), ("ZH", "zh"), ("zh-Hans-HK", "zh"), ("zh_HK", "zh-TW"), ("zh-Hant", "zh-TW")];
         let others = [("en-US", "en"), ("pt-BR", "pt"), ("zhx", "en"), ("", "en")];

@@ -1,4 +1,4 @@
-//! An experiment as the API and the meta group have it, and the buckets that map visitors to its variants.
+//! An experiment as the API exposes it and the meta group stores it, and the buckets that map visitors to its variants.
 //! Invariant: a variant other than the control keeps all of its visitors unless its own percentage is lowered.
 
 use crate::bots::settings::conditions;
@@ -79,7 +79,7 @@ impl Experiment {
 
     /// Replaces the settings, and moves as few buckets as possible.
     /// # Errors
-    /// What is wrong with the settings.
+    /// The settings are invalid. The text gives the reason.
     pub fn update(&mut self, settings: ExperimentSettings) -> Result<(), String> {
         self.check(&settings)?;
         let mut missing: Vec<u8> = settings.variants.iter().map(|variant| variant.percent).collect();
@@ -96,7 +96,7 @@ impl Experiment {
         Ok(())
     }
 
-    /// A new experiment with the name of a deleted one has another id, and so other groups and figures.
+    /// A new experiment with the name of a deleted one has a different ID, and therefore different groups and results.
     pub fn id(&self) -> u64 {
         xxh3_64(&encode_bare(&(&self.name, self.started_ms)))
     }
@@ -105,7 +105,8 @@ impl Experiment {
         xxh3_64(&encode_bare(&(self.id(), &variant.name)))
     }
 
-    /// Whether visitors must be enrolled when they open the chat. Once the experiment is off, only the control's greeting matters.
+    /// Whether visitors must be enrolled when they open the chat. Once the experiment is off, only the control's
+    /// greeting matters.
     pub fn has_greeting(&self) -> bool {
         let mut in_use = self.settings.variants.iter().take(if self.settings.on { VARIANTS_MAX } else { 1 });
         in_use.any(|variant| !variant.greeting.is_empty())

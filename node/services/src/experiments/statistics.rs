@@ -99,7 +99,8 @@ fn share(hits: u64, count: u64, z: f64) -> Option<Estimate> {
     (count > 0).then(|| Estimate { value: hits / n, low: bound(-1.0), high: bound(1.0), count, difference: None })
 }
 
-/// The normal interval. Its variance includes an extra 1 and an extra 5, so that a few equal ratings do not look certain.
+/// The normal interval. Its variance includes an extra 1 and an extra 5, so that a few equal ratings do not look
+/// certain.
 fn mean_rating(counts: &[i64], z: f64) -> Option<Estimate> {
     let sum = |of: &dyn Fn(f64) -> f64| {
         (1..).zip(counts).map(|(score, n)| of(f64::from(score)) * (*n).max(0) as f64).sum::<f64>()

@@ -15,7 +15,7 @@ use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
 use tokio::sync::Semaphore;
 
-/// Parsers that a node runs at the same time. Parsing an email takes up to three times its size in memory.
+/// Limits how many parsers a node runs at the same time. Parsing an email takes up to three times its size in memory.
 static PARSERS: Semaphore = Semaphore::const_new(1);
 
 /// This node, as its extensions see it.

@@ -9,9 +9,9 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Receivers whose failures are remembered.
+/// The maximum number of receivers whose failures are tracked.
 const BREAKERS_MAX: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
-/// Largest response body, in bytes: a file that a platform delivers.
+/// The maximum size of a response body, in bytes. It fits a file that a platform delivers.
 const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
 
 /// The addresses that this node may call, and its clients for them.
@@ -86,7 +86,7 @@ impl Outbound {
         response
     }
 
-    /// Asks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
+    /// Checks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
     pub fn admit(&self, site: &str, request: Request) -> Result<Attempt, FetchError> {
         let egress = match request.extensions().get::<ViaProxy>() {
             Some(_) => self.proxy.clone().ok_or("this node was started without --channel-proxy"),

@@ -1,5 +1,6 @@
-//! Warns when the log waits long for this node's disk, and when the disk is almost full.
-//! It also passes the free space and the copy rate to the cluster, which limits held logs and snapshots by them.
+//! Warns when log syncs on this node's disk are slow, and when the disk is almost full.
+//! It also passes the free space and the copy rate to the cluster, which uses them to limit retained logs and
+//! snapshots.
 
 use crate::activity::recent_figures::{DiskSpace, disk_space};
 use cluster::node::ClusterNode;
@@ -10,12 +11,12 @@ use std::sync::Weak;
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
-/// Time between two looks.
+/// Time between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Slower syncs are reported: every message waits for one.
+/// Slower syncs are reported, because every message waits for one.
 const SYNC_MAX: Duration = Duration::from_millis(150);
 
-/// Watches the disk until the node is gone.
+/// Watches the disk until the node stops.
 pub async fn watch(weak: Weak<ClusterNode>) {
     let mut syncs = Debounce::after_two();
     // The first tick comes at once, so that the limits are set before a snapshot begins.
@@ -32,7 +33,7 @@ pub async fn watch(weak: Weak<ClusterNode>) {
         let percent = number(&node, FREE_PERCENT_MIN);
         node.set_copy_rate(number(&node, COPY_RATE) << 20);
         drop(node);
-        // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
+        // A broken disk may hang. The next check then waits, and the log's own error stops the node.
         let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
         if let Some(node) = weak.upgrade() {
             let DiskSpace { free_bytes, bytes } = space;

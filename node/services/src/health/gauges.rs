@@ -1,5 +1,6 @@
-//! Sets the gauges of the cluster, of replication lag and of desks when somebody reads the metrics.
-//! Invariant: this waits for no other node. Only the leader of a shard reports its figures, so sums over all nodes are right.
+//! Sets the gauges for the cluster, replication lag and desks when the metrics are scraped.
+//! Invariant: this waits for no other node. Only a shard's leader reports its values, so sums over all nodes are
+//! correct.
 
 use super::memory::AllocatorStats;
 use crate::app::App;
@@ -17,15 +18,15 @@ struct Desks {
     agents_online: u64,
 }
 
-/// How long the figures stay fresh. Reading them looks at the desks of all sites, on the threads that run the replicas.
+/// How long the gauges stay fresh. A refresh reads the desks of all sites, on the threads that run the replicas.
 const CACHE_TTL: Duration = Duration::from_secs(1);
 
-/// When the figures were read last. Callers that come while they are read wait for them.
+/// When the gauges were last refreshed. Callers that arrive during a refresh wait for it.
 #[derive(Debug, Default)]
 pub struct GaugeCache(tokio::sync::Mutex<Option<Instant>>);
 
 impl GaugeCache {
-    /// Reads the figures unless they are fresh.
+    /// Refreshes the gauges unless they are fresh.
     async fn refresh(&self, read: impl Future<Output = ()>) {
         let mut last = self.0.lock().await;
         if last.is_none_or(|at| at.elapsed() >= CACHE_TTL) {
@@ -89,8 +90,8 @@ fn desks(node: &ClusterNode) -> Desks {
             match shard.peek(|state, rows| state.desk(rows, *site)) {
                 Ok(desk) => {
                     sum.waiting += desk.queue_len;
-                    let is_here = |seat: &&chat::SeatView| seat.state != SeatState::Offline;
-                    sum.agents_online += desk.seats.iter().filter(is_here).count() as u64;
+                    let is_online = |seat: &&chat::SeatView| seat.state != SeatState::Offline;
+                    sum.agents_online += desk.seats.iter().filter(is_online).count() as u64;
                     sum.assigned += desk.seats.iter().map(|seat| u64::from(seat.open)).sum::<u64>();
                 }
                 Err(error) => drop(shard.halt(&error.to_string())),
@@ -106,16 +107,16 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     #[tokio::test]
-    async fn a_hundred_readers_at_once_cost_one_look() {
-        let (figures, looks) = (GaugeCache::default(), AtomicUsize::new(0));
-        let look = || async {
+    async fn concurrent_scrapes_share_one_refresh() {
+        let (cache, reads) = (GaugeCache::default(), AtomicUsize::new(0));
+        let read = || async {
             tokio::task::yield_now().await;
-            looks.fetch_add(1, Ordering::Relaxed);
+            reads.fetch_add(1, Ordering::Relaxed);
         };
-        futures_util::future::join_all((0..100).map(|_| figures.refresh(look()))).await;
-        assert_eq!(looks.load(Ordering::Relaxed), 1);
-        *figures.0.lock().await = Instant::now().checked_sub(CACHE_TTL);
-        figures.refresh(look()).await;
-        assert_eq!(looks.load(Ordering::Relaxed), 2, "a second later they are read again");
+        futures_util::future::join_all((0..100).map(|_| cache.refresh(read()))).await;
+        assert_eq!(reads.load(Ordering::Relaxed), 1);
+        *cache.0.lock().await = Instant::now().checked_sub(CACHE_TTL);
+        cache.refresh(read()).await;
+        assert_eq!(reads.load(Ordering::Relaxed), 2, "a second later they are read again");
     }
 }

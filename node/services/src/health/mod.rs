@@ -1,5 +1,5 @@
-//! Answers health checks and serves the metrics.
-//! Invariant: live means that the process answers; ready means that it can serve clients now, on at least one shard.
+//! Serves health checks and metrics, and runs the watchers that warn about disks, clocks, networks and load.
+//! Invariant: live means that the process responds. Ready means that it can serve clients now, on at least one shard.
 
 pub mod disk_watch;
 pub mod gauges;
@@ -19,14 +19,14 @@ use proto::client::ErrorCode;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
-/// When to ask again while the node is not ready, in milliseconds.
+/// The retry delay that is returned while the node is not ready, in milliseconds.
 const RETRY_AFTER_MS: u64 = 1_000;
 
 pub async fn live() -> HttpResponse {
     HttpResponse::Ok().json(serde_json::json!({ "live": true }))
 }
 
-/// Why clients cannot be served now; empty when they can. `all`: every group must be available.
+/// The reasons why clients cannot be served now, if any. With `all`, every group must be available.
 fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
     let mut reasons = Vec::new();
     if app.draining.load(Ordering::Acquire) {
@@ -44,7 +44,7 @@ fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
     reasons
 }
 
-/// `GET /health/ready`, and with `?all=1` the check of every group.
+/// `GET /health/ready`. With `?all=1`, it checks every group.
 pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let all = request.query_string().split('&').any(|pair| matches!(pair, "all" | "all=1" | "all=true"));
     let reasons = not_ready_reasons(&app, all);
@@ -55,15 +55,15 @@ pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
     HttpResponse::ServiceUnavailable().insert_header(retry_after(RETRY_AFTER_MS)).json(body)
 }
 
-/// `GET /metrics` at the clients' listener: for everybody, or for the networks that the operator named.
-/// The HTTPS listener faces the internet, so it serves them only to named networks.
+/// `GET /metrics` on the client listener. It is open to anyone, or only to the networks that the operator listed.
+/// The HTTPS listener faces the internet, so it serves metrics only to listed networks.
 pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
     if app.metrics_allow.is_empty() && is_https(&request) {
         return refuse(ErrorCode::NotFound, "no such path");
     }
     let peer = request.peer_addr().map(|address| address.ip().to_canonical());
     let address = client_address::of(&request, &app.trusted_proxies);
-    // Behind a proxy that was not named to this node, the real address of the caller is unknown.
+    // Behind a proxy that is not configured as trusted, the caller's real address is unknown.
     let is_hidden = address == peer && client_address::is_forwarded(&request);
     if !may_read(&app.metrics_allow, address.filter(|_| !is_hidden)) {
         return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
@@ -75,9 +75,8 @@ fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
     allowed.is_empty() || address.is_some_and(|address| allowed.iter().any(|network| network.contains(&address)))
 }
 
-/// All metrics, in the text format of Prometheus.
+/// All metrics, in the Prometheus text format.
 pub async fn figures(app: Data<App>) -> HttpResponse {
-    // Reads the gauges now, so that they are current.
     crate::health::gauges::refresh(&app).await;
     metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app, true).is_empty())));
     let text = node_base::telemetry::metric_aliases::with_aliases(app.metrics.render())
@@ -90,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_for_everybody_or_for_the_networks_that_are_named() {
+    fn metrics_are_open_to_all_or_only_to_listed_networks() {
         let address = |text: &str| text.parse().ok();
         assert!(may_read(&[], address("198.51.100.7")) && may_read(&[], None));
         let allowed = ["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];

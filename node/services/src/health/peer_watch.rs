@@ -1,5 +1,7 @@
-//! Asks the other nodes for their time, and warns when this node's clock differs from theirs, because a leader dates messages by its own clock, or when the
-//! network to them is slow. Invariant: a node calls its clock wrong only when it differs from most of the cluster. Of two nodes, both report the difference.
+//! Probes the other nodes' clocks. Warns when the network to them is slow, or when this node's clock differs from
+//! theirs, because a leader timestamps messages with its own clock.
+//! Invariant: a node reports its clock as wrong only when it differs from most of the cluster. With two nodes, both
+//! report the difference.
 
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
@@ -15,35 +17,37 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
-/// Time between two questions.
+/// Time between two probes.
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
-/// An answer that took longer is ignored: it says too little about the other clock.
+/// A slower response is ignored, because it is too imprecise a reading of the other clock.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
-/// Slower answers are reported: every message waits for one node at least. Between regions, an answer takes less.
+/// Slower responses are reported, because every message waits for at least one other node. Round trips between regions
+/// are shorter than this.
 const SLOW: Duration = Duration::from_millis(150);
-/// Larger differences are reported, in milliseconds: people would see messages out of order.
+/// Larger differences, in milliseconds, are reported, because users would see messages out of order.
 const CLOCK_SKEW_MAX_MS: i64 = 2_000;
 
 /// The probes of about a minute.
 const ROUND_TRIPS_MAX: usize = 150;
 
-/// The slowest answer of each recent probe, newest first.
+/// The slowest response of each recent probe, newest first.
 static ROUND_TRIPS: Mutex<VecDeque<Duration>> = Mutex::new(VecDeque::new());
 
-/// The round trip to the farthest node. It is the best of the last minute, so that it reflects distance rather than load.
+/// The round trip to the farthest node. It is the best of the last minute, so that it reflects distance rather than
+/// load.
 pub fn round_trip() -> Duration {
     ROUND_TRIPS.lock().iter().copied().min().unwrap_or_default()
 }
 
-/// What another node answered.
+/// The result of probing another node.
 struct ProbeResult {
     from: NodeId,
     took: Duration,
-    /// How far this node's clock is ahead of the other; `None` when the answer took too long to say.
+    /// How far this node's clock is ahead of the other's. `None`: there was no response in time.
     ahead_ms: Option<i64>,
 }
 
-/// Compares this node with the others until it is gone.
+/// Compares this node with the others until it stops.
 pub async fn watch(node: Weak<ClusterNode>) {
     let (mut clock, mut links) = (Debounce::after_one(), Debounce::after_two());
     let mut ticks = tokio::time::interval(PROBE_INTERVAL);
@@ -52,7 +56,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         ticks.tick().await;
         let Some(node) = node.upgrade() else { return };
         let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
-        let answers: Vec<ProbeResult> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
+        let answers: Vec<ProbeResult> = join_all(peers.map(|peer| probe(&node, peer.node))).await;
         record_round_trip(&answers);
         let off = clock.measured(clock_warning(&answers), Instant::now());
         warnings::update(
@@ -60,7 +64,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
             |known| matches!(known, Warning::Clock { .. }),
             "the clock is in sync with the other nodes again",
         );
-        // A node that stopped meanwhile is no slow link.
+        // A node that has stopped in the meantime does not count as a slow link.
         let answers = answers.into_iter().filter(|answer| node.is_reachable(answer.from)).collect();
         let slow = links.measured(link_warning(node.me, answers), Instant::now());
         warnings::update(
@@ -71,16 +75,16 @@ pub async fn watch(node: Weak<ClusterNode>) {
     }
 }
 
-async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
-    let (asked, asked_ms) = (Instant::now(), now_ms());
+async fn probe(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
+    let (sent, sent_ms) = (Instant::now(), now_ms());
     let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, ask_node(node, peer, &ClockRequest)).await.ok().flatten();
-    let took = asked.elapsed();
-    let then_ms = asked_ms + took.as_millis() as u64 / 2;
-    ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
+    let took = sent.elapsed();
+    let midpoint_ms = sent_ms + took.as_millis() as u64 / 2;
+    ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(midpoint_ms, theirs_ms)) }
 }
 
 fn record_round_trip(answers: &[ProbeResult]) {
-    // A probe that failed at once says nothing about the distance.
+    // A probe that failed immediately does not measure the distance.
     let timed = answers.iter().filter(|answer| answer.ahead_ms.is_some() || answer.took >= PROBE_TIMEOUT);
     if let Some(slowest) = timed.map(|answer| answer.took).max() {
         let mut recent = ROUND_TRIPS.lock();
@@ -96,14 +100,14 @@ fn clock_warning(answers: &[ProbeResult]) -> Option<Warning> {
     (ahead_ms.abs() > CLOCK_SKEW_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
 }
 
-/// Both ends of a link measure the same. The node with the lower number reports it.
+/// Both ends of a link measure the same latency, so only the node with the lower ID reports it.
 fn link_warning(me: NodeId, answers: Vec<ProbeResult>) -> Option<Warning> {
     let slow: Vec<ProbeResult> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
     let answer_ms = slow.iter().map(|answer| answer.took.as_millis() as u64).max()?;
     Some(Warning::SlowLink { to: slow.into_iter().map(|answer| answer.from).collect(), answer_ms })
 }
 
-/// How far my clock is ahead of theirs.
+/// How far this node's clock is ahead of the other's.
 fn difference(mine_ms: u64, theirs_ms: u64) -> i64 {
     i64::try_from(i128::from(mine_ms) - i128::from(theirs_ms)).unwrap_or(i64::MAX)
 }
@@ -131,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_clock_that_is_off_is_called_wrong() {
+    fn only_the_skewed_clock_is_reported() {
         let off = 3 * 3_600_000;
         // Three nodes: as seen by the one with the wrong clock, and by another.
         assert_eq!(median_offset(&mut [0, off, off + 3]), off);

@@ -1,4 +1,5 @@
-//! Warns when packets to other nodes get lost, and when this node's clients no longer answer. The kernel counts both for each connection.
+//! Warns about packet loss to other nodes, and when this node's clients stop responding. The kernel tracks both for
+//! each connection.
 
 use cluster::node::ClusterNode;
 use node_base::telemetry::warnings::{self, Debounce, Warning};
@@ -10,56 +11,57 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Time between two looks.
+/// Time between two samples.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// Packets are counted over so many looks.
+/// Packets are counted over this many samples.
 const WINDOW_SAMPLES: usize = 7;
-/// A smaller part of lost packets, in percent, delays hardly anybody.
+/// A lower loss rate, in percent, causes almost no delay.
 const LOST_PERCENT_MIN: u32 = 3;
-/// With fewer lost packets, their part says nothing.
+/// With fewer lost packets, the loss rate is not meaningful.
 const LOST_MIN: u32 = 3;
-/// So many connections of clients are watched. They speak for the others.
+/// The number of client connections that are sampled to represent all clients.
 const CLIENTS_MAX: usize = 100;
-/// A client that answered within this time is there.
+/// A client that responded within this time counts as responsive.
 const RESPONSIVE_MS: u32 = 700;
-/// Phones fall asleep at any time. Clients that all answered this recently, and now do not, were cut off.
+/// Phones go to sleep at any time. But if clients that were all active this recently stop responding, they were cut
+/// off.
 const RECENTLY_ACTIVE_MS: u32 = 5_000;
-/// So many silent clients are no coincidence.
+/// This many silent clients are unlikely to be a coincidence.
 const SILENT_MIN: usize = 3;
-/// After this long without a sign of any client, some are asked for one.
+/// After this long without a packet from any client, some clients are pinged.
 const QUIET_MS: u32 = 400;
-/// So many are asked.
+/// The maximum number of clients that are pinged at once.
 const PINGS_MAX: usize = 5;
 
-/// How the link to each node was at the last looks.
+/// The recent samples of the link to each node.
 #[derive(Default)]
 struct Links(BTreeMap<NodeId, VecDeque<Connection>>);
 
 static CLIENTS: Mutex<Sample> = Mutex::new(Sample { clients: Vec::new(), new: 0 });
 
-/// Some clients with a WebSocket.
+/// A random sample of the clients that have a WebSocket.
 struct Sample {
     clients: Vec<Client>,
-    /// How many came since the last look.
+    /// How many clients have connected since the last check.
     new: usize,
 }
 
 struct Client {
     ends: Ends,
     socket: Weak<Socket>,
-    /// How many packets will have come from it when it has answered the last ping.
+    /// The number of packets that will have been received from it once it has answered the last ping.
     answered: u32,
 }
 
 impl Sample {
-    /// Many clients may come at once. Each has the same chance to be watched.
+    /// Many clients may connect at once. Each has the same chance of being sampled.
     fn add(&mut self, client: Client) {
         self.new += 1;
         if self.clients.len() < CLIENTS_MAX {
             self.clients.push(client);
-        } else if let Some(place) = self.clients.get_mut(usize::from(client.ends.1.port()) % (CLIENTS_MAX + self.new)) {
+        } else if let Some(slot) = self.clients.get_mut(usize::from(client.ends.1.port()) % (CLIENTS_MAX + self.new)) {
             // The system picks the ports of clients at random.
-            *place = client;
+            *slot = client;
         }
     }
 
@@ -74,8 +76,9 @@ impl Sample {
         found
     }
 
-    /// When nobody was heard for a moment, returns the clients to ping: otherwise the node would learn that they are cut off only when it has
-    /// something to tell them. `found`: the connections of all clients, in their order.
+    /// Returns the clients to ping when all have been quiet for a moment. Otherwise the node would notice that they are
+    /// cut off only when it has something to send. `found` has the connections of all sampled clients, in the same
+    /// order.
     fn choose_to_ping(&mut self, found: &[Connection]) -> Vec<Weak<Socket>> {
         let recent = |connection: &Connection| connection.spoke_ms < RECENTLY_ACTIVE_MS;
         let is_quiet = found.iter().all(|connection| connection.heard_ms >= QUIET_MS);
@@ -83,24 +86,24 @@ impl Sample {
             return Vec::new();
         }
         let both = self.clients.iter_mut().zip(found);
-        // Who has only answered the last ping is not asked again: phones must be able to fall asleep.
-        let mut asked: Vec<_> = both.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
-        asked.sort_unstable_by_key(|(_, now)| now.spoke_ms);
-        asked.truncate(PINGS_MAX);
-        let ask = |(client, now): (&mut Client, &Connection)| {
+        // A client that has only answered the last ping is not pinged again, so that phones can go to sleep.
+        let mut to_ping: Vec<_> = both.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
+        to_ping.sort_unstable_by_key(|(_, now)| now.spoke_ms);
+        to_ping.truncate(PINGS_MAX);
+        let mark_pinged = |(client, now): (&mut Client, &Connection)| {
             client.answered = now.received + 1;
             client.socket.clone()
         };
-        asked.into_iter().map(ask).collect()
+        to_ping.into_iter().map(mark_pinged).collect()
     }
 }
 
-/// A client has opened a WebSocket.
+/// Records that a client has opened a WebSocket.
 pub fn opened(ends: Ends, socket: &Arc<Socket>) {
     CLIENTS.lock().add(Client { ends, socket: Arc::downgrade(socket), answered: 0 });
 }
 
-/// Watches the connections until the node is gone.
+/// Watches the connections until the node stops.
 pub async fn watch(node: Weak<ClusterNode>) {
     let kernel = match Kernel::open() {
         Ok(kernel) => kernel,
@@ -119,13 +122,13 @@ pub async fn watch(node: Weak<ClusterNode>) {
         let now = peers.filter_map(|peer| Some((peer.node, kernel.connection(peer.ends()?)?))).collect();
         let lossy = loss.measured(links.warning(now), Instant::now());
         warnings::update(lossy, |known| matches!(known, Warning::LossyLink { .. }), "packet loss has stopped");
-        let (clients, asked) = {
+        let (clients, to_ping) = {
             let mut sample = CLIENTS.lock();
             let found = sample.poll_connections(&kernel);
-            let asked = sample.choose_to_ping(&found);
-            (found, asked)
+            let to_ping = sample.choose_to_ping(&found);
+            (found, to_ping)
         };
-        asked.iter().filter_map(Weak::upgrade).for_each(|socket| socket.ping());
+        to_ping.iter().filter_map(Weak::upgrade).for_each(|socket| socket.ping());
         let silent = silence.measured(client_warning(&clients, is_cut), Instant::now());
         is_cut = silent.is_some();
         warnings::update(
@@ -142,7 +145,7 @@ impl Links {
         let lost = all.into_iter().filter_map(|(node, now)| {
             let known = self.0.entry(node).or_default();
             if known.back().is_some_and(|last| last.sent > now.sent) {
-                // It is a new link, which counts from 0.
+                // The link is new, so its counters start from 0.
                 known.clear();
             }
             known.push_back(now);
@@ -157,20 +160,21 @@ impl Links {
     }
 }
 
-/// Which part of the packets between two looks was lost; `None` if hardly any.
+/// The percentage of packets lost between two samples, or `None` if it is negligible.
 fn lost_percent(then: Connection, now: Connection) -> Option<u32> {
     let (sent, lost) = (now.sent.saturating_sub(then.sent), now.lost.saturating_sub(then.lost));
     let percent = 100 * lost / sent.max(1);
     (lost >= LOST_MIN && percent >= LOST_PERCENT_MIN).then_some(percent.min(100))
 }
 
-/// The network is cut when most clients that should answer have stopped at once. `is_cut`: it was already, so they may have been silent for longer.
+/// The network counts as cut when most clients that should respond have stopped at once. With `is_cut`, it was already
+/// cut, so they may have been silent for longer.
 fn client_warning(clients: &[Connection], is_cut: bool) -> Option<Warning> {
-    let heard = clients.iter().filter(|client| client.heard_ms < RESPONSIVE_MS).count();
+    let responsive = clients.iter().filter(|client| client.heard_ms < RESPONSIVE_MS).count();
     let before_ms = if is_cut { u32::MAX } else { RECENTLY_ACTIVE_MS };
     let is_silent = |client: &&Connection| client.is_stuck && (RESPONSIVE_MS..before_ms).contains(&client.heard_ms);
     let silent = clients.iter().filter(is_silent).count();
-    (silent >= SILENT_MIN && silent > heard).then_some(Warning::SilentClients { clients: silent as u64 })
+    (silent >= SILENT_MIN && silent > responsive).then_some(Warning::SilentClients { clients: silent as u64 })
 }
 
 #[cfg(test)]
@@ -178,17 +182,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lost_packets_are_told_by_their_part_of_the_last_looks() {
+    fn packet_loss_is_reported_as_a_share_of_recent_samples() {
         let mut links = Links::default();
-        let looks = [(1_000, 90), (1_050, 90), (1_100, 100), (1_300, 100), (1_600, 100), (2_000, 100), (50, 2)];
-        let told = looks.map(|(sent, lost)| {
+        let samples = [(1_000, 90), (1_050, 90), (1_100, 100), (1_300, 100), (1_600, 100), (2_000, 100), (50, 2)];
+        let percents = samples.map(|(sent, lost)| {
             let link = Connection { sent, lost, ..Connection::default() };
             match links.warning(BTreeMap::from([(NodeId(2), link)])) {
                 Some(Warning::LossyLink { percent, .. }) => percent,
                 _ => 0,
             }
         });
-        assert_eq!(told, [0, 0, 10, 3, 0, 0, 0]);
+        assert_eq!(percents, [0, 0, 10, 3, 0, 0, 0]);
     }
 
     fn client(port: u16) -> Client {
@@ -197,23 +201,23 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_have_just_spoken_are_asked_once_when_all_are_quiet() {
+    fn recently_active_clients_are_pinged_once_when_all_are_quiet() {
         let mut sample = Sample { clients: (0..9).map(client).collect(), new: 0 };
-        let spoke = |ms, received| Connection { heard_ms: ms, spoke_ms: ms, received, ..Connection::default() };
-        let mut asked = |found: &[Connection]| sample.choose_to_ping(found).len();
-        let idle = [spoke(60_000, 9); 6];
-        let recent = [spoke(500, 3), spoke(2_000, 4), spoke(900, 1)];
-        assert_eq!(asked(&[&idle[..], &[spoke(100, 3)], &recent[1..]].concat()), 0, "one was just heard");
-        assert_eq!(asked(&[&idle[..], &recent[1..], &idle[..1]].concat()), 0, "two would prove nothing");
-        assert_eq!(asked(&[&idle[..], &recent].concat()), 3);
-        let answered = [spoke(450, 4), spoke(450, 5), spoke(450, 2)];
-        assert_eq!(asked(&[&idle[..], &answered].concat()), 0, "they have only answered");
-        assert_eq!(asked(&[&idle[..], &[spoke(450, 5)], &answered[1..]].concat()), 1, "one has said more");
-        assert_eq!(asked(&[spoke(500, 20); 9]), PINGS_MAX);
+        let active = |ms, received| Connection { heard_ms: ms, spoke_ms: ms, received, ..Connection::default() };
+        let mut pinged = |found: &[Connection]| sample.choose_to_ping(found).len();
+        let idle = [active(60_000, 9); 6];
+        let recent = [active(500, 3), active(2_000, 4), active(900, 1)];
+        assert_eq!(pinged(&[&idle[..], &[active(100, 3)], &recent[1..]].concat()), 0, "one was just active");
+        assert_eq!(pinged(&[&idle[..], &recent[1..], &idle[..1]].concat()), 0, "two would prove nothing");
+        assert_eq!(pinged(&[&idle[..], &recent].concat()), 3);
+        let answered = [active(450, 4), active(450, 5), active(450, 2)];
+        assert_eq!(pinged(&[&idle[..], &answered].concat()), 0, "they have only answered");
+        assert_eq!(pinged(&[&idle[..], &[active(450, 5)], &answered[1..]].concat()), 1, "one has sent more");
+        assert_eq!(pinged(&[active(500, 20); 9]), PINGS_MAX);
     }
 
     #[test]
-    fn clients_of_the_whole_rush_are_watched() {
+    fn sample_covers_a_whole_burst_of_new_clients() {
         let port = |number: u16| number.wrapping_mul(40_503);
         let mut sample = Sample { clients: Vec::new(), new: 0 };
         (0..1_000).for_each(|number| sample.add(client(port(number))));
@@ -224,18 +228,18 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_fall_silent_together_were_cut_off() {
+    fn clients_that_go_silent_together_are_reported() {
         let client = |is_stuck, heard_ms| Connection { is_stuck, heard_ms, ..Connection::default() };
         let (idle, busy, silent, asleep) =
             (client(false, 60_000), client(false, 100), client(true, 1_200), client(true, 30_000));
-        let told = |clients: &[(usize, Connection)], is_cut| {
+        let warning = |clients: &[(usize, Connection)], is_cut| {
             let all: Vec<Connection> = clients.iter().flat_map(|(count, one)| vec![*one; *count]).collect();
             client_warning(&all, is_cut)
         };
         let five = Some(Warning::SilentClients { clients: 5 });
-        assert_eq!(told(&[(9, idle), (5, silent), (1, busy)], false), five);
-        assert_eq!(told(&[(9, busy), (5, silent)], false), None, "most answer");
-        assert_eq!(told(&[(9, idle), (5, asleep)], false), None, "they are phones that sleep");
-        assert_eq!(told(&[(9, idle), (5, asleep)], true), five, "they have been cut off for a while");
+        assert_eq!(warning(&[(9, idle), (5, silent), (1, busy)], false), five);
+        assert_eq!(warning(&[(9, busy), (5, silent)], false), None, "most answer");
+        assert_eq!(warning(&[(9, idle), (5, asleep)], false), None, "they are sleeping phones");
+        assert_eq!(warning(&[(9, idle), (5, asleep)], true), five, "they have been cut off for a while");
     }
 }

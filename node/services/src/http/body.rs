@@ -1,5 +1,5 @@
-//! Reads JSON bodies as an editor saved them, and puts a body back that a step before the route has read.
-//! Invariant: a route gets UTF-8 without a byte order mark, whatever the file was that somebody sent.
+//! Normalizes the encoding of JSON bodies, and restores a body that middleware has read.
+//! Invariant: a route gets UTF-8 without a byte order mark, whichever Unicode encoding the client sent.
 
 use super::json_errors::JsonText;
 use actix_web::HttpMessage;
@@ -25,7 +25,7 @@ impl From<BodyError> for Problem {
     }
 }
 
-/// Gives the route the JSON that a file holds.
+/// Replaces the request's body with its UTF-8 form.
 /// # Errors
 /// `BodyError`
 pub async fn clean_json(request: &mut ServiceRequest) -> Result<(), BodyError> {
@@ -36,7 +36,7 @@ pub async fn clean_json(request: &mut ServiceRequest) -> Result<(), BodyError> {
     Ok(())
 }
 
-/// The text of a body in UTF-8.
+/// Converts a body to UTF-8.
 /// # Errors
 /// `BodyError`
 pub fn clean(body: Bytes) -> Result<Bytes, BodyError> {
@@ -47,7 +47,7 @@ pub fn clean(body: Bytes) -> Result<Bytes, BodyError> {
     }
 }
 
-/// Lets the route read a body that was read before.
+/// Restores a body that has been read, so that the route can read it again.
 pub fn restore_body(request: &mut ServiceRequest, body: Bytes) {
     let (_, mut payload) = actix_http::h1::Payload::create(true);
     payload.unread_data(body);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[actix_web::test]
-    async fn a_json_file_that_a_windows_editor_saved_is_read_as_if_clean() {
+    async fn json_with_a_byte_order_mark_or_in_utf16_is_accepted() {
         let text = "{\r\n  \"name\": \"Zoë\"\r\n}\r\n";
         let wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for body in [

@@ -1,5 +1,6 @@
-//! Limits how long request bodies may take, and how many of their bytes a node holds: in all and for each address.
-//! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the others.
+//! Limits how long request bodies may take, and how many of their bytes a node holds, in total and per address.
+//! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the
+//! others.
 
 use crate::app::App;
 use actix_web::body::{BoxBody, MessageBody};
@@ -20,12 +21,12 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-/// Longest pause within a body.
+/// The maximum pause within a body.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Bodies up to this size pass even when the budget is used up, so that a flood does not stop logins and chat messages.
 const SMALL_BYTES_MAX: usize = 8 << 10;
 
-/// Who sends a body. Each kind has a budget of its own.
+/// The kind of sender of a body. Each kind has its own budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Sender {
     Anonymous,
@@ -36,7 +37,7 @@ pub enum Sender {
 }
 
 impl Sender {
-    /// Bytes at the same time: for the node, and for one public address.
+    /// The maximum bytes held at once: for the node, and for one public address.
     fn bytes_max(self) -> (usize, usize) {
         match self {
             Sender::Anonymous => (32 << 20, 4 << 20),
@@ -50,7 +51,7 @@ impl Sender {
         Duration::from_secs(if self == Sender::Anonymous { 30 } else { 120 })
     }
 
-    /// The error for a late body. Mail servers drop an e-mail after a 4xx, and deliver it again after a 503.
+    /// The error for a late body. Mail servers drop an email after a 4xx, and deliver it again after a 503.
     fn late_code(self) -> ErrorCode {
         if self == Sender::Member { ErrorCode::Unavailable } else { ErrorCode::BadRequest }
     }
@@ -83,13 +84,13 @@ impl BodyBudget {
 
 /// Reads the request's body through the budget, and refuses the request when the body is late or does not fit.
 /// # Errors
-/// Those of the routes.
+/// Any error from the route.
 pub async fn limit_body<B: MessageBody + 'static>(
     app: Data<App>,
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-    // The body of a WebSocket's request is its connection, which has limits of its own.
+    // The body of a WebSocket request is its connection, which has its own limits.
     if request.match_info().as_str() == "/v1/ws" {
         return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
     }
@@ -159,7 +160,8 @@ fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<By
     let started = Instant::now();
     let parts = futures_util::stream::unfold((payload, charge), move |(mut payload, charge)| async move {
         if charge.bytes.get() > SMALL_BYTES_MAX {
-            // A fast sender always has more bytes ready. The other connections of this thread must not wait for all of them.
+            // A fast sender always has more bytes ready. The other connections of this thread must not wait for all of
+            // them.
             tokio::task::yield_now().await;
         }
         let sender = charge.sender.get();

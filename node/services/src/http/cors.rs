@@ -1,5 +1,7 @@
-//! Lets pages of other origins use the routes for visitors, as far as the site allows, and the nodes' own pages all routes of the other nodes.
-//! Invariant: people are known by a token that the page sends itself, never by a cookie. So an allowed origin gains no access that it did not have.
+//! Handles CORS. The origins that a site allows may use the visitor routes, and each node's own pages may use all
+//! routes of the other nodes.
+//! Invariant: users are identified by a token that the page sends explicitly, never by a cookie, so an allowed origin
+//! gains no extra access.
 //! Source: the Fetch standard, "CORS protocol".
 
 use crate::app::App;
@@ -24,44 +26,45 @@ use std::sync::Arc;
 const METHODS: &str = "GET, POST";
 /// Methods of the APIs for agents and operators.
 const ALL_METHODS: &str = "GET, POST, PUT, DELETE";
-/// Request headers that pages may send, beside those that CORS always allows.
+/// Request headers that pages may send, besides those that CORS always allows.
 const REQUEST_HEADERS: &str = "authorization, content-type, everdesk-code, idempotency-key, if-match, if-none-match";
-/// Response headers that pages may read, beside those that CORS always allows.
+/// Response headers that pages may read, besides those that CORS always allows.
 const RESPONSE_HEADERS: &str = "date, etag, retry-after";
-/// How long browsers may remember the answer to a preflight, in seconds.
+/// How long browsers may cache a preflight response, in seconds.
 const PREFLIGHT_S: &str = "600";
 
-/// Runs before each route for visitors: answers preflights, and says which pages may read the answer.
+/// Middleware for the visitor routes. It answers preflights, and sets which origin may read the response.
 /// # Errors
-/// Those of the route.
+/// Any error from the route.
 pub async fn allow<B: MessageBody + 'static>(
     app: Data<App>,
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
     let allowed = match other_origin(&request) {
-        // The chat's own page goes on with the other nodes, whatever pages the site lets embed it.
+        // The chat's own page fails over to the other nodes, whichever origins the site allows.
         Some(origin) if is_member(&app, &origin) || is_allowed(&app, &request, &origin).await => Some(origin),
         _ => None,
     };
-    answer(request, next, METHODS, allowed).await
+    respond(request, next, METHODS, allowed).await
 }
 
-/// Runs before the routes for agents: the console goes on with the other nodes when its own one dies, so their pages are allowed.
+/// Middleware for the agent routes. It allows the other nodes' origins, because the console fails over when its own
+/// node dies.
 /// # Errors
-/// Those of the route.
+/// Any error from the route.
 pub async fn allow_members<B: MessageBody + 'static>(
     app: Data<App>,
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
     let allowed = other_origin(&request).filter(|origin| is_member(&app, origin));
-    answer(request, next, ALL_METHODS, allowed).await
+    respond(request, next, ALL_METHODS, allowed).await
 }
 
-/// Runs before the routes for operators: the page about the cluster goes on with the other nodes in the same way.
+/// Middleware for the operator routes. The cluster page fails over to the other nodes in the same way.
 /// # Errors
-/// Those of the route.
+/// Any error from the route.
 pub async fn allow_operators_pages<B: MessageBody + 'static>(
     app: Data<App>,
     request: ServiceRequest,
@@ -70,7 +73,7 @@ pub async fn allow_operators_pages<B: MessageBody + 'static>(
     let is_known =
         |origin: &HeaderValue| operators_origins(&app).iter().any(|known| known.as_bytes() == origin.as_bytes());
     let allowed = other_origin(&request).filter(is_known);
-    answer(request, next, ALL_METHODS, allowed).await
+    respond(request, next, ALL_METHODS, allowed).await
 }
 
 /// A page of another origin that has opened a socket.
@@ -80,12 +83,12 @@ pub struct ForeignPage {
 }
 
 impl ForeignPage {
-    /// Returns `None` for the cluster's own pages, and for clients that are no browsers.
+    /// Returns `None` for the cluster's own pages, and for clients that are not browsers.
     pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<dyn OriginCheck>> {
         let origin = request.headers().get(header::ORIGIN).filter(|origin| !is_member(app, origin))?;
         let origin = String::from_utf8_lossy(origin.as_bytes()).into_owned();
         let host = origin.split_once("://").map_or("", |(_, host)| host);
-        // Proxies may drop the port from `Host`, or pass the public name in a header of their own.
+        // Proxies may drop the port from `Host`, or pass the public name in a separate header.
         let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
         let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| request.headers().get(name));
         let is_own = own.any(|own| names.iter().any(|name| own == name));
@@ -101,7 +104,7 @@ impl OriginCheck for ForeignPage {
     }
 }
 
-/// The origin of the page that asks, unless this listener served it.
+/// The origin of the requesting page, unless this listener served it.
 fn other_origin(request: &ServiceRequest) -> Option<HeaderValue> {
     request.headers().get(header::ORIGIN).filter(|origin| !is_own(origin, request.headers())).cloned()
 }
@@ -113,7 +116,7 @@ fn is_member(app: &App, origin: &HeaderValue) -> bool {
     host.and_then(is_known).unwrap_or(false)
 }
 
-/// The origins of all members' pages about the cluster.
+/// The origins of the cluster page on all nodes.
 pub fn operators_origins(app: &App) -> Vec<String> {
     let origins = app
         .cluster
@@ -121,24 +124,26 @@ pub fn operators_origins(app: &App) -> Vec<String> {
     origins.unwrap_or_default()
 }
 
-/// `allowed`: the origin of a page that may read the answer.
-async fn answer<B: MessageBody + 'static>(
+/// Answers a preflight or calls the route, and adds the CORS headers. `allowed` is the origin that may read the
+/// response.
+async fn respond<B: MessageBody + 'static>(
     request: ServiceRequest,
     next: Next<B>,
     methods: &'static str,
     allowed: Option<HeaderValue>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-    let asks_before = request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
-    let mut response = if request.method() == Method::OPTIONS && asks_before && other_origin(&request).is_some() {
-        let mut response = request.into_response(HttpResponse::NoContent().finish());
-        let headers = response.headers_mut();
-        headers.insert(header::ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static(methods));
-        headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, HeaderValue::from_static(REQUEST_HEADERS));
-        headers.insert(header::ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static(PREFLIGHT_S));
-        response
-    } else {
-        next.call(request).await?.map_into_boxed_body()
-    };
+    let has_preflight_header = request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+    let mut response =
+        if request.method() == Method::OPTIONS && has_preflight_header && other_origin(&request).is_some() {
+            let mut response = request.into_response(HttpResponse::NoContent().finish());
+            let headers = response.headers_mut();
+            headers.insert(header::ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static(methods));
+            headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, HeaderValue::from_static(REQUEST_HEADERS));
+            headers.insert(header::ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static(PREFLIGHT_S));
+            response
+        } else {
+            next.call(request).await?.map_into_boxed_body()
+        };
     let headers = response.headers_mut();
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     if let Some(origin) = allowed {
@@ -148,7 +153,7 @@ async fn answer<B: MessageBody + 'static>(
     Ok(response)
 }
 
-/// Whether the page came from this listener: CORS does not apply then.
+/// Whether the page came from this listener, in which case CORS does not apply.
 fn is_own(origin: &HeaderValue, headers: &HeaderMap) -> bool {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let origin = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
@@ -163,7 +168,7 @@ async fn is_allowed(app: &Data<App>, request: &ServiceRequest, origin: &HeaderVa
         Ok(None) => return true,
         Err(problem) => Err(problem),
     };
-    // When the site's settings cannot be read just now, the page is refused and asks again.
+    // If the site's settings cannot be read now, the page is refused and retries.
     appearance.is_ok_and(|appearance| appearance.allows(origin))
 }
 
@@ -192,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_page_of_the_same_listener_is_our_own() {
+    fn only_the_same_listener_counts_as_own_origin() {
         let mut headers = HeaderMap::new();
         headers.insert(header::HOST, HeaderValue::from_static("chat.example:8080"));
         let is_own = |origin| is_own(&HeaderValue::from_static(origin), &headers);

@@ -9,7 +9,7 @@ use node_base::http::problem::{BODY_BYTES_MAX, Problem};
 /// The result of a handler.
 pub type Answer<T> = Result<Json<T>, Problem>;
 
-/// How bodies, queries and paths are read, and which refusal malformed ones get.
+/// The extractor settings for bodies, queries and paths, including the errors for malformed ones.
 pub fn limits() -> (JsonConfig, PayloadConfig, QueryConfig, PathConfig) {
     (
         JsonConfig::default()
@@ -26,7 +26,8 @@ pub(crate) fn content_length(request: &HttpRequest) -> Option<u64> {
     request.headers().get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
-/// Reads a large body. Returns `None` if it exceeds `bytes_max`. `reserve` is called with the size of each part before it is kept.
+/// Reads a large body. Returns `None` if it exceeds `bytes_max`. `reserve` is called with the size of each part before
+/// it is kept.
 /// # Errors
 /// The body ends early, or `reserve` fails.
 pub async fn read_body(

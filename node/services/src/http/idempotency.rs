@@ -1,6 +1,7 @@
-//! Lets clients repeat a write safely with an `Idempotency-Key`, at any node.
-//! Invariant: a repetition under the same key and token gets the first answer, or learns why not.
-//! Source: the IETF draft "The Idempotency-Key HTTP Header Field". An answer that holds a secret is not stored.
+//! Lets clients safely retry a write on any node, with an `Idempotency-Key`.
+//! Invariant: a retry with the same key and token gets the original response, or an error that explains why not. A
+//! response that contains a secret is not stored.
+//! Source: the IETF draft "The Idempotency-Key HTTP Header Field".
 
 use super::body::restore_body;
 use super::route::{Content, Route};
@@ -20,7 +21,7 @@ use proto::log::command::{MetaCommand, OnceAnswer, OnceState, TokenHash};
 use proto::peer::MetaReply;
 use sha2::{Digest, Sha256};
 
-/// Answers that describe a conversation and its visitor: only the session's id of them is stored.
+/// Responses that describe a conversation and its visitor. Only their session ID is stored.
 #[derive(Debug, Clone, Copy)]
 enum View {
     OfSite,
@@ -39,14 +40,14 @@ impl View {
 }
 
 const HEADER: &str = "idempotency-key";
-/// Longest key, in bytes.
+/// The maximum length of a key, in bytes.
 pub const KEY_BYTES_MAX: usize = 255;
-/// Largest answer that can be read, in bytes. No write has a larger one.
+/// The maximum size of a response that can be read, in bytes. No write returns a larger one.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// Passes a request to its route. A write with a key runs only once. `bearer` is the hash of the caller's credential.
 /// # Errors
-/// Those of the routes.
+/// Any error from the route.
 pub async fn pass_on<A, B: MessageBody + 'static>(
     app: &Data<App>,
     route: &Route<A>,
@@ -61,9 +62,10 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
     next.call(request).await.map(ServiceResponse::map_into_boxed_body)
 }
 
-/// Carries out a write that has a key. `is_secret`: the answer holds a secret, so it is not stored. `bearer`: the hash of the caller's credential.
+/// Executes a write that has a key. With `is_secret`, the response contains a secret and is not stored. `bearer` is the
+/// hash of the caller's credential.
 /// # Errors
-/// Those of the routes.
+/// Any error from the route.
 async fn execute_once<B: MessageBody + 'static>(
     app: &Data<App>,
     (is_secret, view): (bool, Option<View>),
@@ -105,22 +107,22 @@ async fn execute_once<B: MessageBody + 'static>(
             ));
         }
     };
-    // A text that is too long to be stored is repeated as an empty body.
+    // A response that is too long to store is replayed as an empty body.
     let text = std::str::from_utf8(&bytes).ok().map(|text| if text.len() <= ONCE_BODY_BYTES_MAX { text } else { "" });
-    let is_told_once = is_secret && status.is_success();
+    let has_secret = is_secret && status.is_success();
     let id = text.filter(|_| view.is_some() && status.is_success()).map(id_of_view);
     let text = id.as_deref().or(text);
-    // A server error is not stored, so that a repetition tries again.
+    // A server error is not stored, so that a retry runs the write again.
     let answer = (!status.is_server_error())
-        .then(|| OnceAnswer { status: status.as_u16(), body: text.filter(|_| !is_told_once).map(str::to_owned) });
-    // The write itself is done: failing to store its answer must not turn it into a failure.
+        .then(|| OnceAnswer { status: status.as_u16(), body: text.filter(|_| !has_secret).map(str::to_owned) });
+    // The write itself is done, so failing to store its response must not turn it into a failure.
     if let Err(error) = propose(app, MetaCommand::EndOnce { key, holder, answer }).await {
         tracing::warn!(%error, "failed to store the response to an idempotent request");
     }
     Ok(ServiceResponse::new(request, head.set_body(BoxBody::new(bytes))))
 }
 
-/// What is stored of a conversation's view: only its id, so that nothing of the visitor stays here after an erasure.
+/// Reduces a conversation's view to its ID, so that no visitor data stays here after an erasure.
 fn id_of_view(view: &str) -> String {
     let read: Option<StoredViewId> = serde_json::from_str(view).ok();
     read.and_then(|id| serde_json::to_string(&id).ok()).unwrap_or_default()
@@ -132,15 +134,15 @@ struct StoredViewId {
 }
 
 /// The current view of the stored conversation, or only its id when it cannot be read.
-async fn refresh_view(app: &Data<App>, view: View, kept: Option<String>) -> Option<String> {
-    let kept = kept?;
-    let Ok(StoredViewId { session }) = serde_json::from_str(&kept) else { return Some(kept) };
-    let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(kept) };
+async fn refresh_view(app: &Data<App>, view: View, stored: Option<String>) -> Option<String> {
+    let stored = stored?;
+    let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
+    let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
     let text = match view {
         View::OfSite => serde_json::to_string(&now.shown),
         View::OfOperators => serde_json::to_string(&now),
     };
-    Some(text.unwrap_or(kept))
+    Some(text.unwrap_or(stored))
 }
 
 /// The key of a write, if it has one.
@@ -150,8 +152,8 @@ pub fn key_of(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     let Some(value) = headers.get(HEADER) else { return Ok(None) };
     let is_key =
         |text: &&str| (1..=KEY_BYTES_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
-    let wrong = || Problem::bad_request("Idempotency-Key must be 1 to 255 printable characters with no spaces");
-    value.to_str().ok().filter(is_key).map(Some).ok_or_else(wrong)
+    let invalid = || Problem::bad_request("Idempotency-Key must be 1 to 255 printable characters with no spaces");
+    value.to_str().ok().filter(is_key).map(Some).ok_or_else(invalid)
 }
 
 enum BeginOutcome {
@@ -167,8 +169,8 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let has_share = |state: &MetaState| state.version() >= 2 && !state.has_idempotency_key(&key);
     let key = if app.cluster.with_meta(has_share) == Some(true) { of_site(site, key) } else { key };
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
-    let what = request.uri().path_and_query().map_or("", |path| path.as_str());
-    let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", what.as_bytes(), b"\n", &body]);
+    let target = request.uri().path_and_query().map_or("", |path| path.as_str());
+    let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", target.as_bytes(), b"\n", &body]);
     restore_body(request, body);
     let mut holder = [0; 16];
     getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
@@ -186,7 +188,7 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     }
 }
 
-/// Answers a repetition with the first answer.
+/// Replays the original response for a retry.
 fn replay_response(answer: OnceAnswer) -> HttpResponse {
     let Some(body) = answer.body else {
         let detail = "this request already succeeded, and its secret is returned only once: revoke \
@@ -205,7 +207,8 @@ fn replay_response(answer: OnceAnswer) -> HttpResponse {
         .body(body)
 }
 
-/// Puts the site's id into the first bytes, or 0 for operators, so that each site has its own share of the stored answers.
+/// Puts the site's ID, or 0 for operators, into the first bytes, so that each site has its own share of the stored
+/// responses.
 fn of_site(site: SiteId, mut key: TokenHash) -> TokenHash {
     key[..4].copy_from_slice(&site.0.to_be_bytes());
     key
@@ -228,13 +231,13 @@ mod tests {
     }
 
     #[test]
-    fn of_a_conversation_only_its_id_is_kept() {
+    fn only_the_id_of_a_conversation_is_stored() {
         let view = r#"{"session":"4f1c2b7a90de4c31a5b6c7d8e9f00112","facts":[{"name":"phone","value":"555"}]}"#;
         assert_eq!(id_of_view(view), r#"{"session":"4f1c2b7a90de4c31a5b6c7d8e9f00112"}"#);
     }
 
     #[test]
-    fn a_secret_is_not_told_again() {
+    fn secret_is_not_replayed() {
         let response = replay_response(OnceAnswer { status: 200, body: None });
         assert_eq!(response.status().as_u16(), 409);
         let response = replay_response(OnceAnswer { status: 422, body: Some("{}".into()) });

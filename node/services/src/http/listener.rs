@@ -1,5 +1,5 @@
-//! Sets up the two HTTP listeners of a node: how many connections they accept, and which security headers each answer has.
-//! Invariant: a client that finds the node full gets an answer that says so, and the admin listener still answers.
+//! Sets up a node's two HTTP listeners: how many connections they accept, and the security headers of each response.
+//! Invariant: when the node is full, a client gets a response that reports it, and the admin listener still responds.
 
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -9,10 +9,10 @@ use node_sockets::push::SOCKETS_MAX;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-/// How long an idle connection stays open: longer than the 60 s of nginx and of the load balancers in clouds. The proxy must close first. Otherwise
-/// a request that is just being sent gets a 502.
+/// How long an idle connection stays open. It exceeds the 60 s of nginx and of cloud load balancers, because the proxy
+/// must close first. Otherwise a request that is just being sent gets a 502.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(75);
-/// Most connections beside the sockets: requests, and connections that proxies keep open.
+/// The maximum connections besides sockets: requests, and connections that proxies keep open.
 const REQUESTS_MAX: usize = 16_384;
 /// Open files that are reserved for databases, search indexes, peers and administration.
 const FILES_KEPT_MAX: u64 = 8_192;
@@ -20,9 +20,10 @@ const FILES_KEPT_MAX: u64 = 8_192;
 /// How many clients a node accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Capacity {
-    /// Most connections of the clients' listener. Further ones wait in the kernel, without an answer.
+    /// The maximum connections on the client listener. Further ones wait in the kernel without a response.
     pub connections: usize,
-    /// Most WebSockets among them. This is less, so that the next client can be told that the node is full.
+    /// The maximum WebSockets among them. It is lower, so that the node can still report to the next client that it is
+    /// full.
     pub sockets: usize,
 }
 
@@ -34,21 +35,22 @@ impl Capacity {
         Capacity { connections, sockets: SOCKETS_MAX.min(connections - connections / 16) }
     }
 
-    /// The connections of each thread, if there are so many threads.
+    /// The connections per thread, for this number of threads.
     pub fn per_worker(self, workers: usize) -> usize {
         self.connections.div_ceil(workers.max(1))
     }
 }
 
-/// The Content-Security-Policy of answers without their own: a browser may show them, and nothing else.
+/// The default Content-Security-Policy. A browser may display the response, and do nothing else.
 const POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
 
-/// Pages below this path stand in frames on customers' sites. Their own policy says which sites may frame them.
+/// Pages below this path are embedded in frames on customers' sites. Their own policy lists the sites that may frame
+/// them.
 const FRAMED: &str = "/widget";
 
-/// Adds the security headers that an answer does not set itself. Runs before all routes of both listeners.
+/// Adds the security headers that a response does not set itself. It wraps all routes of both listeners.
 /// # Errors
-/// Those of the routes.
+/// Any error from the route.
 pub async fn protect<B: MessageBody>(
     request: ServiceRequest,
     next: Next<B>,
@@ -57,20 +59,20 @@ pub async fn protect<B: MessageBody>(
         |path: &str| request.path().strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let may_be_framed = is_below(FRAMED);
     let mut response = next.call(request).await?;
-    complete(response.headers_mut(), may_be_framed);
+    add_security_headers(response.headers_mut(), may_be_framed);
     Ok(response)
 }
 
-fn complete(headers: &mut HeaderMap, may_be_framed: bool) {
-    let usual: [(HeaderName, &'static str); 4] = [
-        // Browsers must not guess the type of what somebody uploaded or wrote.
+fn add_security_headers(headers: &mut HeaderMap, may_be_framed: bool) {
+    let defaults: [(HeaderName, &'static str); 4] = [
+        // Browsers must not guess the type of user content.
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         // Tokens and conversations must not stay in caches.
         (header::CACHE_CONTROL, "no-store"),
         (header::REFERRER_POLICY, "no-referrer"),
         (header::CONTENT_SECURITY_POLICY, POLICY),
     ];
-    for (name, value) in usual {
+    for (name, value) in defaults {
         if !headers.contains_key(&name) {
             headers.insert(name, HeaderValue::from_static(value));
         }
@@ -100,11 +102,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_keeps_what_it_says_of_itself_and_gets_the_rest() {
-        let told = |headers: &HeaderMap, name: HeaderName| headers.get(name).unwrap().to_str().unwrap().to_owned();
+    fn response_keeps_its_own_headers_and_gets_the_missing_ones() {
+        let value_of = |headers: &HeaderMap, name: HeaderName| headers.get(name).unwrap().to_str().unwrap().to_owned();
         let mut headers = HeaderMap::new();
-        complete(&mut headers, false);
-        assert_eq!((headers.len(), told(&headers, header::CACHE_CONTROL).as_str()), (4, "no-store"));
+        add_security_headers(&mut headers, false);
+        assert_eq!((headers.len(), value_of(&headers, header::CACHE_CONTROL).as_str()), (4, "no-store"));
         for (own, may_be_framed, whole) in [
             ("sandbox", false, "sandbox; frame-ancestors 'none'"),
             ("default-src 'self'", true, "default-src 'self'"),
@@ -113,19 +115,19 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=3600"));
             headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(own));
-            complete(&mut headers, may_be_framed);
-            assert_eq!(told(&headers, header::CONTENT_SECURITY_POLICY), whole);
-            assert_eq!(told(&headers, header::CACHE_CONTROL), "private, max-age=3600");
+            add_security_headers(&mut headers, may_be_framed);
+            assert_eq!(value_of(&headers, header::CONTENT_SECURITY_POLICY), whole);
+            assert_eq!(value_of(&headers, header::CACHE_CONTROL), "private, max-age=3600");
         }
     }
 
     #[test]
-    fn a_full_node_has_connections_left_to_say_so() {
+    fn full_node_has_spare_connections_to_report_it() {
         for files in [256, 1_024, 65_536, 1 << 20, u64::MAX] {
             let Capacity { connections, sockets } = Capacity::of(files);
             assert!(sockets < connections && (connections as u64) < files, "{files}: {sockets} of {connections}");
         }
-        assert_eq!(Capacity::of(1 << 20).sockets, SOCKETS_MAX, "as many as the node is built for");
-        assert!(Capacity::of(1 << 20).per_worker(2) * 2 > SOCKETS_MAX, "a node of few cores takes as many");
+        assert_eq!(Capacity::of(1 << 20).sockets, SOCKETS_MAX, "the node's design limit");
+        assert!(Capacity::of(1 << 20).per_worker(2) * 2 > SOCKETS_MAX, "the limit also holds with few cores");
     }
 }

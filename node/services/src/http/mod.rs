@@ -1,4 +1,5 @@
-//! What the APIs of sites and of operators share: routes, problems, repeated requests.
+//! The HTTP building blocks that the site API and the admin API share: route descriptions, guards, CORS, body limits
+//! and idempotency.
 
 pub mod body;
 pub mod body_budget;

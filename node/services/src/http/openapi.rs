@@ -1,5 +1,5 @@
-//! Builds the OpenAPI documents from the tables of routes.
-//! Invariant: each route is listed with every status that it may answer.
+//! Builds the OpenAPI documents from the route tables.
+//! Invariant: each route is listed with every status that it may return.
 
 use super::route::{Content as Success, Method, Route, Shape};
 use crate::http::idempotency;
@@ -16,7 +16,7 @@ use utoipa::openapi::{
     ResponseBuilder, Schema,
 };
 
-/// The OpenAPI document of a table of routes. `needs` says in a sentence who may use a route.
+/// Builds the OpenAPI document of a route table. `needs` returns a sentence that describes who may use a route.
 pub fn of_table<A>(title: &str, about: &str, table: &[Route<A>], needs: impl Fn(&Route<A>) -> String) -> OpenApi {
     let info = InfoBuilder::new().title(title).version(env!("CARGO_PKG_VERSION")).description(Some(about)).build();
     let mut components = ComponentsBuilder::new().schema(Problem::name(), <Problem as utoipa::PartialSchema>::schema());
@@ -53,7 +53,8 @@ pub fn words(table: impl ExactSizeIterator<Item = &'static str>, items_min: usiz
     list.description(Some(about)).into()
 }
 
-/// A schema that refuses unknown fields would refuse the fields of the other parts of an `allOf`. Such a part is replaced by a copy that accepts them.
+/// A schema that refuses unknown fields would refuse the fields of the other parts of an `allOf`. Such a part is
+/// replaced by a copy that accepts them.
 fn relax_all_of_parts(components: &mut Components) {
     let known = components.schemas.clone();
     for schema in components.schemas.values_mut() {
@@ -162,7 +163,7 @@ fn path_parameter(name: &str) -> Parameter {
         "node" => text.pattern(Some("^n[1-9][0-9]{0,8}$")),
         "shard" => text.pattern(Some("^g(0|[1-9][0-9]{0,8})$")),
         "replica" => text.pattern(Some("^r[1-9][0-9]{0,8}$")),
-        // An id, or a name with any letters.
+        // An ID, or a name in any script.
         "team" => text.min_length(Some(1)).max_length(Some(256)).pattern(Some("^[^/]+$")),
         "session" => text.pattern(Some("^[0-9a-f]{32}$")),
         "seq" => ObjectBuilder::new()

@@ -1,4 +1,5 @@
-//! Reads the queries of requests. Invariant: a refusal names the parameter or its value, and says what to send.
+//! Parses query strings.
+//! Invariant: an error names the parameter or its value, and explains what to send.
 
 use actix_web::HttpRequest;
 use actix_web::error::QueryPayloadError;
@@ -11,7 +12,7 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 use utoipa::openapi::path::Parameter;
 
-/// A time in a query: milliseconds since 1970, a time with its offset from UTC, or a date or time of a time zone.
+/// A time in a query: milliseconds since 1970, a time with its offset from UTC, or a local date or time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QueryTime {
     /// Milliseconds since 1970.
@@ -20,7 +21,7 @@ pub enum QueryTime {
 }
 
 impl QueryTime {
-    /// The time in milliseconds since 1970. `zone`: whose clocks a date or a time without an offset means.
+    /// The time in milliseconds since 1970. `zone` applies to a date or a time without an offset.
     pub fn ms(self, zone: &TimeZone) -> u64 {
         match self {
             QueryTime::At(ms) => ms,
@@ -38,7 +39,7 @@ impl FromStr for QueryTime {
     type Err = String;
 
     fn from_str(text: &str) -> Result<QueryTime, String> {
-        // A plus sign that nobody escaped arrives as a blank.
+        // An unescaped plus sign arrives as a space.
         let with_offset = || text.parse::<Timestamp>().or_else(|_| text.replace(' ', "+").parse());
         let time = text.parse().map(QueryTime::At).ok();
         let time = time.or_else(|| with_offset().ok().map(|at| QueryTime::At(since_1970(at))));
@@ -76,19 +77,19 @@ pub fn refusal(error: &QueryPayloadError, request: &HttpRequest) -> Problem {
 }
 
 fn reason(error: &QueryPayloadError, numbers: Option<&NumberParameters>, query: &str) -> String {
-    let told = match error {
+    let message = match error {
         QueryPayloadError::Deserialize(error) => error.to_string(),
         other => other.to_string(),
     };
     // These errors name neither the parameter nor its value.
-    if !["invalid digit", "parse integer", "number too"].iter().any(|part| told.contains(part)) {
-        return told;
+    if !["invalid digit", "parse integer", "number too"].iter().any(|part| message.contains(part)) {
+        return message;
     }
     let is_wrong = |value: &str| value.parse::<u64>().is_err() && value.parse::<QueryTime>().is_err();
     let mut given = url::form_urlencoded::parse(query.as_bytes());
     let wrong =
         given.find(|(name, value)| is_wrong(value) && numbers.is_some_and(|numbers| numbers.0.contains(name.as_ref())));
-    wrong.map_or(told, |(name, value)| format!("{name} must be a whole number, not `{value}`"))
+    wrong.map_or(message, |(name, value)| format!("{name} must be a whole number, not `{value}`"))
 }
 
 #[cfg(test)]
@@ -98,7 +99,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn times_are_taken_as_people_write_them() {
+    fn times_are_parsed_in_common_formats() {
         let berlin = TimeZone::get("Europe/Berlin").unwrap();
         for (written, meant) in [
             ("1797462000000", "2026-12-16T23:00:00Z"),
@@ -118,11 +119,11 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_the_number_that_is_none() {
+    fn error_names_the_parameter_that_is_not_a_number() {
         let error = Query::<BTreeMap<String, u32>>::from_query("limit=ten").unwrap_err();
         let numbers = NumberParameters(["limit".to_owned()].into());
-        let told = reason(&error, Some(&numbers), "q=a&from=2026-12-17&limit=ten");
-        assert_eq!(told, "limit must be a whole number, not `ten`");
+        let message = reason(&error, Some(&numbers), "q=a&from=2026-12-17&limit=ten");
+        assert_eq!(message, "limit must be a whole number, not `ten`");
         assert!(reason(&error, None, "limit=ten").contains("digit"), "the parameter is not known");
     }
 }

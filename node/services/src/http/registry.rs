@@ -1,5 +1,7 @@
-//! Registers routes on a listener. Clippy forbids every other way, so a route either has a guard or is registered as public.
-//! Invariant: the guard is part of the route that the router has matched. It never looks up a route by the request's path.
+//! Registers routes on a listener. Clippy forbids every other way, so a route either has a guard or is registered as
+//! public.
+//! Invariant: the guard is part of the route that the router has matched. It never looks up a route by the request's
+//! path.
 
 use super::query::NumberParameters;
 use super::route::Route;
@@ -29,7 +31,8 @@ pub trait Guard: 'static {
     ) -> Result<ServiceResponse<BoxBody>, actix_web::Error>;
 }
 
-/// Registers one resource for each path of a table, in the table's order. `finish` adds the resource's settings and middleware.
+/// Registers one resource for each path of a table, in the table's order. `finish` adds the resource's settings and
+/// middleware.
 pub fn register<G: Guard, S: HttpServiceFactory + 'static>(
     config: &mut ServiceConfig,
     table: &'static [Route<G::Access>],
@@ -80,7 +83,7 @@ fn add(config: &mut ServiceConfig, service: impl HttpServiceFactory + 'static) {
     config.service(service);
 }
 
-/// Answers 405 and lists the methods of the path.
+/// Returns 405 and lists the methods of the path.
 fn only(methods: &[&str]) -> actix_web::Route {
     let methods = methods.join(", ");
     web::to(move || {

@@ -1,5 +1,6 @@
-//! Describes a route: its path, who may use it, and what it may answer. Handlers, OpenAPI documents and commands are made from these descriptions.
-//! Invariant: every status that a route may answer follows from its description.
+//! Describes a route: its path, who may use it, and what it may return. Handlers, OpenAPI documents and commands are
+//! generated from these descriptions.
+//! Invariant: every status that a route may return follows from its description.
 
 use proto::log::command::Role;
 use std::collections::BTreeSet;
@@ -45,28 +46,28 @@ impl Shape {
     }
 }
 
-/// The body of a successful answer.
+/// The body of a successful response.
 pub enum Content {
     Json(Box<Shape>),
-    /// One of these content types, as the query asks.
+    /// One of these content types, selected by the query.
     Other(&'static [&'static str]),
     Nothing,
 }
 
-/// Who may use a route that needs no login of an agent and no key.
+/// Who may use a route that needs neither an agent's login nor an API key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Open {
     Everybody,
     /// Visitors, with the token that they were given.
     Visitors,
-    /// Whoever has a signed address, or a token that may read the session.
+    /// Anyone with a signed URL, or with a token that may read the session.
     Readers,
     /// Messaging platforms, which sign their requests.
     Platforms,
 }
 
 impl Open {
-    /// Who may use the route, as text for people.
+    /// Who may use the route, as human-readable text.
     pub fn who(self) -> &'static str {
         match self {
             Open::Everybody => "anyone",
@@ -77,12 +78,12 @@ impl Open {
     }
 }
 
-/// One route. `A` says who may use it.
+/// One route. `A` is its access rule.
 pub struct Route<A = Role> {
     pub method: Method,
     pub path: &'static str,
     pub access: A,
-    /// The command that does the same, e.g. `nodes list`. OpenAPI uses it as the operation's id.
+    /// The equivalent command, such as `nodes list`. OpenAPI uses it as the operation ID.
     pub words: &'static str,
     /// What the route does, in one sentence.
     pub about: &'static str,
@@ -91,15 +92,15 @@ pub struct Route<A = Role> {
     pub body: Option<Shape>,
     pub success: (u16, Content),
     also: Vec<u16>,
-    /// The answer holds a secret, so it is not stored for repetitions.
+    /// The response contains a secret, so it is not stored for retries.
     pub is_secret: bool,
-    /// The route itself recognises repetitions under a key, so its answers need not be stored.
+    /// The route itself detects retries with the same key, so its responses need not be stored.
     pub is_once: bool,
-    /// It helps to find out why nothing else works, so it runs even while the audit log has no majority.
+    /// The route helps to diagnose an outage, so it runs even while the audit log has no majority.
     pub works_alone: bool,
-    /// Whether the audit log records it. `None`: nobody has decided, and writes are recorded.
+    /// Whether the audit log records it. If `None`, only writes are recorded.
     pub audit: Option<bool>,
-    /// The body holds somebody's password.
+    /// The body contains a password.
     pub has_password: bool,
     /// The body is a file.
     pub has_file: bool,
@@ -205,7 +206,7 @@ impl<A> Route<A> {
         self
     }
 
-    /// Answers 202 without a body: the work goes on afterwards.
+    /// Returns 202 without a body. The work continues afterwards.
     pub fn accepts(mut self) -> Route<A> {
         self.success = (202, Content::Nothing);
         self
@@ -217,7 +218,7 @@ impl<A> Route<A> {
         self
     }
 
-    /// Names all refusals of a route that is open to visitors or everybody.
+    /// Lists all error statuses of a route that is open to visitors or to anyone.
     pub fn refuses(mut self, statuses: &'static [u16]) -> Route<A> {
         self.refuses = Some(statuses);
         self
@@ -228,7 +229,7 @@ impl<A> Route<A> {
         self
     }
 
-    /// Whether a repetition under the same `Idempotency-Key` gets the first answer.
+    /// Whether a retry with the same `Idempotency-Key` gets the original response.
     pub fn supports_idempotency_key(&self) -> bool {
         self.method.is_write() && (self.refuses.is_none() || self.is_once)
     }
@@ -248,20 +249,21 @@ impl<A> Route<A> {
         self
     }
 
-    /// Marks an administrative act: the audit log records it before it is done.
+    /// Marks an administrative action, which the audit log records before it runs.
     pub fn audited(mut self) -> Route<A> {
         self.audit = Some(true);
         self
     }
 
-    /// Marks the daily work of those who talk with visitors: the sessions record it, the audit log does not. Also for questions
-    /// with a body, which change nothing.
+    /// Marks agents' routine work, which is recorded in the sessions but not in the audit log. It also marks queries
+    /// that have a body but change nothing.
     pub fn daily(mut self) -> Route<A> {
         self.audit = Some(false);
         self
     }
 
-    /// Whether the audit log records it: true for every write that is not marked as daily work, and for marked reads.
+    /// Whether the audit log records it. This is true for every write that is not marked `daily`, and for reads marked
+    /// `audited`.
     pub fn is_audited(&self) -> bool {
         self.audit.unwrap_or(self.method.is_write())
     }
@@ -289,7 +291,8 @@ impl<A> Route<A> {
             statuses.insert(400);
         }
         if self.method.is_write() {
-            // These come from the `Idempotency-Key`: malformed, under way or secret, body too large, used for another request.
+            // These come from the `Idempotency-Key`: malformed, in progress or secret, body too large, used for another
+            // request.
             statuses.extend([400, 409, 413, 422]);
         }
         if self.body.is_some() {
@@ -328,16 +331,21 @@ pub fn assert_routes_documented<A>(guide: &str, table: &[Route<A>], cells: impl 
     );
 }
 
-/// For tests: checks that each schema name stands for one schema. Of two, one would replace the other in the document.
+/// For tests: checks that each schema name identifies one schema. Otherwise one would replace the other in the
+/// document.
 pub fn assert_unique_schema_names<A>(table: &[Route<A>]) {
     let mut known: std::collections::BTreeMap<&str, String> = std::collections::BTreeMap::new();
     for route in table {
-        let told = if let Content::Json(shape) = &route.success.1 { Some(shape.as_ref()) } else { None };
-        for shape in route.body.iter().chain(told) {
+        let response = if let Content::Json(shape) = &route.success.1 { Some(shape.as_ref()) } else { None };
+        for shape in route.body.iter().chain(response) {
             let own = std::iter::once((&shape.name, &shape.schema));
             for (name, schema) in own.chain(shape.uses.iter().map(|(name, schema)| (name, schema))) {
                 let text = serde_json::to_string(schema).expect("a schema is plain data");
-                assert_eq!(known.entry(name).or_insert_with(|| text.clone()), &text, "{name}: say `as`");
+                assert_eq!(
+                    known.entry(name).or_insert_with(|| text.clone()),
+                    &text,
+                    "{name}: rename one schema with `as`"
+                );
             }
         }
     }

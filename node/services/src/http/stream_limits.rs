@@ -1,4 +1,5 @@
-//! Divides the event streams that a node can serve among sites. Invariant: a site with few streams gets another one, however many other sites have.
+//! Divides the event streams that a node can serve among sites.
+//! Invariant: a site with few streams can open another one, however many the other sites have.
 
 use parking_lot::Mutex;
 use proto::ids::SiteId;
@@ -6,9 +7,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// Most streams that operators can have open on a node, for events and settings together.
+/// The maximum streams that operators can have open on a node, for events and settings together.
 const OPERATOR_STREAMS_MAX: usize = 32;
-/// Most streams that sites can have open on a node.
+/// The maximum streams that sites can have open on a node.
 const STREAMS_MAX: usize = 2_000;
 
 /// The separate limits for the streams of sites and of operators.
@@ -32,12 +33,13 @@ pub struct StreamLimiter {
 /// One open stream. Dropping this makes room for another.
 #[derive(Debug)]
 pub struct StreamPermit {
-    of: Arc<StreamLimiter>,
+    limiter: Arc<StreamLimiter>,
     site: SiteId,
 }
 
 impl StreamLimiter {
-    /// Allows a stream as long as the site has fewer than are free. A single site gets up to 1,000, two equally busy ones 666 each.
+    /// Allows a stream as long as the site has fewer than are free. A single site gets up to 1,000, two equally busy
+    /// ones 666 each.
     pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPermit> {
         let mut open = self.open.lock();
         let free = STREAMS_MAX - open.values().sum::<usize>();
@@ -49,13 +51,13 @@ impl StreamLimiter {
             return None;
         }
         *own += 1;
-        Some(StreamPermit { of: self.clone(), site })
+        Some(StreamPermit { limiter: self.clone(), site })
     }
 }
 
 impl Drop for StreamPermit {
     fn drop(&mut self) {
-        let mut open = self.of.open.lock();
+        let mut open = self.limiter.open.lock();
         if let Some(own) = open.get_mut(&self.site) {
             *own -= 1;
             if *own == 0 {
@@ -70,14 +72,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_site_with_many_streams_leaves_places_for_others() {
-        let places = Arc::new(StreamLimiter::default());
-        let take_all = |site: u32| -> Vec<StreamPermit> { std::iter::from_fn(|| places.take(SiteId(site))).collect() };
+    fn site_with_many_streams_leaves_room_for_others() {
+        let limiter = Arc::new(StreamLimiter::default());
+        let take_all = |site: u32| -> Vec<StreamPermit> { std::iter::from_fn(|| limiter.take(SiteId(site))).collect() };
         let (one, two, three) = (take_all(1), take_all(2), take_all(3));
         assert_eq!((one.len(), two.len(), three.len()), (1_000, 500, 250));
         drop(one);
-        assert!(places.take(SiteId(2)).is_some(), "what is given back can be taken");
+        assert!(limiter.take(SiteId(2)).is_some(), "a released stream can be reused");
         drop((two, three));
-        assert!(places.open.lock().is_empty());
+        assert!(limiter.open.lock().is_empty());
     }
 }

@@ -1,5 +1,5 @@
 //! Checks and hashes new passwords. Stored passwords are not checked again, so they stay valid.
-//! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
+//! Invariant: hashing waits in the same queues as logins, so the memory that it needs is bounded.
 
 use crate::app::App;
 use crate::auth::login_limit::Queue;
@@ -7,9 +7,9 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_sockets::calls::meta::read_meta;
 
-/// Shortest new password, in characters.
+/// The minimum length of a new password, in characters.
 const CHARS_MIN: usize = 8;
-/// Longest password, in bytes.
+/// The maximum length of a password, in bytes.
 const BYTES_MAX: usize = 1024;
 /// Common passwords in lowercase, one per line. See `common.LICENSE` for their source.
 const COMMON: &str = include_str!("common.txt");
@@ -17,10 +17,11 @@ const COMMON: &str = include_str!("common.txt");
 const MORE_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 /// A common word with up to this many digits and symbols around it is still easy to guess.
 const AFFIX_CHARS_MAX: usize = 6;
-/// The same for symbols in and around the name of the site or the account.
+/// The same limit for symbols in and around the name of the site or the account.
 const NAME_SYMBOLS_MAX: usize = 6;
 
-/// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be that site's name either.
+/// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be
+/// that site's name either.
 /// # Errors
 /// 422: the password is not allowed. 503: too many passwords are waiting.
 pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> Result<String, Problem> {
@@ -33,7 +34,7 @@ pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> 
 
 /// Like [`hash_new`], for a site that is known only by its name and may not exist yet.
 /// # Errors
-/// Those of [`hash_new`].
+/// The same as for [`hash_new`].
 pub async fn hash_for_site(
     app: &App,
     queue: Queue,
@@ -48,7 +49,7 @@ pub async fn hash_for_site(
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
 }
 
-/// The response when there is no turn.
+/// The error for a full password queue.
 pub fn busy() -> Problem {
     Problem::unavailable("too many concurrent password checks: try again")
 }

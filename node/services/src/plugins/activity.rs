@@ -1,4 +1,5 @@
-//! Remembers how a plug-in's runs on this node went. Invariant: memory is bounded, and nothing is written to disk.
+//! Records the results of a plug-in's runs on this node.
+//! Invariant: memory is bounded, and nothing is written to disk.
 
 use node_base::util::circuit_breaker::{Breaker, State};
 use parking_lot::Mutex;

@@ -1,4 +1,4 @@
-//! Runs a plug-in for an event, and applies its actions. The webhooks' delivery tasks bring the events and retry them.
+//! Runs a plug-in for an event, and applies its actions. The webhooks' delivery tasks supply the events and retry them.
 //! Invariant: each action is identified by its event and position, so a retried event applies it once.
 
 use super::Plugin;
@@ -35,7 +35,7 @@ impl Plugin {
     /// # Errors
     /// The event must be retried.
     pub async fn handle_event(&self, hub: &Arc<Hub>, session: SessionId, event: &Event) -> Result<(), String> {
-        // Otherwise a plug-in that replies to messages would reply to its own without end.
+        // Otherwise a plug-in that replies to messages would reply to its own forever.
         if matches!(event.body.sent_by(), Some((Party::System, device, _)) if device.starts_with(DEVICE_PREFIX)) {
             return Ok(());
         }

@@ -1,5 +1,6 @@
 //! Runs a site's message filters at the shard's leader, before a send is proposed.
-//! Invariant: only the filtered text is logged. A rejection is logged too, so the shard gives a retried send its first result.
+//! Invariant: only the filtered text is logged. A rejection is logged too, so the shard gives a retried send its first
+//! result.
 
 use super::{Plugin, Plugins};
 use cluster::node::ClusterNode;
@@ -12,7 +13,8 @@ use proto::peer::ShardReply;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A send that has waited this long for the filters is refused as overloaded, so that it frees its place in the queues that all sites share.
+/// A send that has waited this long for the filters is refused as overloaded, so that it frees its slot in the queues
+/// that all sites share.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// Finds the filters for a session's actor.

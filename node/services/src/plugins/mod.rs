@@ -1,5 +1,6 @@
 //! Runs the plug-ins of all sites on this node. The crate `plugins` has the sandbox.
-//! Invariant: the meta group is authoritative. Each lookup compares with it, so a run that starts after an upload uses the new module.
+//! Invariant: the meta group is authoritative. Each lookup compares with it, so a run that starts after an upload uses
+//! the new module.
 
 mod activity;
 mod events;
@@ -53,7 +54,8 @@ impl Plugins {
         node.with_meta(read).unwrap_or_default()
     }
 
-    /// What a plug-in has done on this node. It first catches up with the meta group, so the node then has every acknowledged change.
+    /// What a plug-in has done on this node. It first catches up with the meta group, so the node then has every
+    /// acknowledged change.
     pub async fn activity(&self, node: &ClusterNode, site: SiteId, name: &str) -> Activity {
         node.meta_catch_up(std::time::Duration::from_secs(2)).await;
         self.named(node, site, name).map(|plugin| plugin.health.activity()).unwrap_or_default()

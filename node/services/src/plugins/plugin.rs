@@ -45,7 +45,7 @@ pub(super) struct Code {
     compiled: OnceLock<Result<Module, String>>,
 }
 
-/// The right to use a thread.
+/// A permit to use a thread.
 pub(super) type Turn = (OwnedSemaphorePermit, SemaphorePermit<'static>);
 
 impl Plugin {
@@ -81,7 +81,8 @@ impl Plugin {
             && state.connector_secrets.get(&self.key) == self.stored.1.as_ref()
     }
 
-    /// What the plug-in learns about a session. A conversation's attribute hides a visitor's attribute with the same name.
+    /// The session data that the plug-in receives. A conversation's attribute hides a visitor's attribute with the same
+    /// name.
     pub fn session(&self, id: SessionId, view: Option<&SessionView>) -> Session {
         let attributes = view.iter().flat_map(|view| &view.attributes);
         Session {
@@ -121,7 +122,7 @@ impl Plugin {
             .inspect_err(|error| self.health.count_failure(input, error.clone()))
     }
 
-    /// Waits for the site's turn first, so that a site has only one place in the node's queue.
+    /// Waits for the site's turn first, so that a site has only one slot in the node's queue.
     pub(super) async fn turn(&self, is_filter: bool) -> Option<Turn> {
         let of_site = self.turns[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
         Some((of_site, THREADS[usize::from(is_filter)].acquire().await.ok()?))

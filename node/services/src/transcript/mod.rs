@@ -1,5 +1,5 @@
-//! Makes transcripts of sessions, to keep or to print.
-//! Invariant: what people wrote adds no markup beyond the Markdown subset, and notes between agents appear only on request.
+//! Builds transcripts of sessions, for saving or printing. The routes are in `node/api`.
+//! Invariant: user content adds no markup beyond the Markdown subset, and private notes appear only on request.
 
 mod page;
 pub mod reader;
@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-/// Most events in one transcript. Of a longer session, it holds the newest.
+/// The maximum number of events in one transcript. A longer session keeps the newest.
 const EVENTS_MAX: u64 = 20_000;
 /// Approximate limit for the size of these events, in bytes.
 const BYTES_MAX: usize = 4 << 20;
@@ -108,7 +108,7 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         })
         .collect();
     let line = |event: &Event| {
-        let (party, text, note, speaks_as): (_, &str, _, _) = match (&event.body, event.body.act()) {
+        let (party, text, note, shown_as): (_, &str, _, _) = match (&event.body, event.body.act()) {
             (EventBody::Message { from, text, .. }, _) => (*from, text, false, None),
             (EventBody::Encrypted(sent), _) if with_notes || !sent.envelope.note => {
                 (sent.from, sent.envelope.placeholder(), sent.envelope.note, None)
@@ -132,17 +132,18 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         let at = at.map(|at| at.to_string()).unwrap_or_default();
         let bot = event.body.sent_by().filter(|_| matches!(party, Party::Bot(_))).map(|(_, name, _)| name.to_owned());
         let (from, markdown) = (name(party), matches!(party, Party::Agent(_)) || bot.is_some() && !note);
-        let name = bot.clone().or(speaks_as).unwrap_or_else(|| from.clone());
+        let name = bot.clone().or(shown_as).unwrap_or_else(|| from.clone());
         Some(Line { seq: event.seq, at, from, name, text, files, note, bot, markdown, party, attachments })
     };
     events.iter().filter_map(line).collect()
 }
 
-/// The first and last event of a conversation. `wanted` counts within the session from 1; without it, the last conversation is found. `None` when
-/// there is no such conversation.
+/// Returns the first and last seq of a conversation, or `None` if it does not exist. `wanted` counts from 1 within the
+/// session, and defaults to the last conversation.
 pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)> {
     let mut parts: Vec<(u64, u64, u64)> = Vec::new();
-    // A message after the end begins the next conversation. Other acts there, such as a rating, belong to the one that ended.
+    // A message after the end begins the next conversation. Other acts there, such as a rating, belong to the one that
+    // ended.
     let mut open: Option<(u64, u64)> = None;
     for event in events {
         match (&event.body, open, parts.last_mut()) {
@@ -186,7 +187,7 @@ pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool),
     Ok((pages.into_iter().rev().flatten().collect(), before > 1))
 }
 
-/// The response in the format that was asked for.
+/// Builds the response in the requested format.
 pub async fn answer(
     app: &Data<App>,
     transcript: &Transcript,
@@ -204,13 +205,13 @@ mod tests {
     use super::*;
     use proto::ids::AgentId;
 
-    fn said(seq: u64, body: EventBody) -> Event {
+    fn event(seq: u64, body: EventBody) -> Event {
         Event { seq, ts_ms: 1_795_420_800_000 + seq, body }
     }
 
     pub fn message(seq: u64, from: Party, text: &str) -> Event {
         let (device, cid) = ("".into(), "".into());
-        said(
+        event(
             seq,
             EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() },
         )
@@ -218,7 +219,7 @@ mod tests {
 
     fn act(seq: u64, act: Act) -> Event {
         let (from, device, cid) = (Party::Agent(AgentId(4)), "".into(), "".into());
-        said(seq, EventBody::Act { from, device, n: 0, cid, act })
+        event(seq, EventBody::Act { from, device, n: 0, cid, act })
     }
 
     fn name(party: Party) -> String {
@@ -226,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transcript_has_what_was_said_last_and_notes_only_when_they_are_asked_for() {
+    fn transcript_has_latest_edits_and_notes_only_on_request() {
         let agent = Party::Agent(AgentId(4));
         let events = [
             message(1, Party::Visitor, "helo"),
@@ -235,7 +236,7 @@ mod tests {
             act(4, Act::Edit { seq: 3, text: "second".into() }),
             act(5, Act::Edit { seq: 3, text: "third".into() }),
             message(6, Party::Visitor, ""),
-            said(7, EventBody::Closed { by: agent, conversation: 1, reason: "between us".into() }),
+            event(7, EventBody::Closed { by: agent, conversation: 1, reason: "between us".into() }),
         ];
         let texts = |notes: bool| {
             let lines = lines(&events, notes, name);

@@ -1,4 +1,5 @@
-//! Renders a transcript as a web page. Invariant: the page runs no scripts and loads nothing, so a saved copy is complete.
+//! Renders a transcript as a web page.
+//! Invariant: the page runs no scripts and loads nothing, so a saved copy is complete.
 
 use super::{Line, Reader, Transcript};
 use crate::app::App;
@@ -96,7 +97,8 @@ pub fn escaped(text: &str) -> String {
             '>' => out.push_str("&gt;"),
             '"' => out.push_str("&quot;"),
             '\'' => out.push_str("&#39;"),
-            // In the text of an element, no other characters have a meaning. Control characters are not allowed in a page.
+            // In the text of an element, no other characters have a meaning. Control characters are not allowed in a
+            // page.
             c if c.is_control() && !matches!(c, '\n' | '\t') => out.push('\u{fffd}'),
             c => out.push(c),
         }
@@ -114,7 +116,7 @@ mod tests {
     use proto::model::attachment::{Attachment, UrlSecret};
     use proto::model::email::EmailLanguage;
 
-    /// Texts of people who try to run something in the page.
+    /// Texts that try to inject scripts or markup into the page.
     const CORPUS: [&str; 14] = [
         "<script>alert(1)</script>",
         "<img src=x onerror=alert(1)>",

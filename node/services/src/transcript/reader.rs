@@ -33,7 +33,7 @@ impl Reader {
         Reader { texts: texts::for_reader(language, site_language), zone }
     }
 
-    /// The time of a line as this reader writes it.
+    /// The time of a line, in the reader's format and time zone.
     pub fn time(&self, line: &Line, clock: &SiteClock) -> String {
         match (&self.zone, line.at.parse::<Timestamp>()) {
             (Some(zone), Ok(at)) => at.to_zoned(zone.clone()).strftime(self.texts.time_form).to_string(),
@@ -92,7 +92,7 @@ pub fn fact<'a>(view: &'a SessionView, name: &str) -> Option<&'a str> {
     view.facts.iter().find(|fact| fact.name == name).map(|fact| fact.value.as_str())
 }
 
-/// The visitor's name. One that agents or the site have set comes before one that the page reported.
+/// The visitor's name. One that agents or the site have set takes precedence over one that the page reported.
 pub fn visitor_name(view: &SessionView) -> Option<&str> {
     view.attributes.visitor.get("name").map(String::as_str).or_else(|| fact(view, "name"))
 }

@@ -1,6 +1,8 @@
 //! The routes for clients without a WebSocket: Server-Sent Events with POST, and long polling.
-//! Any node takes the requests of any connection and passes them on to the node that holds it, so load balancers need no sticky sessions.
-//! Invariant: a request whose connection cannot be reached gets 404. Clients then open a new connection and resume from their cursors.
+//! Any node accepts the requests of any connection and forwards them to the node that holds it, so load balancers need
+//! no sticky sessions.
+//! Invariant: a request whose connection cannot be reached gets 404. Clients then open a new connection and resume from
+//! their cursors.
 
 use super::websocket::admit;
 use crate::app::App;
@@ -25,16 +27,16 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-/// Bytes of frames in one request.
+/// The maximum bytes of frames in one request.
 const BODY_BYTES_MAX: usize = 4 * FRAME_BYTES_MAX;
-/// The longest time that a poll waits for frames: shorter than the timeouts of usual proxies.
+/// The maximum time that a poll waits for frames. It is shorter than the timeouts of common proxies.
 const POLL_WITHIN: Duration = Duration::from_secs(25);
-/// The same for a poll that another node passed on, because that node waits only this long for an answer.
+/// The same limit for a forwarded poll, because the forwarding node waits only this long for a response.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(4);
 /// Some proxies hold back the first bytes of a response until there are this many.
 const PADDING_BYTES: usize = 2 << 10;
 
-/// Adds the routes to the listener for clients.
+/// Adds the routes to the client listener.
 pub fn configure(config: &mut ServiceConfig) {
     let only = |methods: &'static str| web::to(move || async move { crate::attachments::only(methods) });
     let limit = || web::PayloadConfig::new(BODY_BYTES_MAX);
@@ -64,32 +66,32 @@ fn unknown() -> HttpResponse {
     refuse(ErrorCode::NotFound, "this connection no longer exists: open a new one and send hello to resume")
 }
 
-fn opened(
+fn open_connection(
     app: &Data<App>,
     request: &HttpRequest,
-    way: Transport,
+    transport: Transport,
 ) -> Result<(String, Arc<HttpConnection>), ErrorInfo<'static>> {
     let name = new_name(&app.cluster).map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let socket = admit(request, app, Some(Format::Json))?;
-    let connection = app.hub.http_connections.open(name.clone(), socket, way);
+    let connection = app.hub.http_connections.open(name.clone(), socket, transport);
     Ok((name, connection))
 }
 
-/// `GET /v1/sse`: the first event names the connection, each further event is a frame.
+/// `GET /v1/sse`: the first event has the connection's name, and each further event is a frame.
 async fn open_stream(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let (name, connection) = match opened(&app, &request, Transport::Stream) {
+    let (name, connection) = match open_connection(&app, &request, Transport::Stream) {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
     let padding = " ".repeat(PADDING_BYTES);
     let first = format!(":{padding}\n\nevent: connection\ndata: {{\"connection\":\"{name}\"}}\n\n");
-    let mut beat = interval_at(Instant::now() + PING_EVERY, PING_EVERY);
-    beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let events = Events { connection, name, first: Some(first.into()), beat, is_over: false };
+    let mut keepalive = interval_at(Instant::now() + PING_EVERY, PING_EVERY);
+    keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let events = Events { connection, name, first: Some(first.into()), keepalive, is_over: false };
     HttpResponse::Ok()
         .content_type("text/event-stream")
         .insert_header((header::CACHE_CONTROL, "no-store, no-transform"))
-        // Tells nginx not to buffer the response.
+        // Stops nginx from buffering the response.
         .insert_header(("x-accel-buffering", "no"))
         .streaming(events)
 }
@@ -99,8 +101,9 @@ struct Events {
     connection: Arc<HttpConnection>,
     name: String,
     first: Option<Bytes>,
-    /// Sends a comment when there are no frames: networks drop silent connections, and a client that is gone shows only by not reading.
-    beat: Interval,
+    /// Sends a comment when there are no frames. Networks drop idle connections, and a lost client is detected only
+    /// when it stops reading.
+    keepalive: Interval,
     is_over: bool,
 }
 
@@ -122,10 +125,10 @@ impl Stream for Events {
             self.is_over = true;
         }
         if !text.is_empty() {
-            self.beat.reset();
+            self.keepalive.reset();
             return Poll::Ready(Some(Ok(text.into())));
         }
-        self.beat.poll_tick(task).map(|_| Some(Ok(Bytes::from_static(b":\n\n"))))
+        self.keepalive.poll_tick(task).map(|_| Some(Ok(Bytes::from_static(b":\n\n"))))
     }
 }
 
@@ -135,10 +138,10 @@ impl Drop for Events {
     }
 }
 
-/// `POST /v1/poll`: opens a connection and names it. The body may hold its first frames.
+/// `POST /v1/poll`: opens a connection and returns its name. The body may contain its first frames.
 async fn open_polls(app: Data<App>, request: HttpRequest, body: Body) -> HttpResponse {
     let Ok(body) = body else { return too_large() };
-    let (name, _) = match opened(&app, &request, Transport::Polls) {
+    let (name, _) = match open_connection(&app, &request, Transport::Polls) {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
@@ -152,7 +155,7 @@ async fn open_polls(app: Data<App>, request: HttpRequest, body: Body) -> HttpRes
 
 #[derive(Debug, Deserialize)]
 struct PollQuery {
-    /// The `next` of the last answer that the client received; 0 at first.
+    /// The `next` of the last response that the client received, or 0 at first.
     #[serde(default)]
     after: u64,
 }
@@ -171,25 +174,26 @@ async fn continue_poll(app: Data<App>, name: Path<String>, query: Query<PollQuer
 
 #[derive(Debug, Deserialize)]
 struct SendQuery {
-    /// Counts the requests with frames from 1, so that a repeated request is recognized.
+    /// Numbers the requests with frames from 1, so that a retry is detected.
     n: Option<u64>,
 }
 
-/// `POST /v1/sse/{connection}` and `POST /v1/poll/{connection}`: takes frames, one per line.
+/// `POST /v1/sse/{connection}` and `POST /v1/poll/{connection}`: receives frames, one per line.
 async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body: Body) -> HttpResponse {
     let Ok(body) = body else { return too_large() };
     let name = name.into_inner();
-    let taken = match node_of(&name) {
+    let outcome = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.take(&name, query.n, &body),
         Some(node) => {
             let frames = String::from_utf8_lossy(&body).into_owned();
-            let passed_on = FramesRequest { connection: name, n: query.n, frames };
-            // Without an answer, nobody knows whether the frames were handled. The client sends them again over its next connection.
-            ask(&app, node, &passed_on).await.unwrap_or(ReceiveOutcome::Unknown)
+            let forwarded = FramesRequest { connection: name, n: query.n, frames };
+            // Without a response, it is unknown whether the frames were handled. The client sends them again over its
+            // next connection.
+            ask(&app, node, &forwarded).await.unwrap_or(ReceiveOutcome::Unknown)
         }
         None => ReceiveOutcome::Unknown,
     };
-    match taken {
+    match outcome {
         ReceiveOutcome::Done => HttpResponse::NoContent().finish(),
         ReceiveOutcome::Gap { expected } => {
             let message = format!("n: expected {expected}; send the missing requests first");
@@ -199,12 +203,12 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
     }
 }
 
-/// Answers a poll that another node passed on.
+/// Handles a poll that another node forwarded.
 pub async fn forwarded_poll(hub: &node_sockets::push::Hub, name: &str, after: u64) -> Option<String> {
     hub.http_connections.poll(name, after, FORWARD_TIMEOUT).await
 }
 
-/// Requests that a node handles frames from a client whose HTTP connection it holds.
+/// Forwards a client's frames to the node that holds its HTTP connection.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FramesRequest {
     pub connection: String,

@@ -16,7 +16,8 @@ pub fn subprotocol(request: &HttpRequest) -> Option<(&'static str, Option<Format
     offered.find_map(|offer| SUBPROTOCOLS.into_iter().find(|(name, _)| *name == offer.trim()))
 }
 
-/// The compression for history pages. `Accept-Encoding` cannot select it, because browsers send that header with every handshake.
+/// The compression for history pages. `Accept-Encoding` cannot select it, because browsers send that header with every
+/// handshake.
 pub fn compression(request: &HttpRequest) -> Option<Compression> {
     let mut query = url::form_urlencoded::parse(request.query_string().as_bytes());
     Compression::negotiate(&query.find(|(name, _)| name == "compress")?.1)

@@ -1,5 +1,6 @@
-//! The actor that reads and writes one WebSocket. Only this file uses actix-web-actors, which is deprecated upstream (ADR 0001).
-//! Invariant: no frame is handed to the HTTP layer while `CREDIT_BYTES` or more wait there.
+//! The actor that reads and writes one WebSocket. Only this file uses actix-web-actors, which is deprecated upstream
+//! (ADR 0001).
+//! Invariant: no frame is handed to the HTTP layer while `CREDIT_BYTES` or more are waiting there.
 
 use crate::app::App;
 use crate::health::tcp_watch;
@@ -27,7 +28,8 @@ use std::time::{Duration, Instant};
 /// Bytes per socket that may wait in the HTTP layer. Further frames wait in the socket's own bounded queue.
 const CREDIT_BYTES: usize = 128 << 10;
 
-/// A client that was silent for this long gets a ping. Browsers answer pings by themselves, also for a tab whose timers are suspended.
+/// A client that has been silent for this long gets a ping. Browsers answer pings automatically, even for a tab whose
+/// timers are suspended.
 const IDLE_BEFORE_PING: Duration = Duration::from_secs(10);
 
 /// Characters of the `User-Agent` header that are kept. A header that is not ASCII is ignored.
@@ -60,7 +62,8 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
         tcp_watch::opened(*ends, &socket);
     }
     let credit = Arc::new(AtomicUsize::new(0));
-    let actor = Connection { socket: socket.clone(), credit: credit.clone(), fragments: None, heard: Instant::now() };
+    let actor =
+        Connection { socket: socket.clone(), credit: credit.clone(), fragments: None, last_received: Instant::now() };
     let codec = Codec::new().max_size(FRAME_BYTES_MAX);
     let inner = WebsocketContext::with_codec(actor, Checked::new(payload, socket.clone()), codec);
     Ok(response.streaming(Counted { inner: Box::pin(inner), socket, credit }))
@@ -96,9 +99,9 @@ struct Connection {
     socket: Arc<Socket>,
     /// Bytes handed to the HTTP layer that it has not taken yet.
     credit: Arc<AtomicUsize>,
-    /// The fragments received so far of a message.
+    /// The fragments of a message that have arrived so far.
     fragments: Option<Vec<u8>>,
-    heard: Instant,
+    last_received: Instant,
 }
 
 impl Actor for Connection {
@@ -114,9 +117,9 @@ impl Actor for Connection {
             }
         });
         ctx.run_interval(PING_EVERY, |actor, ctx| {
-            let silence = actor.heard.elapsed();
+            let silence = actor.last_received.elapsed();
             if silence > PING_EVERY * SILENT_PINGS_MAX {
-                // The client does not read, so nobody would receive the frames that wait.
+                // The client is not reading, so it would never receive the queued frames.
                 actor.socket.with(|state| state.frames.clear());
                 actor.socket.close(CloseCode::Policy);
             } else if silence >= IDLE_BEFORE_PING {
@@ -172,7 +175,7 @@ impl ActorFuture<Connection> for Pump {
 impl Connection {
     fn message(&self, format: Format, bytes: &[u8]) {
         if self.accepts(format) {
-            requests::take(&self.socket, bytes, self.heard);
+            requests::take(&self.socket, bytes, self.last_received);
         }
     }
 
@@ -215,11 +218,11 @@ impl Connection {
         if self.socket.format() == Format::Json && std::str::from_utf8(whole).is_err() {
             self.socket.close(CloseCode::NotUtf8);
         } else {
-            requests::take(&self.socket, whole, self.heard);
+            requests::take(&self.socket, whole, self.last_received);
         }
     }
 
-    /// A client that pings but does not read gets no pong: otherwise the pongs that wait for it would have no limit.
+    /// A client that pings but does not read gets no pong, because its queued pongs would grow without limit.
     fn pong(&self, bytes: &[u8], ctx: &mut WebsocketContext<Self>) {
         if self.credit.load(Ordering::Relaxed) < CREDIT_BYTES {
             self.credit.fetch_add(bytes_of_frame(bytes.len()), Ordering::Relaxed);
@@ -240,7 +243,7 @@ impl Connection {
 
 impl StreamHandler<Result<Message, ProtocolError>> for Connection {
     fn handle(&mut self, message: Result<Message, ProtocolError>, ctx: &mut Self::Context) {
-        self.heard = Instant::now();
+        self.last_received = Instant::now();
         match message {
             Ok(Message::Text(text)) => self.message(Format::Json, text.as_bytes()),
             Ok(Message::Binary(bytes)) => self.message(Format::Protobuf, &bytes),
@@ -269,7 +272,8 @@ impl StreamHandler<Result<Message, ProtocolError>> for Connection {
     }
 }
 
-/// The exact size of a frame on the wire. With an estimate, the difference would never be given back and would use up the credit.
+/// The exact size of a frame on the wire. With an estimate, the difference would never be released and would use up the
+/// credit.
 /// Source: RFC 6455, section 5.2, frames without a mask.
 const fn bytes_of_frame(payload: usize) -> usize {
     match payload {
@@ -279,7 +283,7 @@ const fn bytes_of_frame(payload: usize) -> usize {
     }
 }
 
-/// The response body. It gives credit back and wakes the pump when the HTTP layer takes bytes.
+/// The response body. It releases credit and wakes the pump when the HTTP layer takes bytes.
 struct Counted {
     inner: Pin<Box<dyn Stream<Item = Result<Bytes, actix_web::Error>>>>,
     socket: Arc<Socket>,

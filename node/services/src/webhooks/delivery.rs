@@ -1,5 +1,6 @@
-//! Delivers the events of one shard to one webhook, as long as this node leads the shard: reads events, sends them, and logs the progress.
-//! Invariant: the log says that an event was delivered only after the receiver has confirmed it.
+//! Delivers the events of one shard to one webhook, as long as this node leads the shard: reads events, sends them, and
+//! logs the progress.
+//! Invariant: an event is logged as delivered only after the receiver has confirmed it.
 
 use super::Target;
 use super::delivery_log::Delivery;
@@ -27,7 +28,7 @@ const ROUND: Duration = Duration::from_secs(10);
 const DELIVERY_WITHIN: Duration = Duration::from_secs(20);
 /// Pause after rows could not be read or the log refused a change.
 const ERROR_BACKOFF: Duration = Duration::from_secs(1);
-/// Longest wait for a change to be logged.
+/// The maximum wait for a change to be logged.
 const LOGGED_WITHIN: Duration = Duration::from_secs(10);
 /// Bytes of events that are read at a time, approximately.
 const BYTES_MAX: usize = 1 << 20;
@@ -41,7 +42,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
         match round(&shard, &target, &mut queue).await {
             Ok(true) => {}
             Ok(false) => tokio::time::sleep(CHECK_INTERVAL).await,
-            // A problem of the archive is reported to its readers. The feed waits until the archive is back.
+            // An archive error is reported to its readers. The feed waits until the archive is back.
             Err(error) => {
                 shard.unreadable(&error);
                 queue = None;
@@ -51,7 +52,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
     }
 }
 
-/// One round. True when there may be more to do at once.
+/// Runs one round. Returns true if there may be more to do immediately.
 async fn round(
     shard: &Arc<Shard>,
     target: &Arc<Target>,
@@ -80,7 +81,7 @@ async fn round(
         }
         None => DeliveryQueue::new(state, u64::from(target.row.rules.give_up_s) * 1_000),
     };
-    let (batches, lost, is_behind) = match take(shard, target, &mut active, is_trial) {
+    let (batches, lost, is_behind) = match read_batches(shard, target, &mut active, is_trial) {
         Ok(taken) => taken,
         Err(error) => {
             if is_trial {
@@ -94,31 +95,33 @@ async fn round(
     }
     let until = Instant::now() + ROUND;
     let sent = batches.into_iter().map(|batch| deliver(target, batch, until, is_trial));
-    let mut told = futures_util::future::join_all(sent).await;
-    told.extend(lost);
-    let goes_on = is_behind || !told.is_empty();
-    if let Some(step) = active.step(told, now_ms()) {
+    let mut results = futures_util::future::join_all(sent).await;
+    results.extend(lost);
+    let has_more = is_behind || !results.is_empty();
+    if let Some(step) = active.step(results, now_ms()) {
         metrics::counter!("chat_webhook_given_up_total").increment(step.given_up.len() as u64);
         metrics::counter!("chat_webhook_missed_total").increment(step.missed);
         if !log(shard, target, WebhookChange::Step(Box::new(step))).await {
-            // Progress that was not logged is lost. The next round starts again from the logged state, and sends those events again.
+            // Progress that was not logged is lost. The next round starts again from the logged state, and sends those
+            // events again.
             tokio::time::sleep(ERROR_BACKOFF).await;
             return Ok(false);
         }
     }
     *queue = Some(active);
-    Ok(goes_on)
+    Ok(has_more)
 }
 
-/// Reads what to send now, and whether the feed holds more. `is_trial`: only one event, to test a receiver that had failed.
-fn take(
+/// Reads the events to send now, and whether the feed has more. With `is_trial`, it reads only one event, to test a
+/// receiver that has been failing.
+fn read_batches(
     shard: &Shard,
     target: &Target,
     queue: &mut DeliveryQueue,
     is_trial: bool,
 ) -> Result<(Vec<EventBatch>, Vec<DeliveryResult>, bool), chat::ApplyError> {
     let wants = |event: &Event| is_subscribed(&target.row.rules.kinds, event);
-    let few = |limit: usize| if is_trial { 1 } else { limit };
+    let capped = |limit: usize| if is_trial { 1 } else { limit };
     // Delayed events come first: with a slow receiver there may be no time for more.
     let (mut batches, mut lost, mut is_behind) = (Vec::new(), Vec::new(), false);
     let is_full = |batches: &[EventBatch]| is_trial && !batches.is_empty();
@@ -126,7 +129,8 @@ fn take(
         if is_full(&batches) {
             break;
         }
-        let Some((mut batch, _)) = late(shard, BatchSource::Late, session, (next, upto), few(LATE_MAX))? else {
+        let Some((mut batch, _)) = read_delayed(shard, BatchSource::Late, session, (next, upto), capped(LATE_MAX))?
+        else {
             continue;
         };
         batch.events.retain(wants);
@@ -136,7 +140,7 @@ fn take(
         if is_full(&batches) {
             break;
         }
-        match late(shard, BatchSource::Dead(number), session, (seq, seq), 1)? {
+        match read_delayed(shard, BatchSource::Dead(number), session, (seq, seq), 1)? {
             Some((batch, false)) => batches.push(batch),
             Some((_, true)) => lost.push(unreadable(number, session, seq)),
             None => {}
@@ -144,7 +148,7 @@ fn take(
     }
     if let Some((after, limit)) = queue.next_read().filter(|_| !is_full(&batches)) {
         let site = target.row.site;
-        let page = shard.peek_in_place(|state, rows| state.feed(rows, site, after, few(limit), BYTES_MAX))?;
+        let page = shard.peek_in_place(|state, rows| state.feed(rows, site, after, capped(limit), BYTES_MAX))?;
         is_behind = page.next < page.head;
         batches.extend(queue.take(page, wants));
     }
@@ -157,9 +161,9 @@ fn unreadable(number: u64, session: SessionId, seq: u64) -> DeliveryResult {
     DeliveryResult { source: BatchSource::Dead(number), session, next: seq, upto: seq, why, wait_ms: 0 }
 }
 
-/// Reads delayed events of a session, and tells whether any of them is lost. Events of a deleted session are dropped.
+/// Reads a session's delayed events, and returns whether any of them is lost. Events of a deleted session are dropped.
 /// `None`: the archive is not available now. Other sessions need not wait for it.
-fn late(
+fn read_delayed(
     shard: &Shard,
     source: BatchSource,
     session: SessionId,
@@ -180,24 +184,24 @@ fn late(
 /// Sends the events of a batch one after the other, until one fails.
 async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: bool) -> DeliveryResult {
     let EventBatch { source, session, visitor, events, upto } = batch;
-    let told = |next: u64, why: Option<String>, wait: Duration| {
+    let result = |next: u64, why: Option<String>, wait: Duration| {
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(0);
         DeliveryResult { source, session, next, upto, why, wait_ms }
     };
     for event in events {
-        let _place = target.in_flight.acquire().await;
-        let is_left_alone = !is_trial && target.breaker.lock().state(Instant::now()) != State::Closed;
-        if is_left_alone || Instant::now() >= until {
-            return told(event.seq, None, Duration::ZERO);
+        let _permit = target.in_flight.acquire().await;
+        let is_paused = !is_trial && target.breaker.lock().state(Instant::now()) != State::Closed;
+        if is_paused || Instant::now() >= until {
+            return result(event.seq, None, Duration::ZERO);
         }
         if let Err(failed) = target.send(session, visitor, &event, is_trial).await {
-            return told(event.seq, Some(failed.why), failed.wait);
+            return result(event.seq, Some(failed.why), failed.wait);
         }
     }
-    told(upto + 1, None, Duration::ZERO)
+    result(upto + 1, None, Duration::ZERO)
 }
 
-/// Logs a change. False when it was refused, or when the result is not known.
+/// Logs a change. Returns false if it was refused or the result is unknown.
 async fn log(shard: &Arc<Shard>, target: &Target, change: WebhookChange) -> bool {
     let reply = shard.propose_and_wait(&Command::Webhook { webhook: target.id, change });
     matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
@@ -285,10 +289,10 @@ impl Target {
         sent
     }
 
-    /// Turns the webhook off, because its receiver answered 410 (Gone). Events wait, in case somebody turns it on again.
+    /// Turns the webhook off because its receiver returned 410 (Gone). Events are kept in case it is turned on again.
     async fn turn_off(&self) {
         let Some(node) = self.node.upgrade() else { return };
-        // The webhook may have got another address in the meantime.
+        // The webhook's URL may have changed in the meantime.
         if !node.meta_catch_up(LOGGED_WITHIN).await
             || node.with_meta(|state| state.webhooks.get(&self.id) == Some(&self.row)) != Some(true)
         {
@@ -326,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn the_guide_shows_a_body_as_it_is_sent() {
+    fn guide_example_matches_the_delivered_body() {
         let guide = include_str!("../../../../docs/reference/webhooks.md");
         let (_, request) = guide.split_once("```http").unwrap();
         let (_, body) = request.split("```").next().unwrap().split_once("\n\n").unwrap();

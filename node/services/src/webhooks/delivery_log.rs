@@ -1,5 +1,5 @@
-//! Remembers the last deliveries of each webhook, so that people see what was sent and how the receiver answered.
-//! Invariant: memory is bounded, and nothing is kept of what people wrote.
+//! Records each webhook's recent deliveries, so that admins can see what was sent and how the receiver responded.
+//! Invariant: memory is bounded, and no message content is stored.
 
 use parking_lot::Mutex;
 use proto::ids::{SessionId, WebhookId};
@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use utoipa::ToSchema;
 
-/// Most deliveries of a webhook that a node remembers, and that are shown.
+/// The maximum number of deliveries per webhook that a node records and shows.
 const DELIVERIES_MAX: usize = 50;
 
 /// One delivery attempt to the webhook endpoint.
@@ -29,7 +29,7 @@ pub struct Delivery {
     pub why: Option<String>,
 }
 
-/// The last deliveries of this node.
+/// This node's recent deliveries.
 #[derive(Default)]
 pub struct DeliveryLog(Mutex<BTreeMap<WebhookId, VecDeque<Delivery>>>);
 
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_deliveries_of_each_webhook_are_kept_until_it_is_removed() {
+    fn newest_deliveries_are_kept_until_the_webhook_is_removed() {
         let (log, webhook) = (DeliveryLog::default(), WebhookId(1));
         (1..=60).for_each(|at_ms| log.note(webhook, delivery(at_ms)));
         log.note(WebhookId(2), delivery(99));

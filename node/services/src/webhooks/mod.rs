@@ -1,10 +1,9 @@
-//! Delivers a site's events to webhooks and plug-ins. Which event is sent next is decided by `chat::delivery::webhook_delivery`, from the replicated state.
-//! Invariant: for each webhook and shard one delivery task runs, at the shard's leader.
+//! Delivers a site's events to webhooks and plug-ins. `chat::delivery::webhook_delivery` decides from the replicated
+//! state which event is sent next.
+//! Invariant: each webhook has one delivery task per shard, on the shard's leader.
 
-/// Delivery to one webhook from one shard.
 mod delivery;
 pub mod delivery_log;
-/// The signature that proves where a delivery comes from.
 mod signature;
 
 pub use delivery::is_subscribed;
@@ -32,7 +31,7 @@ use tokio::sync::Semaphore;
 
 /// Time between two checks of the webhooks and of the shards that this node leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Deliveries from this node to one webhook at the same time.
+/// The maximum concurrent deliveries from this node to one webhook.
 const IN_FLIGHT_MAX: usize = 8;
 /// How long to wait for the newest state of the meta group before a webhook counts as removed.
 const META_WITHIN: Duration = Duration::from_secs(3);
@@ -85,18 +84,18 @@ fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<Webhook
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>, deliveries: Arc<DeliveryLog>) {
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     let mut senders = Senders::default();
-    let mut forgotten = None;
+    let mut cleaned_up = None;
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let Some(known) = subscribers(&node, &plugins) else { continue };
         deliveries.keep(|id| known.contains_key(id));
-        // Reading what the shards know of webhooks is expensive, so it is done only after a change.
+        // Reading the shards' webhook state is expensive, so it is done only after a change.
         let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
-        let now: Standing = (known.keys().copied().collect(), epochs);
-        if forgotten.as_ref() != Some(&now) {
-            forgotten = forget_removed(&node, &plugins, &now.0).await.then_some(now);
+        let now: CleanupKey = (known.keys().copied().collect(), epochs);
+        if cleaned_up.as_ref() != Some(&now) {
+            cleaned_up = forget_removed(&node, &plugins, &now.0).await.then_some(now);
         }
         targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
         for (id, Subscriber { row, site, is_active, plugin }) in known {
@@ -117,30 +116,31 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     }
 }
 
-/// How far a shard has delivered its events to a webhook, with everything acknowledged before.
+/// Returns how far a shard has delivered its events to a webhook. The result reflects every change that was
+/// acknowledged before the call.
 pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
     let reply = |(state, head)| ShardReply::Webhook { state, head };
     shard.read_or_halt(|state, rows| state.webhook(rows, webhook), reply).await
 }
 
 /// The existing webhooks, and the epochs of the shards that this node leads.
-type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
+type CleanupKey = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
 
-/// Removes the state of deleted webhooks from the shards. True when there was nothing to remove.
+/// Removes the state of deleted webhooks from the shards. Returns true if there was nothing to remove.
 async fn forget_removed(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {
-    let (mut gone, mut is_clear) = (Vec::new(), true);
+    let (mut removed, mut is_clear) = (Vec::new(), true);
     for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
-            Ok(held) => gone.extend(held.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id))),
+            Ok(held) => removed.extend(held.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id))),
             Err(_) => is_clear = false,
         }
     }
     // A webhook that is not known here may be new.
-    if gone.is_empty() || !node.meta_catch_up(META_WITHIN).await {
-        return is_clear && gone.is_empty();
+    if removed.is_empty() || !node.meta_catch_up(META_WITHIN).await {
+        return is_clear && removed.is_empty();
     }
     let Some(known) = subscribers(node, plugins) else { return false };
-    for (shard, webhook) in gone {
+    for (shard, webhook) in removed {
         if !known.contains_key(&webhook) {
             shard.propose(&Command::Webhook { webhook, change: WebhookChange::End }, ReplyTo::Nobody);
         }

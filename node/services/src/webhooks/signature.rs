@@ -30,7 +30,7 @@ mod tests {
     use proto::log::command::SecretBytes;
 
     #[test]
-    fn a_signature_is_that_of_the_specification_and_the_secret_before_signs_for_a_while() {
+    fn signature_matches_the_spec_and_old_secret_signs_until_expiry() {
         // The example from the libraries of the specification.
         let secret = Base64::decode_vec("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").unwrap();
         let (id, at_ms, body) = ("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330_000, r#"{"test": 2432232314}"#);

@@ -14,15 +14,15 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWrite
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// Longest time for connecting and signing in, for a command, and for fetching an email.
+/// The time limits for connecting and signing in, for a command, and for fetching an email.
 const OPEN_WITHIN: Duration = Duration::from_secs(30);
 const COMMAND_WITHIN: Duration = Duration::from_secs(60);
 const FETCH_WITHIN: Duration = Duration::from_secs(180);
-/// Largest response without an email, in bytes.
+/// The maximum size of a response without an email, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// The lists in one response, which also bounds their nesting.
+/// The maximum number of lists in one response, which also bounds their nesting.
 const LISTS_MAX: usize = 16;
-/// The emails that one listing returns.
+/// The maximum number of emails that one listing returns.
 pub const LISTED_MAX: usize = 1_000;
 
 static TLS: LazyLock<Result<Arc<ClientConfig>, rustls::Error>> = LazyLock::new(|| {
@@ -113,7 +113,7 @@ impl Inbox {
             }
             error => error,
         })?;
-        // NetEase opens no folder for a client that has not named itself. Source: RFC 2971.
+        // NetEase opens no folder for a client that has not identified itself. Source: RFC 2971.
         let id = concat!("ID (\"name\" \"Everdesk\" \"version\" \"", env!("CARGO_PKG_VERSION"), "\")");
         match self.run(id, RESPONSE_BYTES_MAX, |_| {}).await {
             Ok(()) | Err(ImapError::Refused(_)) => {}
@@ -210,11 +210,11 @@ impl Inbox {
     async fn read_response(&mut self, bytes_max: usize) -> Result<Vec<u8>, ImapError> {
         let (mut response, mut lists) = (Vec::new(), 0);
         loop {
-            let (start, room) = (response.len(), RESPONSE_BYTES_MAX);
-            let read = (&mut self.stream).take(room as u64).read_until(b'\n', &mut response).await?;
+            let (start, line_bytes_max) = (response.len(), RESPONSE_BYTES_MAX);
+            let read = (&mut self.stream).take(line_bytes_max as u64).read_until(b'\n', &mut response).await?;
             let line = &response[start..];
             lists += memchr::memchr_iter(b'(', line).count();
-            if read == room || lists > LISTS_MAX || response.len() > bytes_max {
+            if read == line_bytes_max || lists > LISTS_MAX || response.len() > bytes_max {
                 return Err(ImapError::TooLarge);
             }
             if !line.ends_with(b"\n") {

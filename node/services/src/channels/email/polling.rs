@@ -1,5 +1,5 @@
 //! Fetches a mailbox's new emails by IMAP.
-//! Invariant: the cursor passes an email only after it is acknowledged, refused for good, or listed for a retry.
+//! Invariant: the cursor passes an email only after it is acknowledged, permanently refused, or listed for a retry.
 
 use super::imap::{ImapError, Inbox, LISTED_MAX};
 use super::{resolve, store, without_password};
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 /// How far the first poll looks back if the account is older, in milliseconds.
 const FIRST_POLL_MS: u64 = 86_400_000;
-/// The emails that wait for a retry, and the time between retries in milliseconds.
+/// The maximum number of emails that wait for a retry, and the time between retries in milliseconds.
 const RETRIES_MAX: usize = 100;
 const RETRY_INTERVAL_MS: u64 = 600_000;
 
@@ -27,7 +27,8 @@ struct Cursor {
     /// The server, the user and the `UIDVALIDITY` to which the UIDs belong.
     inbox: String,
     uid: u32,
-    /// Emails that arrived earlier are old, in seconds since 1970. This finds the place again when the UIDs change.
+    /// Emails that arrived before this time, in seconds since 1970, are old. It restores the position when the UIDs
+    /// change.
     since_s: i64,
     /// The emails that failed for a reason of their own, such as the sender's upload limit.
     retries: BTreeSet<u32>,
@@ -69,7 +70,7 @@ struct Poll<'a> {
 }
 
 impl Poll<'_> {
-    /// Puts the cursor after the last old email. Sessions drop those of the others that they already have.
+    /// Puts the cursor after the last old email. Sessions drop any later emails that they already have.
     async fn start(&mut self, inbox: String, old: Option<Cursor>) -> Result<Cursor, Error> {
         let since_ms = self.account.settings.created_ms.max(now_ms().saturating_sub(FIRST_POLL_MS));
         let since_s = old.map_or((since_ms / 1_000) as i64, |old| old.since_s);

@@ -1,4 +1,4 @@
-//! The texts for visitors in further languages. They are machine-translated.
+//! The texts for visitors in additional languages. They are machine-translated.
 
 use super::Texts;
 
