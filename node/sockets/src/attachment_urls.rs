@@ -1,6 +1,6 @@
-//! Makes signed addresses with which attachments can be read for a short time without a token, because an `<img>` cannot send one.
+//! Creates signed URLs that give short-lived access to attachments without a token, because an `<img>` cannot send one.
 //! Each attachment has its own random key, which is stored and deleted together with it.
-//! Invariant: an address gives access to one attachment only, and expires.
+//! Invariant: a URL gives access to only one attachment, and expires.
 
 use proto::client;
 use proto::ids::{AttachmentId, SessionId};
@@ -8,9 +8,9 @@ use proto::model::attachment::{Attachment, UrlSecret, Variant};
 use ring::hmac;
 use std::borrow::Cow;
 
-/// Addresses change only at full hours, so that browsers can cache what they have read.
+/// URLs change only on the hour, so that browsers can cache the files.
 const HOUR_S: u64 = 3_600;
-/// Days for which a link in an email is valid after the day on which it was sent.
+/// How many days a link in an email stays valid after the day on which it was sent.
 const EMAIL_DAYS: u64 = 14;
 /// Bytes of a signature: half of an HMAC-SHA256.
 const SIGN_BYTES: usize = 16;
@@ -30,23 +30,24 @@ fn sign(secret: UrlSecret, path: &str, until_s: u64) -> [u8; SIGN_BYTES] {
     tag.as_ref().first_chunk().copied().unwrap_or_default()
 }
 
-/// The signed address. It is valid for the rest of this hour and the whole next one.
+/// Returns the signed URL. It is valid for the rest of this hour and the whole next one.
 fn signed(secret: UrlSecret, path: &str, now_ms: u64) -> String {
     signed_until(secret, path, (now_ms / 1_000 / HOUR_S + 2) * HOUR_S)
 }
 
-/// The signed download address for an email. It is the same for a whole day, so that an email that is sent again has the same text.
+/// Returns the signed download URL for an email. It stays the same for a whole day, so that a resent email has the same
+/// text.
 pub fn for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> String {
     signed_for_email(attachment.secret, &path(session, attachment.id, false, Variant::Whole), now_ms)
 }
 
-/// The same for an image's preview. `None` for other files.
+/// Like `for_email`, for an image's preview. Returns `None` for other files.
 pub fn preview_for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> Option<String> {
     let path = path(session, attachment.id, true, preview_variant(attachment));
     attachment.is_image().then(|| signed_for_email(attachment.secret, &path, now_ms))
 }
 
-/// An image without a thumbnail is small enough to be its own.
+/// An image without a thumbnail is small enough to be its own preview.
 pub fn preview_variant(image: &Attachment) -> Variant {
     if image.thumbnail > 0 { Variant::Thumbnail } else { Variant::Whole }
 }
@@ -64,13 +65,13 @@ fn signed_until(secret: UrlSecret, path: &str, until_s: u64) -> String {
 /// Whether the signature belongs to this path and has not expired.
 pub fn is_valid(secret: UrlSecret, path: &str, (until_s, text): (u64, &str), now_ms: u64) -> bool {
     let expected = hex::encode(sign(secret, path, until_s));
-    // The comparison takes the same time wherever the texts differ.
+    // Compare in constant time.
     let differing = expected.bytes().zip(text.bytes()).fold(0, |differing, (a, b)| differing | (a ^ b));
     let is_same = std::hint::black_box(differing) == 0 && expected.len() == text.len();
     is_same && now_ms / 1_000 < until_s
 }
 
-/// An attachment in the form that clients get, with addresses that are valid from now on.
+/// Converts an attachment to its client form, with newly signed URLs.
 pub fn for_client(session: SessionId, attachment: &Attachment, now_ms: u64) -> client::Attachment<'_> {
     let Attachment { id, name, media, bytes, width, height, secret, .. } = attachment;
     let is_image = attachment.is_image();
@@ -95,23 +96,23 @@ mod tests {
     const SECRET: UrlSecret = UrlSecret([7; 16]);
     const NOW_MS: u64 = 1_763_700_000_000;
 
-    fn parts(address: &str) -> (&str, u64, &str) {
-        let (path, query) = address.split_once('?').unwrap();
+    fn parts(url: &str) -> (&str, u64, &str) {
+        let (path, query) = url.split_once('?').unwrap();
         let (until, sign) = query.split_once('&').unwrap();
         (path, until.strip_prefix("until=").unwrap().parse().unwrap(), sign.strip_prefix("sign=").unwrap())
     }
 
     #[test]
-    fn an_address_is_good_for_its_path_and_attachment_until_its_time_is_over() {
+    fn signed_url_is_valid_only_for_its_attachment_until_it_expires() {
         let path = path(SESSION, AttachmentId(5), true, Variant::Whole);
-        let address = signed(SECRET, &path, NOW_MS);
-        let (named, until_s, sign) = parts(&address);
+        let url = signed(SECRET, &path, NOW_MS);
+        let (named, until_s, sign) = parts(&url);
         assert_eq!(named, path);
         assert!((HOUR_S..=2 * HOUR_S).contains(&(until_s - NOW_MS / 1_000)));
         assert!(is_valid(SECRET, &path, (until_s, sign), NOW_MS));
         assert!(is_valid(SECRET, &path, (until_s, sign), until_s * 1_000 - 1));
-        assert!(!is_valid(SECRET, &path, (until_s, sign), until_s * 1_000), "its time is over");
-        assert!(!is_valid(SECRET, &path, (until_s + 1, sign), NOW_MS), "a longer time is not signed");
+        assert!(!is_valid(SECRET, &path, (until_s, sign), until_s * 1_000), "it has expired");
+        assert!(!is_valid(SECRET, &path, (until_s + 1, sign), NOW_MS), "a later expiry is not signed");
         assert!(!is_valid(UrlSecret([8; 16]), &path, (until_s, sign), NOW_MS), "another attachment");
         for other in [
             super::path(SESSION, AttachmentId(6), true, Variant::Whole),
@@ -128,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_stay_the_same_within_an_hour_and_change_with_it() {
+    fn signed_urls_change_only_on_the_hour() {
         let at = |ms| signed(SECRET, "/v1/files/a/b", ms);
         let hour_ms = NOW_MS - NOW_MS % (HOUR_S * 1_000);
         assert_eq!(at(hour_ms), at(hour_ms + HOUR_S * 1_000 - 1));
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn only_images_have_a_size_and_a_place_among_images() {
+    fn only_images_have_dimensions_and_an_image_url() {
         let file = Attachment {
             id: AttachmentId(5),
             name: "a.svg".into(),
@@ -147,13 +148,13 @@ mod tests {
             thumbnail: 0,
             secret: SECRET,
         };
-        let told = for_client(SESSION, &file, NOW_MS);
-        assert!(told.url.starts_with("/v1/files/") && told.width.is_none() && told.thumbnail.is_none());
+        let view = for_client(SESSION, &file, NOW_MS);
+        assert!(view.url.starts_with("/v1/files/") && view.width.is_none() && view.thumbnail.is_none());
         let image = Attachment { width: 640, height: 480, thumbnail: 99, ..file.clone() };
-        let told = for_client(SESSION, &image, NOW_MS);
-        assert!(told.url.starts_with("/v1/images/") && told.thumbnail.unwrap().contains("/thumbnail?"));
+        let view = for_client(SESSION, &image, NOW_MS);
+        assert!(view.url.starts_with("/v1/images/") && view.thumbnail.unwrap().contains("/thumbnail?"));
         let small = Attachment { width: 64, height: 48, ..file };
-        let told = for_client(SESSION, &small, NOW_MS);
-        assert_eq!(told.thumbnail.as_ref(), Some(&told.url));
+        let view = for_client(SESSION, &small, NOW_MS);
+        assert_eq!(view.thumbnail.as_ref(), Some(&view.url));
     }
 }

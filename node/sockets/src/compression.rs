@@ -1,5 +1,6 @@
 //! Compresses history pages and transcripts for clients that accept it.
-//! Invariant: nothing is compressed unless its handler asks. The compressed size of a secret next to a visitor's text would reveal the secret.
+//! Invariant: a response is compressed only if its handler opts in. The compressed size of a secret next to a visitor's
+//! text would reveal the secret.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::http::header::{self, HeaderValue};
@@ -25,7 +26,8 @@ pub enum Compression {
 }
 
 impl Compression {
-    /// Picks from a list in the syntax of `Accept-Encoding` (RFC 9110, section 12.5.3). zstd wins a tie, but `*` stands only for gzip.
+    /// Picks from a list in the syntax of `Accept-Encoding` (RFC 9110, section 12.5.3). zstd wins a tie, but `*` stands
+    /// only for gzip.
     pub fn negotiate(accepted: &str) -> Option<Compression> {
         let weight = |name: &str| {
             let mut entries = accepted.split(',').map(|entry| entry.split_once(';').unwrap_or((entry, "q=1")));

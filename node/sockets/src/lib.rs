@@ -1,5 +1,5 @@
 //! Serves connected clients: the socket protocol, subscriptions to events, and the calls to shards and other nodes.
-//! Invariant: nothing here depends on how a client's bytes arrive, so the simulation runs the same code.
+//! Invariant: nothing here depends on the listener that accepted a client, so the simulation runs the same code.
 
 pub mod attachment_urls;
 pub mod calls;

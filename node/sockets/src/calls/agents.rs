@@ -11,7 +11,7 @@ use proto::model::agent::login_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// What the shard of an agent knows about the agent.
+/// An agent's state, as stored in the agent's shard.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Seat {
     pub online: bool,

@@ -1,5 +1,6 @@
 //! Sends requests to other nodes over the peer links.
-//! Functions that take a `ClusterClient` are for HTTP threads. Those that take a `ClusterNode` are for the cluster's runtime.
+//! Functions that take a `ClusterClient` are for HTTP threads. Those that take a `ClusterNode` are for the cluster's
+//! runtime.
 
 use super::client::ClusterClient;
 use bytes::Bytes;

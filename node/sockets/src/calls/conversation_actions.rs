@@ -14,25 +14,26 @@ use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Longest wait until this node knows an agent who was just added.
+/// How long to wait for this node to learn about an agent who was just added.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
-/// The first and the longest pause until desk and session agree who has a conversation. Each is twice as long as the one before: 2.5 s in all.
-const TAKEN_PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(2));
+/// The first and the maximum retry delay while waiting for the desk and the session to agree on the assignee.
+/// The delay doubles each time, for a total of 2.5 s.
+const TAKE_RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(2));
 
-/// Who asks for the action.
+/// The caller that requests the action.
 #[derive(Debug, Clone, Copy)]
 pub struct Actor {
     /// Only conversations of this site may be changed.
     pub site: SiteId,
     /// `None` for a system or an operator.
     pub agent: Option<AgentId>,
-    /// May change the conversations of others, too: supervisors, keys and operators.
+    /// Whether the caller may change other agents' conversations. True for supervisors, API keys and operators.
     pub may_all: bool,
-    /// May give a conversation to an agent without room: operators, and supervisors who ask for it.
+    /// Whether the caller may exceed an agent's capacity. True for operators, and for supervisors who request it.
     pub may_overfill: bool,
 }
 
-/// Who gets a conversation.
+/// The target of a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recipient {
     Agent(AgentId),
@@ -42,10 +43,11 @@ pub enum Recipient {
     Queue,
 }
 
-/// Gives the open conversation to somebody else. Refused if it was closed, assigned, snoozed or queued after event `seen`. Agents give away their
-/// own conversations; with `may_all` also those of others. Agents can take over a conversation even without room for it. Idempotent.
+/// Transfers the open conversation. Refused if it was closed, assigned, snoozed or queued after event `seen`.
+/// Agents can transfer their own conversations, and with `may_all` also those of others. An agent can take over a
+/// conversation even when at capacity. The call is idempotent.
 /// # Errors
-/// The reply that refuses, or says that no leader could answer.
+/// Returns the refusal, or the reply that means that no leader responded.
 pub async fn transfer(
     (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
     actor: Actor,
@@ -60,7 +62,7 @@ pub async fn transfer(
     if let Recipient::Agent(to) = to
         && state.agent == Some(to)
     {
-        // This is a repetition.
+        // This is a retry.
         return Ok(());
     }
     let is_own = actor.agent.is_some() && state.agent == actor.agent;
@@ -68,7 +70,7 @@ pub async fn transfer(
         let me = actor.agent.map(Party::Agent);
         let gave_it_back = |event: &Event| matches!(event.body, EventBody::Queued { by, .. } if Some(by) == me);
         return if !matches!(to, Recipient::Agent(_)) && state.events.iter().any(gave_it_back) {
-            // This is a repetition, too: the first answer was lost with a leader.
+            // This is also a retry: the first response was lost in a leader change.
             Ok(())
         } else {
             Err(ShardReply::Refused(Refused::NotYours))
@@ -84,7 +86,7 @@ pub async fn transfer(
         }
     };
     if state.events.iter().any(|event| !stays_in_part(&event.body)) {
-        // The conversation left the agent and came back meanwhile, so the request meant an earlier state.
+        // The conversation left the agent and came back in the meantime, so the request refers to an earlier state.
         return Err(ShardReply::Refused(Refused::Changed));
     }
     let seen = seen.min(state.head);
@@ -93,7 +95,7 @@ pub async fn transfer(
     }
     let (site, conversation, part) = (state.site, state.conversation, state.part);
     match state.agent {
-        // The desk knows who is online and has room.
+        // The desk knows who is online and has capacity.
         Some(agent) if !actor.may_overfill => {
             let hand = Command::Hand { site, agent, session, conversation, part, to };
             let desk = node.router.shard_of(Target::Desk(site));
@@ -106,17 +108,18 @@ pub async fn transfer(
     }
 }
 
-/// Gives a waiting conversation to an agent who asks for it, and returns once they have it. Desk and session learn of each other's changes a moment
-/// later, so the desk does not know yet what was just reopened: it is asked again while nobody has the conversation. Idempotent.
+/// Assigns a waiting conversation to the agent who requests it, and returns once they have it. The call is idempotent.
+/// The desk and the session see each other's changes with a delay, so the desk may not know a conversation that was
+/// just reopened. The request is therefore retried while the conversation is unassigned.
 /// # Errors
-/// The reply that refuses, or says that no leader could answer.
+/// Returns the refusal, or the reply that means that no leader responded.
 pub async fn take(
     node: &Arc<ClusterNode>,
     (site, agent): (SiteId, AgentId),
     (session, conversation): (SessionId, u64),
 ) -> Result<(), ShardReply> {
     let (desk, shard) = (node.router.shard_of(Target::Desk(site)), node.router.shard_of(Target::Session(session)));
-    let (mut pause, longest) = TAKEN_PAUSES;
+    let (mut pause, longest) = TAKE_RETRY_DELAYS;
     loop {
         let taken = propose(node, desk, Command::Take { site, agent, session, conversation }).await;
         if !matches!(taken, Ok(()) | Err(ShardReply::Refused(Refused::OfferGone))) {
@@ -126,7 +129,7 @@ pub async fn take(
         let Some(view) = view else { return taken.and(Err(ShardReply::Unknown)) };
         let is_this_one = view.site == site && view.conversation == Some(conversation);
         match view.agent {
-            // The desk does not have what is snoozed or with a bot.
+            // The desk does not track conversations that are snoozed or with a bot.
             _ if !is_this_one
                 || matches!(view.state, sessions::SessionState::Snoozed | sessions::SessionState::Bot) =>
             {
@@ -154,10 +157,10 @@ async fn is_of_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Result<
     Ok(read_state())
 }
 
-/// Closes the conversation that was open at event `seen`, never a later one. Agents close their own; with `may_all`, those of others are closed in
-/// the name of the site.
+/// Closes the conversation that was open at event `seen`, never a later one. Agents can close their own conversations.
+/// With `may_all`, those of others are closed on behalf of the site.
 /// # Errors
-/// The reply that refuses, or says that no leader could answer.
+/// Returns the refusal, or the reply that means that no leader responded.
 pub async fn close(
     (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
     actor: Actor,
@@ -173,13 +176,14 @@ pub async fn close(
     to_session(node, session, Command::CloseSeen { session, by, seen, reason }).await
 }
 
-/// In whose name a conversation is closed. With `may_all`, those of others are closed in the name of the site.
+/// Returns the party that is recorded as closing a conversation. With `may_all`, those of others are closed on behalf
+/// of the site.
 pub fn closed_by(me: Party, holder: Option<AgentId>, may_all: bool) -> Party {
     let is_own = holder.map(Party::Agent) == Some(me);
     if may_all && !is_own { Party::System } else { me }
 }
 
-/// The state of a session, with what happened after event `seen`.
+/// Reads the state of a session, with the events after `seen`.
 async fn read_state(
     node: &Arc<ClusterNode>,
     hub: &Arc<Hub>,
@@ -227,7 +231,8 @@ fn is_refusal(reply: &ShardReply) -> bool {
     )
 }
 
-/// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed, reopened or closed.
+/// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed,
+/// reopened or closed.
 fn stays_in_part(body: &EventBody) -> bool {
     match body {
         EventBody::Message { .. }

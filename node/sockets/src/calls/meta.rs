@@ -12,12 +12,12 @@ use proto::log::command::MetaCommand;
 use proto::peer::MetaReply;
 use std::time::Duration;
 
-/// Longest wait for the meta group.
+/// The timeout for calls to the meta group.
 pub const META_WITHIN: Duration = Duration::from_secs(10);
-/// Longest wait for the meta group when this node does not know a site.
+/// The timeout for catching up with the meta group when this node does not know a site.
 const UNKNOWN_SITE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Lets the meta group carry out a command.
+/// Proposes a command to the meta group.
 pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<MetaReply, Problem> {
     if let Some(why) = no_majority(&client.cluster, META_SHARD).await {
         return Err(Problem::unavailable(why));
@@ -32,7 +32,8 @@ pub async fn propose(client: &ClusterClient, command: MetaCommand) -> Result<Met
     }
 }
 
-/// Waits until this node's replica of the meta group has what was acknowledged elsewhere. Call it before decisions that depend on that.
+/// Waits until this node's replica of the meta group has every acknowledged change. Call it before decisions that need
+/// current state.
 pub async fn catch_up(client: &ClusterClient) {
     let node = client.cluster.clone();
     // If this fails, the meta group has no leader, and the decision will fail, too.
@@ -62,8 +63,8 @@ pub async fn site_named(client: &ClusterClient, name: String) -> Result<SiteId, 
 /// # Errors
 /// There is none, or it is closed.
 pub async fn find_site(cluster: &ClusterNode, name: &str) -> Result<SiteId, ErrorInfo<'static>> {
-    let look = |state: &MetaState| state.site_by_name(name).map(|(site, _)| (site, state.is_closed(site)));
-    let find = || cluster.with_meta(look).flatten();
+    let lookup = |state: &MetaState| state.site_by_name(name).map(|(site, _)| (site, state.is_closed(site)));
+    let find = || cluster.with_meta(lookup).flatten();
     let mut found = find();
     if found.is_none() {
         // The site may be newer than this node's replica of the meta group.

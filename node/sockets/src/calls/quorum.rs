@@ -4,13 +4,13 @@ use cluster::node::ClusterNode;
 use proto::ids::{NodeId, ShardId};
 use std::time::{Duration, Instant};
 
-/// A link that broke for a moment is back within this time.
+/// A link that broke briefly recovers within this time.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Says why nothing can be written to a shard: it has no majority, and did not get one within `QUORUM_TIMEOUT`. `None` when it has one, as far as
-/// this node knows.
+/// Explains why a shard cannot accept writes if it has no quorum and does not regain one within `QUORUM_TIMEOUT`.
+/// Returns `None` if it has a quorum, as far as this node knows.
 pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
     let until = Instant::now() + QUORUM_TIMEOUT;
     let mut missing = node.missing_for(shard);

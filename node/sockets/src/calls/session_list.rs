@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
-/// Most sessions of a shard that one call reads.
+/// The maximum number of sessions that one call reads from a shard.
 const SCAN_MAX: usize = 2_000;
 
-/// Sessions that are read in one go, while the shard waits.
+/// The number of sessions that are read in one batch, which blocks the shard.
 const SLICE: usize = 100;
 
 /// A search that is sent to each node.
@@ -50,7 +50,7 @@ pub struct SessionLine {
     pub head: u64,
 }
 
-/// What one node found in the shards that it leads.
+/// One node's results from the shards that it leads.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SessionsResponse {
     shards: Vec<ShardId>,
@@ -72,9 +72,9 @@ pub struct Sessions {
 }
 
 /// Searches all nodes that lead a shard.
-pub async fn find_in_shard(client: &ClusterClient, asked: SessionsRequest) -> Sessions {
-    let limit = asked.limit;
-    let found: Vec<(NodeId, SessionsResponse)> = ask_all(client, &asked).await;
+pub async fn find_in_shard(client: &ClusterClient, request: SessionsRequest) -> Sessions {
+    let limit = request.limit;
+    let found: Vec<(NodeId, SessionsResponse)> = ask_all(client, &request).await;
     let mut missing: BTreeSet<ShardId> = (1..=client.cluster.shards).map(ShardId).collect();
     let (mut sessions, mut next) = (Vec::new(), None::<SessionId>);
     for (_, found) in found {
@@ -97,17 +97,17 @@ pub async fn find_in_shard(client: &ClusterClient, asked: SessionsRequest) -> Se
 /// Searches the shards that this node leads.
 /// # Errors
 /// Rows of a shard cannot be read.
-pub fn find(node: &ClusterNode, ask: &SessionsRequest) -> Result<SessionsResponse, Problem> {
+pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsResponse, Problem> {
     let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
     for shard in node.router.led() {
         let wanted = |brief: &SessionBrief| {
-            ask.site.is_none_or(|site| brief.site == site)
-                && ask.state.is_none_or(|state| SessionState::from(brief.standing) == state)
-                && ask.agent.is_none_or(|agent| brief.agent == Some(agent))
-                && ask.visitor.is_none_or(|visitor| brief.visitor == visitor)
+            request.site.is_none_or(|site| brief.site == site)
+                && request.state.is_none_or(|state| SessionState::from(brief.standing) == state)
+                && request.agent.is_none_or(|agent| brief.agent == Some(agent))
+                && request.visitor.is_none_or(|visitor| brief.visitor == visitor)
         };
-        let limit = ask.limit.min(LIMIT_MAX);
-        let (mut lines, mut next) = (Vec::<SessionLine>::new(), ask.after);
+        let limit = request.limit.min(LIMIT_MAX);
+        let (mut lines, mut next) = (Vec::<SessionLine>::new(), request.after);
         for _ in 0..SCAN_MAX / SLICE {
             let page = shard.peek(|state, rows| state.find_sessions(rows, next, SLICE, wanted));
             let page = page.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?;

@@ -332,7 +332,7 @@ pub fn closed() -> Problem {
     Problem::refused("no conversation is open")
 }
 
-/// The session that a path names.
+/// Parses a session ID from a path segment.
 /// # Errors
 /// 404: this is not the id of a session.
 pub fn known(session: &str) -> Result<SessionId, Problem> {

@@ -24,7 +24,7 @@ pub fn led(node: &ClusterNode, target: Target, kind: &str) -> Result<Arc<Shard>,
     shard.ok_or_else(|| Problem::unavailable(format!("that node no longer leads the shard of this {kind}: try again")))
 }
 
-/// Reads a shard's state with everything that was acknowledged before.
+/// Reads a shard's state, including every write that was acknowledged before the call.
 /// # Errors
 /// This node no longer leads the shard, or the rows cannot be read.
 pub async fn read_as_leader<T>(
@@ -57,7 +57,7 @@ pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
     }
 }
 
-/// The problem that tells an HTTP client why a shard refused a call.
+/// Converts a shard's refusal to a problem for an HTTP client.
 pub fn refusal(refused: &Refused) -> Problem {
     let (_, status, text) = refused.told();
     Problem::new(StatusCode::from_u16(status).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY), text)

@@ -1,4 +1,5 @@
-//! Turns stored events into the form that clients see. Invariant: visitors see nothing that is internal to agents.
+//! Turns stored events into the form that clients see.
+//! Invariant: visitors see nothing that is internal to agents.
 
 use crate::push::Hub;
 use proto::client::{Act, Bot, Event, EventKind};
@@ -95,7 +96,7 @@ fn display_name(hub: &Hub, agent: AgentId) -> Option<String> {
     hub.node()?.with_meta(|state| state.display_name(agent).map(str::to_owned)).flatten()
 }
 
-/// Attachments with download addresses whose validity starts now.
+/// Converts attachments to their client form, with newly signed download URLs.
 fn client_attachments(session: SessionId, attachments: &[Attachment]) -> Vec<proto::client::Attachment<'_>> {
     if attachments.is_empty() {
         return Vec::new();

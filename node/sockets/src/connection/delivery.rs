@@ -1,5 +1,5 @@
-//! Keeps the frames that wait for one socket, and puts the events of each session in order.
-//! Invariant: `cursor` moves by one with every event or own ack that is written, and never back.
+//! Queues the outgoing frames of one socket, and puts the events of each session in order.
+//! Invariant: `cursor` advances by one with every event or own ack that is written, and never moves backward.
 
 use crate::connection::read_marks::ReadMarks;
 use proto::client::Encoded;
@@ -9,9 +9,10 @@ use proto::model::action::Act;
 use proto::testing::mutants::Mutant;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Bytes that may wait for one socket. Above it the socket is closed, and the client resumes from its cursor.
+/// The limit on queued bytes per socket. Above it, the socket is closed and the client resumes from its cursor.
 pub const WAITING_BYTES_MAX: usize = 1 << 20;
-/// Events of one session, and their bytes, that may wait for a gap to close. Further ones are dropped and read from the history later.
+/// The limits on the events of one session, and their bytes, that are buffered behind a gap. Further events are dropped
+/// and read from the history later.
 const REORDER_MAX: usize = 1_024;
 const REORDER_BYTES_MAX: usize = 256 << 10;
 
@@ -27,12 +28,12 @@ impl Frames {
         self.bytes
     }
 
-    /// Drops all frames, because nobody reads them.
+    /// Drops all frames, for when the client will not read them.
     pub fn clear(&mut self) {
         *self = Frames::default();
     }
 
-    /// False when more than [`WAITING_BYTES_MAX`] wait: the client reads too slowly.
+    /// Returns false if more than [`WAITING_BYTES_MAX`] bytes are queued, because the client reads too slowly.
     pub fn push(&mut self, frame: Encoded) -> bool {
         self.bytes += frame.len();
         self.waiting.push_back(frame);
@@ -51,7 +52,7 @@ impl Frames {
         let frame = self.waiting.pop_front()?;
         self.bytes -= frame.len();
         if self.waiting.is_empty() && self.waiting.capacity() > 64 {
-            // An idle socket should not keep the memory that a busy moment needed.
+            // An idle socket should not keep the memory that a burst needed.
             self.waiting = VecDeque::new();
         }
         Some(frame)
@@ -66,12 +67,12 @@ impl Frames {
 pub enum Item {
     /// `own`: the key of the send that created this event, while that send waits for its ack.
     Event { frame: Encoded, own: Option<u64>, ends: bool },
-    /// `again`: answers to repetitions of the same send, which must not overtake the first answer.
+    /// `again` holds the acks for retries of the same send, which must not overtake the first ack.
     Ack { frame: Encoded, again: Vec<Encoded> },
 }
 
 impl Item {
-    /// Bytes that count towards the limit. Acks count as 0, because the limit of requests bounds them.
+    /// The bytes that count toward the limit. Acks count as 0, because the request limit already bounds them.
     fn bytes(&self) -> usize {
         match self {
             Item::Event { frame, .. } => frame.len(),
@@ -80,7 +81,7 @@ impl Item {
     }
 }
 
-/// The result of writing what was next in order.
+/// The result of writing the items that were next in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Pumped {
     /// An event is missing: read the history from the cursor.
@@ -93,17 +94,18 @@ pub struct Pumped {
 /// One session that a socket follows.
 pub struct Subscription {
     pub session: SessionId,
-    /// `None` until the leader has said who the session's visitor is. No event can be shown before that.
+    /// `None` until the leader has reported the session's visitor. No event can be sent before that.
     pub visitor: Option<VisitorId>,
     /// The last seq that was written; `None` until the session is attached.
     pub cursor: Option<u64>,
-    /// Newest seq that this node has heard of.
+    /// The highest seq that this node knows of.
     pub head: u64,
     /// The history is being read to close a gap.
     pub repairing: bool,
     /// True for a supervisor who watches: the subscription does not end with the conversation.
     pub watching: bool,
-    /// The last event that this socket may see. Set for an agent who no longer has the conversation and reads only what they missed.
+    /// The last event that this socket may see. Set for an agent who no longer has the conversation and reads only what
+    /// they missed.
     until: Option<u64>,
     /// The agent who has the conversation, as far as this socket knows.
     pub agent: Option<AgentId>,
@@ -114,21 +116,21 @@ pub struct Subscription {
     start: Option<u64>,
     /// How far both sides have received and read.
     pub marks: ReadMarks,
-    stands: ConversationState,
-    /// The seq of the event that set `stands`.
-    stands_at: u64,
+    state: ConversationState,
+    /// The seq of the event that set `state`.
+    state_seq: u64,
 }
 
-/// What a visitor was last told: the place in the queue, whether an estimated waiting time came with it, and when a closed site opens.
-pub type Told = (u64, bool, Option<u64>);
+/// A visitor's queue position, whether it came with an estimated wait, and when a closed site opens.
+pub type QueuePosition = (u64, bool, Option<u64>);
 
 /// The state of the session's conversation, as far as this socket knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ConversationState {
     Closed,
-    /// Waits for an agent. `told`: the last queue position that the visitor was told.
+    /// The conversation waits for an agent. `last_sent` is the last queue position that was sent to the visitor.
     Waits {
-        told: Option<Told>,
+        last_sent: Option<QueuePosition>,
     },
     Assigned,
 }
@@ -148,27 +150,27 @@ impl Subscription {
             waiting_bytes: 0,
             start: None,
             marks: ReadMarks::default(),
-            stands: ConversationState::Closed,
-            stands_at: 0,
+            state: ConversationState::Closed,
+            state_seq: 0,
         }
     }
 
-    /// Takes over the state that the leader reports for the session.
+    /// Applies the state that the leader reports for the session.
     pub fn set_initial_state(&mut self, head: u64, open_from: u64, agent: Option<AgentId>) {
-        let stands = match agent {
+        let state = match agent {
             _ if open_from > head => ConversationState::Closed,
             Some(_) => ConversationState::Assigned,
-            None => ConversationState::Waits { told: None },
+            None => ConversationState::Waits { last_sent: None },
         };
-        if head >= self.stands_at {
+        if head >= self.state_seq {
             self.agent = agent;
         }
-        self.set_state(head, stands);
+        self.set_state(head, state);
     }
 
     /// Updates the state from an event of the session.
     pub fn on_event(&mut self, seq: u64, body: &EventBody) {
-        if seq > self.stands_at {
+        if seq > self.state_seq {
             match body {
                 EventBody::Assigned { agent, .. } => self.agent = Some(*agent),
                 EventBody::Closed { .. } | EventBody::Queued { .. } => self.agent = None,
@@ -179,7 +181,7 @@ impl Subscription {
             EventBody::Message { .. } => self.on_own_message(seq),
             EventBody::Encrypted(sent) if !sent.envelope.note => self.on_own_message(seq),
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
-                self.set_state(seq, ConversationState::Waits { told: None })
+                self.set_state(seq, ConversationState::Waits { last_sent: None })
             }
             EventBody::Act { .. }
             | EventBody::Private(_)
@@ -190,47 +192,47 @@ impl Subscription {
             | EventBody::BotRecord { .. } => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
-            EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { told: None }),
+            EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { last_sent: None }),
         }
     }
 
     /// Updates the state from a message of the session. It opened a conversation if none was open.
     pub fn on_own_message(&mut self, seq: u64) {
-        let stands = if self.stands == ConversationState::Closed {
-            ConversationState::Waits { told: None }
+        let state = if self.state == ConversationState::Closed {
+            ConversationState::Waits { last_sent: None }
         } else {
-            self.stands
+            self.state
         };
-        self.set_state(seq, stands);
+        self.set_state(seq, state);
     }
 
-    fn set_state(&mut self, seq: u64, stands: ConversationState) {
-        if seq > self.stands_at {
-            (self.stands_at, self.stands) = (seq, stands);
+    fn set_state(&mut self, seq: u64, state: ConversationState) {
+        if seq > self.state_seq {
+            (self.state_seq, self.state) = (seq, state);
         }
     }
 
     pub fn waits(&self) -> bool {
-        matches!(self.stands, ConversationState::Waits { .. })
+        matches!(self.state, ConversationState::Waits { .. })
     }
 
-    /// Stores the place in the queue. True if it changed and the visitor still waits.
-    pub fn set_position(&mut self, place: Told) -> bool {
-        let ConversationState::Waits { told } = &mut self.stands else { return false };
-        told.replace(place) != Some(place)
+    /// Stores the queue position. Returns true if it changed and the visitor is still waiting.
+    pub fn set_position(&mut self, position: QueuePosition) -> bool {
+        let ConversationState::Waits { last_sent } = &mut self.state else { return false };
+        last_sent.replace(position) != Some(position)
     }
 
-    /// Whether an ack waits here for events before it.
+    /// Whether an ack is buffered behind earlier events.
     pub fn holds_ack(&self) -> bool {
         self.waiting.values().any(|item| matches!(item, Item::Ack { .. }))
     }
 
-    /// Sets where this socket continues, as the leader says. Nothing is written before [`Subscription::settle`].
+    /// Sets the seq after which this socket resumes. Nothing is written before [`Subscription::settle`].
     pub fn start_after(&mut self, seq: u64) {
         self.start = Some(seq);
     }
 
-    /// Lets events be written, now that the welcome is.
+    /// Allows events to be written. Call it after the welcome has been written.
     pub fn settle(&mut self) {
         if self.cursor.is_none() {
             self.cursor = self.start;
@@ -242,8 +244,8 @@ impl Subscription {
         self.until = Some(self.head);
     }
 
-    /// Takes the event or ack of `seq`. An event that was already written is dropped; an ack for an old seq is written at once.
-    /// False when the client reads too slowly.
+    /// Adds the event or ack for `seq`. An event that was already written is dropped, and an ack for an old seq is
+    /// written immediately. Returns false if the client reads too slowly.
     pub fn put(&mut self, seq: u64, item: Item, frames: &mut Frames) -> bool {
         self.head = self.head.max(seq);
         if self.cursor.is_some_and(|cursor| seq <= cursor) {
@@ -253,7 +255,7 @@ impl Subscription {
                 Item::Event { .. } => true,
             };
         }
-        // The usual case needs no place among those that wait.
+        // Fast path: an ack that is next in order needs no buffering.
         if self.cursor.is_some_and(|cursor| seq == cursor + 1)
             && self.waiting.is_empty()
             && self.until.is_none()
@@ -271,12 +273,13 @@ impl Subscription {
         }
         self.waiting_bytes += item.bytes();
         match (self.waiting.remove(&seq), item) {
-            // The first ack stands for the event; answers to repetitions of the send follow it.
+            // The first ack replaces the event. Acks for retries of the send follow it.
             (Some(Item::Ack { frame: first, mut again }), Item::Ack { frame, .. }) => {
                 again.push(frame);
                 self.waiting.insert(seq, Item::Ack { frame: first, again });
             }
-            // Keep the item that is here: an ack stands for the event, and the first copy of an event may know that its ack will follow.
+            // Keep the existing item: an ack replaces the event, and the first copy of an event may be marked as
+            // waiting for its ack.
             (Some(first), event @ Item::Event { .. }) => {
                 self.waiting_bytes -= event.bytes();
                 self.waiting.insert(seq, first);
@@ -310,7 +313,7 @@ impl Subscription {
             if let Item::Event { own: Some(key), .. } = entry.get()
                 && is_pending(*key)
             {
-                // The ack of this event is under way, and the socket gets that instead of the event.
+                // The ack for this event is in flight, and the socket gets it instead of the event.
                 break;
             }
             let item = entry.remove();
@@ -360,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lost_the_conversation_reads_what_was_missed_and_nothing_live() {
+    fn former_assignee_gets_missed_events_but_no_live_ones() {
         let (mut session, mut frames) = attached(4);
         session.head = 6;
         session.end_at_head();
@@ -413,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_closes_however_much_waits_behind_it() {
+    fn gap_closes_even_when_the_reorder_buffer_is_full() {
         let (mut session, mut frames) = attached(0);
         for seq in 2..=(REORDER_MAX as u64 + 50) {
             session.put(seq, event("late"), &mut frames);
@@ -426,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_answer_to_a_send_does_not_overtake_the_first() {
+    fn duplicate_ack_does_not_overtake_the_first() {
         let (mut session, mut frames) = attached(0);
         session.put(2, ack("ack 2"), &mut frames);
         session.put(2, ack("dup 2"), &mut frames);
@@ -444,11 +447,11 @@ mod tests {
         assert_eq!(session.pump(&mut frames, |key| key == 7), Pumped::default());
         assert!(frames.is_empty());
         session.pump(&mut frames, |_| false);
-        assert_eq!(written(&mut frames), ["1"], "the send failed: the event is the copy");
+        assert_eq!(written(&mut frames), ["1"], "the send failed, so the event is written instead");
     }
 
     #[test]
-    fn an_answer_to_a_repeated_send_is_written_at_once() {
+    fn ack_for_a_retried_send_is_written_immediately() {
         let (mut session, mut frames) = attached(9);
         session.put(4, ack("dup"), &mut frames);
         assert_eq!(written(&mut frames), ["dup"]);

@@ -14,7 +14,8 @@ use std::task::{Context, Poll, ready};
 const HEAD_BYTES_MAX: usize = 10;
 const MASK_BYTES: u64 = 4;
 
-/// The bytes of a socket up to the first frame above the limit. Everything after that is read and dropped until the socket is closed.
+/// The bytes of a socket up to the first frame above the limit. Everything after that is read and dropped until the
+/// socket is closed.
 pub struct Checked {
     inner: Payload,
     heads: HeaderScanner,
@@ -51,12 +52,12 @@ impl Stream for Checked {
 pub struct HeaderScanner {
     head: [u8; HEAD_BYTES_MAX],
     have: usize,
-    /// Bytes of mask and payload that are still to come in this frame.
+    /// The mask and payload bytes that remain in this frame.
     left: u64,
 }
 
 impl HeaderScanner {
-    /// Reads the next bytes. `Some(n)`: `n` of them may pass, and then a frame above the limit begins.
+    /// Scans the next bytes. Returns `Some(n)` if only the first `n` may pass, because a frame is above the limit.
     pub fn take(&mut self, bytes: &[u8]) -> Option<usize> {
         let mut at = 0;
         while at < bytes.len() {
@@ -82,7 +83,7 @@ impl HeaderScanner {
     }
 }
 
-/// The payload length that a header announces; `None` while the header is too short to tell.
+/// The payload length that a header announces, or `None` while the header is incomplete.
 /// Source: RFC 6455, section 5.2.
 fn payload_bytes(head: &[u8]) -> Option<u64> {
     match head.get(1)? & 0x7f {
@@ -114,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_within_the_limit_pass_however_they_are_cut() {
+    fn frames_within_the_limit_pass_in_any_chunk_size() {
         let bytes: Vec<u8> = [0, 125, 126, 3, FRAME_BYTES_MAX, 0, 200].into_iter().flat_map(frame).collect();
         for step in [1, 2, 3, 7, 1_000, bytes.len()] {
             let mut heads = HeaderScanner::default();
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_above_the_limit_is_known_by_its_head() {
+    fn oversized_frame_is_detected_from_its_header() {
         for payload in [FRAME_BYTES_MAX + 1, 1 << 30] {
             let good = frame(5);
             let bytes = [&good[..], &frame(0)[..1], &[0xff], &(payload as u64).to_be_bytes()].concat();

@@ -1,4 +1,4 @@
-//! Handles a client's hello: checks who it is, attaches its sessions, and writes the welcome.
+//! Handles a client's hello: authenticates the client, attaches its sessions, and writes the welcome.
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};
@@ -17,7 +17,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a hello may wait until this node knows the newest accounts.
+/// How long a hello may wait for this node to catch up on account changes.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
 
 /// The contents of a hello.
@@ -25,34 +25,34 @@ pub struct HelloRequest {
     pub id: u64,
     pub bearer: Bearer,
     pub token: TokenHash,
-    /// For each session the last seq that the client has, and whether it watches the session.
+    /// For each session, the last seq that the client has and whether it watches the session.
     pub resume: HashMap<SessionId, (u64, bool)>,
 }
 
 /// Handles a hello. Runs on the cluster's runtime.
-pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloRequest) {
-    let id = ask.id;
-    let done = match ask.bearer {
-        Bearer::Visitor { session, proven_by } => visitor(&hub, &socket, (session, proven_by), &ask).await,
-        Bearer::Agent { agent, generation } => self::agent(&hub, &socket, (agent, generation), &ask).await,
+pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
+    let id = request.id;
+    let done = match request.bearer {
+        Bearer::Visitor { session, proven_by } => visitor(&hub, &socket, (session, proven_by), &request).await,
+        Bearer::Agent { agent, generation } => self::agent(&hub, &socket, (agent, generation), &request).await,
     };
-    match done.and_then(|found| hub.on_hello(&socket, &ask.token).map(|()| found)) {
+    match done.and_then(|found| hub.on_hello(&socket, &request.token).map(|()| found)) {
         Ok(found) => {
             welcome(&hub, &socket, id, found);
-            if let Bearer::Agent { agent, .. } = ask.bearer {
+            if let Bearer::Agent { agent, .. } = request.bearer {
                 hub.send_seat(&socket, agent);
                 hub.follow_open(&socket, agent);
                 hub.attach_agent_missed(agent);
             }
             // The account, the site or the login may have changed during the hello.
-            match (hub.node(), ask.bearer) {
+            match (hub.node(), request.bearer) {
                 (Some(node), Bearer::Agent { agent, .. }) => hub.check_socket(&node, agent, &socket),
                 (Some(node), Bearer::Visitor { .. }) => hub.check_visitor_socket(&node, &socket),
                 (None, _) => {}
             }
         }
         Err(error) => {
-            // The client may say hello again, after waiting or with a new token.
+            // The client may send another hello, after waiting or with a new token.
             hub.forget(&socket);
             socket.with(|state| (state.hello_said, state.who) = (false, None));
             socket.error(Some(id), error);
@@ -61,7 +61,7 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloRequest) {
     if socket.with(|state| state.closed) {
         // The client disconnected during the hello.
         hub.forget(&socket);
-        if let Bearer::Agent { agent, .. } = ask.bearer {
+        if let Bearer::Agent { agent, .. } = request.bearer {
             hub.leave_agent_if_gone(agent);
         }
     }
@@ -88,7 +88,7 @@ async fn visitor(
     hub: &Arc<Hub>,
     socket: &Arc<Socket>,
     (session, proven_by): (SessionId, Option<IdentityKey>),
-    ask: &HelloRequest,
+    request: &HelloRequest,
 ) -> Result<Sessions, ErrorInfo<'static>> {
     if proven_by.is_some() {
         let Some(node) = hub.node() else { return Err(error_of(&ShardReply::Unknown)) };
@@ -99,9 +99,11 @@ async fn visitor(
         }
     }
     let skipped = u64::from(Mutant::CursorSkips.is_on());
-    let after = ask.resume.get(&session).map(|(seq, _)| seq + skipped);
-    let found =
-        hub.attach_session(socket, session, Some(ask.token), after, false).await.map_err(|reply| refused(&reply))?;
+    let after = request.resume.get(&session).map(|(seq, _)| seq + skipped);
+    let found = hub
+        .attach_session(socket, session, Some(request.token), after, false)
+        .await
+        .map_err(|reply| refused(&reply))?;
     if let Some(page) = socket.with(|state| state.page.clone())
         && !page.is_allowed(found.site).await.ok_or_else(|| error_of(&ShardReply::Unknown))?
     {
@@ -117,7 +119,7 @@ async fn visitor(
     if hub.node().and_then(|node| node.with_meta(|state| state.is_closed(found.site))) == Some(true) {
         return Err(ErrorInfo::new(ErrorCode::Forbidden, "this site is closed"));
     }
-    let (visitor, site, is_identified, token) = (found.visitor, found.site, found.is_identified, ask.token);
+    let (visitor, site, is_identified, token) = (found.visitor, found.site, found.is_identified, request.token);
     let who = Who::Visitor { session, visitor, site, is_identified, token };
     socket.with(|state| (state.who, state.proven_by) = (Some(who), proven_by));
     Ok(Sessions { attached: vec![SessionHead { session, head: found.head }], deferred: Vec::new() })
@@ -127,17 +129,17 @@ async fn agent(
     hub: &Arc<Hub>,
     socket: &Arc<Socket>,
     (agent, generation): (AgentId, u32),
-    ask: &HelloRequest,
+    request: &HelloRequest,
 ) -> Result<Sessions, ErrorInfo<'static>> {
     let (Some(router), Some(node)) = (hub.router(), hub.node()) else { return Err(error_of(&ShardReply::Unknown)) };
-    let look = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
-    if look().is_none() {
-        // This node may have just started, or be behind: it refuses an agent only once it knows the newest accounts.
+    let current_role = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
+    if current_role().is_none() {
+        // This node may have just started or be behind, so it catches up before it refuses an agent.
         if !node.meta_catch_up(CATCH_UP_WITHIN).await {
             return Err(error_of(&ShardReply::Unknown));
         }
     }
-    match look() {
+    match current_role() {
         None => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
         Some(AgentRole::Viewer) => {
             return Err(ErrorInfo::new(
@@ -147,32 +149,32 @@ async fn agent(
         }
         Some(_) => {}
     }
-    socket.with(|state| state.login = Some((ask.token, generation)));
+    socket.with(|state| state.login = Some((request.token, generation)));
     hub.add_agent(socket, agent);
     let shard = router.shard_of(Target::Agent(agent));
-    let reply = router.call(shard, ShardCall::AttachAgent { agent, token: Some(ask.token) }).await;
+    let reply = router.call(shard, ShardCall::AttachAgent { agent, token: Some(request.token) }).await;
     let ShardReply::AgentAttached(state) = reply else { return Err(refused(&reply)) };
     let site = state.site;
     socket.with(|state| state.who = Some(Who::Agent { agent, site }));
     let (_, hold) = hub.labels.hold(&node, site).await;
     socket.with(|state| state.site_list = hold);
     let own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
-    let sessions: BTreeSet<SessionId> = own.iter().chain(ask.resume.keys()).copied().collect();
+    let sessions: BTreeSet<SessionId> = own.iter().chain(request.resume.keys()).copied().collect();
     hub.agent_changed(agent, state);
     let may_watch = watch::may(hub, agent);
-    let watches = |session: SessionId| may_watch && ask.resume.get(&session).is_some_and(|(_, watch)| *watch);
+    let watches = |session: SessionId| may_watch && request.resume.get(&session).is_some_and(|(_, watch)| *watch);
     // A shard without a quorum must not keep the agent from the conversations in other shards.
     let is_stopped = |session: &SessionId| !node.missing_for(router.shard_of(Target::Session(*session))).is_empty();
     let (stopped, sessions): (Vec<SessionId>, Vec<SessionId>) = sessions.into_iter().partition(is_stopped);
     let attaches = sessions.into_iter().map(|session| async move {
-        let after = ask.resume.get(&session).map(|(seq, _)| *seq);
+        let after = request.resume.get(&session).map(|(seq, _)| *seq);
         let found = hub.attach_session(socket, session, None, after, watches(session)).await;
         (session, found)
     });
     let mut found = Sessions::default();
     for (session, attached) in futures_util::future::join_all(attaches).await {
         match attached {
-            Ok(state) if may_follow(socket, session, &state, ask.resume.contains_key(&session)) => {
+            Ok(state) if authorize_and_trim(socket, session, &state, request.resume.contains_key(&session)) => {
                 found.attached.push(SessionHead { session, head: state.head });
             }
             // It was closed or given to another agent since the agent's row was read, or it belongs to another site.
@@ -181,9 +183,9 @@ async fn agent(
             Err(reply) => return Err(refused(&reply)),
         }
     }
-    // `follow_open` attaches those that the client does not resume.
+    // `follow_open` attaches the sessions that the client does not resume.
     for session in stopped {
-        if let Some(&(head, _)) = ask.resume.get(&session)
+        if let Some(&(head, _)) = request.resume.get(&session)
             && hub.reserve(socket, session, watches(session))
         {
             if own.contains(&session) {
@@ -196,8 +198,9 @@ async fn agent(
     Ok(found)
 }
 
-/// Whether an agent may follow an attached session. It also ends the subscription early if they may see only what they missed.
-fn may_follow(socket: &Socket, session: SessionId, found: &SessionState, is_resumed: bool) -> bool {
+/// Returns whether an agent may follow an attached session, and trims the subscription to match: if another agent has
+/// the conversation, it ends at the current head, so this agent gets only the events that they missed.
+fn authorize_and_trim(socket: &Socket, session: SessionId, found: &SessionState, is_resumed: bool) -> bool {
     socket.with(|state| {
         let (Some(Who::Agent { agent, site }), Some(sub)) = (state.who, state.subscription(session)) else {
             return false;
@@ -206,7 +209,7 @@ fn may_follow(socket: &Socket, session: SessionId, found: &SessionState, is_resu
         if found.agent == Some(agent) || found.site == site && sub.watching {
             return true;
         }
-        // The agent no longer has this conversation, and gets only what they missed until somebody else took it.
+        // The agent no longer has this conversation, and gets only what they missed before someone else took it.
         // A conversation without an agent may come back to them, e.g. after a snooze: then the subscription continues.
         if found.agent.is_some() {
             sub.end_at_head();
@@ -226,11 +229,11 @@ fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
         hub.settle(socket, session);
     }
     for SessionHead { session, head } in found.deferred {
-        hub.attach_later(socket, session, head, move |socket, found| may_follow(socket, session, found, true));
+        hub.attach_later(socket, session, head, move |socket, found| authorize_and_trim(socket, session, found, true));
     }
 }
 
-/// A page of another origin that has opened a socket. CORS does not apply to WebSockets, so the hello checks it.
+/// A cross-origin page that has opened a socket. CORS does not apply to WebSockets, so the hello checks the origin.
 pub trait OriginCheck: Send + Sync {
     /// Whether the site allows this page. Returns `None` if the site's list of origins cannot be read now.
     fn is_allowed(&self, site: SiteId) -> BoxFuture<'_, Option<bool>>;

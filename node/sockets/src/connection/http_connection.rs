@@ -1,6 +1,7 @@
 //! Carries the frames of a socket over plain HTTP requests, for networks and browsers in which WebSockets fail.
 //! Requests are handled as on a WebSocket; only the transport differs.
-//! Invariant: while a connection lives, every frame reaches the client once and in order, however often a request is repeated.
+//! Invariant: while a connection lives, every frame reaches the client once and in order, however often a request is
+//! repeated.
 
 use super::socket::Socket;
 use crate::connection::requests;
@@ -19,19 +20,19 @@ use std::time::{Duration, Instant};
 /// Frames are sent in parts of about this many bytes.
 const PART_BYTES: usize = 32 << 10;
 
-/// How long a client without a hello has to fetch the error that says so.
+/// How long a client that sent no hello has to fetch the timeout error.
 const LAST_POLL_WITHIN: Duration = Duration::from_millis(500);
 
 /// How frames reach the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Transport {
-    /// In one response that does not end. The client counts as connected while it reads.
+    /// In one streaming response. The client counts as connected while it reads.
     Stream,
-    /// In answers to polls. The client counts as connected while it polls.
+    /// In responses to polls. The client counts as connected while it polls.
     Polls,
 }
 
-/// The last answer to a poll, kept until the client confirms it.
+/// The last poll response, kept until the client confirms it.
 #[derive(Default)]
 struct LastPoll {
     number: u64,
@@ -39,15 +40,15 @@ struct LastPoll {
     closed: Option<CloseCode>,
 }
 
-/// A socket whose frames go over HTTP.
+/// A socket whose frames are sent over HTTP.
 pub struct HttpConnection {
     pub socket: Arc<Socket>,
-    way: Transport,
-    told: Mutex<LastPoll>,
+    transport: Transport,
+    last_poll: Mutex<LastPoll>,
     /// Counts the polls: a newer poll ends the one before it.
     turn: AtomicU64,
     polling: tokio::sync::Mutex<()>,
-    heard: Mutex<Instant>,
+    last_seen: Mutex<Instant>,
     /// The number of the client's last request with frames, if the client numbers them.
     taken: Mutex<u64>,
 }
@@ -69,9 +70,9 @@ pub enum ReceiveOutcome {
 #[derive(Default)]
 pub struct HttpConnections(Mutex<HashMap<String, Arc<HttpConnection>>>);
 
-/// A random name that nobody can guess. It starts with the id of the node that holds the connection.
+/// Generates an unguessable name. It starts with the ID of the node that holds the connection.
 /// # Errors
-/// The system gives no random bytes.
+/// The system cannot generate random bytes.
 pub fn new_name(node: &ClusterNode) -> Result<String, getrandom::Error> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)?;
@@ -84,15 +85,15 @@ pub fn node_of(name: &str) -> Option<NodeId> {
 }
 
 impl HttpConnections {
-    /// Opens a connection on a socket that the hub has admitted. It ends by itself when its client is silent.
-    pub fn open(&self, name: String, socket: Arc<Socket>, way: Transport) -> Arc<HttpConnection> {
+    /// Opens a connection on a socket that the hub has admitted. It closes automatically when its client goes silent.
+    pub fn open(&self, name: String, socket: Arc<Socket>, transport: Transport) -> Arc<HttpConnection> {
         let connection = Arc::new(HttpConnection {
             socket: socket.clone(),
-            way,
-            told: Mutex::default(),
+            transport,
+            last_poll: Mutex::default(),
             turn: AtomicU64::new(0),
             polling: tokio::sync::Mutex::default(),
-            heard: Mutex::new(Instant::now()),
+            last_seen: Mutex::new(Instant::now()),
             taken: Mutex::default(),
         });
         self.0.lock().insert(name.clone(), connection.clone());
@@ -112,10 +113,11 @@ impl HttpConnections {
         self.0.lock().get(name).cloned()
     }
 
-    /// Handles frames of a client, one per line. The client counts its requests from 1 in `number`; a repeated request is ignored.
+    /// Handles a client's frames, one per line. The client numbers its requests from 1, and a repeated `number` is
+    /// ignored.
     pub fn take(&self, name: &str, number: Option<u64>, frames: &[u8]) -> ReceiveOutcome {
         let Some(connection) = self.get(name) else { return ReceiveOutcome::Unknown };
-        *connection.heard.lock() = Instant::now();
+        *connection.last_seen.lock() = Instant::now();
         // Held until all frames are handled, so that the next request waits.
         let mut taken = connection.taken.lock();
         match number {
@@ -137,11 +139,12 @@ impl HttpConnections {
         ReceiveOutcome::Done
     }
 
-    /// The frames after answer `after`, as JSON. Waits up to `within` for the first frame, and then answers without any.
-    /// `None`: the connection does not exist here.
+    /// Returns the frames after response number `after`, as JSON. The response is empty if no frame arrives in
+    /// `within`.
+    /// Returns `None` if the connection does not exist on this node.
     pub async fn poll(&self, name: &str, after: u64, within: Duration) -> Option<String> {
-        let connection = self.get(name).filter(|connection| connection.way == Transport::Polls)?;
-        *connection.heard.lock() = Instant::now();
+        let connection = self.get(name).filter(|connection| connection.transport == Transport::Polls)?;
+        *connection.last_seen.lock() = Instant::now();
         let turn = connection.turn.fetch_add(1, Ordering::AcqRel) + 1;
         connection.socket.waker.wake();
         let _only = connection.polling.lock().await;
@@ -153,7 +156,7 @@ impl HttpConnections {
             connection.next(after).map_or(Poll::Pending, |answer| Poll::Ready(Some(answer)))
         });
         let answer = tokio::time::timeout(within, answer).await.ok().flatten();
-        *connection.heard.lock() = Instant::now();
+        *connection.last_seen.lock() = Instant::now();
         let (text, is_over) = answer.unwrap_or_else(|| (empty_poll(after), false));
         if is_over {
             self.close(name);
@@ -162,7 +165,7 @@ impl HttpConnections {
     }
 }
 
-/// An answer to a poll without frames.
+/// A poll response without frames.
 fn empty_poll(after: u64) -> String {
     format!("{{\"next\":{after},\"frames\":[]}}")
 }
@@ -184,25 +187,26 @@ impl HttpConnection {
         })
     }
 
-    /// The answer after `after`, and whether the connection ends with it. `None`: there is nothing to send yet.
+    /// Returns the response after number `after`, and whether it ends the connection. Returns `None` if there is
+    /// nothing to send yet.
     fn next(&self, after: u64) -> Option<(String, bool)> {
-        let mut told = self.told.lock();
-        if after >= told.number {
+        let mut last_poll = self.last_poll.lock();
+        if after >= last_poll.number {
             let (frames, closed) = self.part();
             if frames.is_empty() && closed.is_none() {
                 return None;
             }
-            *told = LastPoll { number: told.number + 1, frames, closed };
+            *last_poll = LastPoll { number: last_poll.number + 1, frames, closed };
         }
-        let (next, frames) = (told.number, told.frames.join(","));
-        Some(match told.closed {
+        let (next, frames) = (last_poll.number, last_poll.frames.join(","));
+        Some(match last_poll.closed {
             Some(code) => (format!("{{\"next\":{next},\"frames\":[{frames}],\"closed\":{}}}", code.number()), true),
             None => (format!("{{\"next\":{next},\"frames\":[{frames}]}}"), false),
         })
     }
 }
 
-/// Ends a connection whose client says no hello or has gone silent.
+/// Closes a connection whose client sends no hello or has gone silent.
 async fn supervise(name: String, connection: Weak<HttpConnection>) {
     tokio::time::sleep(HELLO_WITHIN).await;
     if let Some(connection) = connection.upgrade()
@@ -217,11 +221,12 @@ async fn supervise(name: String, connection: Weak<HttpConnection>) {
     loop {
         tokio::time::sleep(PING_EVERY).await;
         let Some(connection) = connection.upgrade() else { return };
-        // A client that reads its stream is connected. One that does not read loses its TCP connection, and the stream ends with it.
-        let is_silent = connection.heard.lock().elapsed() > PING_EVERY * SILENT_PINGS_MAX;
-        // A client that still polls has got the close code by now.
+        // A client that reads its stream is connected. One that does not read loses its TCP connection, and the stream
+        // ends with it.
+        let is_silent = connection.last_seen.lock().elapsed() > PING_EVERY * SILENT_PINGS_MAX;
+        // A client that is still polling has received the close code by this point.
         let is_over = connection.socket.with(|state| state.close.is_some());
-        if connection.way == Transport::Polls && (is_silent || is_over) {
+        if connection.transport == Transport::Polls && (is_silent || is_over) {
             return connection.socket.hub.http_connections.close(&name);
         }
     }

@@ -1,10 +1,9 @@
-//! Handles one client's WebSocket: the hello, the requests after it, and the frames written back.
+//! Handles one client connection: the hello, the requests after it, and the frames that are written back.
 //! Invariant: each event of a session is written to a socket at most once, in order of seq and without gaps.
 
 mod client_view;
 mod delivery;
 pub mod frame_limit;
-/// The same connection over plain HTTP requests, for clients without a WebSocket.
 pub mod http_connection;
 mod moderation;
 mod page_visit;

@@ -1,4 +1,4 @@
-//! Decides whether what a visitor sends is accepted, by the rules of the site.
+//! Applies a site's moderation rules to what a visitor sends.
 //! Invariant: messages over a socket and uploads go through the same checks.
 
 use crate::push::Hub;
@@ -18,8 +18,8 @@ fn is_blocked(hub: &Hub, site: SiteId, address: Option<IpAddr>, text: &str) -> b
 }
 
 fn requires_verification(hub: &Hub, site: SiteId) -> bool {
-    let wants = |state: &cluster::meta::MetaState| {
+    let is_required = |state: &cluster::meta::MetaState| {
         state.site_configs.get(&site).is_some_and(|row| row.identity == IdentityMode::Required)
     };
-    hub.node().and_then(|node| node.with_meta(wants)) == Some(true)
+    hub.node().and_then(|node| node.with_meta(is_required)) == Some(true)
 }

@@ -1,5 +1,5 @@
 //! Remembers which pages a visitor is looking at, for as long as their socket is open.
-//! Invariant: the protocol's limits bound its size.
+//! Invariant: the protocol's limits bound the size of a visit.
 
 use proto::client::Visit;
 use serde::{Deserialize, Serialize};

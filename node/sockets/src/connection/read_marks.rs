@@ -1,5 +1,5 @@
-//! How far both sides of a session have received and read, as one socket's client was told.
-//! Invariant: what a client is told of a party never goes back, whatever push of a deposed leader comes late.
+//! Tracks the received and read cursors of both sides of a session, and which of them one socket has sent.
+//! Invariant: the cursors that a client gets never move backward, even if a deposed leader's push arrives late.
 
 use proto::log::command::Party;
 use proto::testing::mutants::Mutant;
@@ -10,7 +10,7 @@ type Cursor = (u64, u64);
 #[derive(Debug, Default, Clone, Copy)]
 struct Side {
     known: Cursor,
-    told: Cursor,
+    sent: Cursor,
 }
 
 /// The cursors of the visitor, then those of the agents.
@@ -18,7 +18,7 @@ struct Side {
 pub struct ReadMarks([Side; 2]);
 
 impl ReadMarks {
-    /// Stores a party's cursors. The leader's answer and later pushes may come in any order.
+    /// Stores a party's cursors. The leader's response and later pushes may arrive in any order.
     pub fn update(&mut self, party: Party, (received, read): Cursor) {
         let side = self.side(party);
         side.known = if Mutant::StaleLeaderPushes.is_on() {
@@ -28,12 +28,12 @@ impl ReadMarks {
         };
     }
 
-    /// What the client must be told of the party now, if it does not know it yet.
+    /// Returns the party's cursors if they have not been sent yet, and marks them as sent.
     pub fn take_unsent(&mut self, party: Party) -> Option<Cursor> {
         let side = self.side(party);
-        let is_news = side.told != side.known;
-        side.told = side.known;
-        is_news.then_some(side.known)
+        let has_changed = side.sent != side.known;
+        side.sent = side.known;
+        has_changed.then_some(side.known)
     }
 
     fn side(&mut self, party: Party) -> &mut Side {
@@ -48,17 +48,17 @@ mod tests {
     const AGENT: Party = Party::Agent(proto::ids::AgentId(1));
 
     #[test]
-    fn a_late_push_lowers_neither_what_was_told_nor_what_the_leader_answered() {
+    fn late_push_never_lowers_a_cursor() {
         let mut marks = ReadMarks::default();
         marks.update(Party::Visitor, (16, 16));
         marks.update(Party::Visitor, (15, 13));
-        assert_eq!(marks.take_unsent(Party::Visitor), Some((16, 16)), "the leader's answer, told late");
+        assert_eq!(marks.take_unsent(Party::Visitor), Some((16, 16)), "the leader's response wins over the late push");
         marks.update(Party::Visitor, (15, 13));
-        assert_eq!(marks.take_unsent(Party::Visitor), None, "told before");
+        assert_eq!(marks.take_unsent(Party::Visitor), None, "already sent");
     }
 
     #[test]
-    fn two_halves_from_two_pushes_are_told_together() {
+    fn received_and_read_from_two_pushes_are_merged() {
         let mut marks = ReadMarks::default();
         marks.update(Party::Visitor, (16, 13));
         marks.take_unsent(Party::Visitor);
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn each_side_has_its_own() {
+    fn each_side_has_its_own_cursors() {
         let mut marks = ReadMarks::default();
         marks.update(Party::Visitor, (9, 9));
         marks.update(AGENT, (1, 0));

@@ -1,9 +1,8 @@
-//! Handles the requests of a client that has said hello. Invariant: every request gets one answer.
+//! Handles a client's requests after its hello.
+//! Invariant: every request gets exactly one response.
 
-/// Requests of agents about the queue and offers, and what a page says about its visitor.
 mod agent;
 mod limits;
-/// Which page a visitor is on, and the triggers that fire there.
 mod visitor;
 
 use super::hello::{HelloRequest, hello};
@@ -34,7 +33,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Handles one frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
+/// Handles one frame, or responds with an error if it is invalid. The caller passes `now`, because each clock read adds
+/// measurably to the cost of a message.
 pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
     let sample = FrameSample::begin();
     let parsed = socket.format().parse(bytes);
@@ -70,8 +70,8 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         state.faults_in_a_row = 0;
         (state.who, state.hello_said)
     });
-    if let Verb::Hello(ask) = frame.verb {
-        return handle_hello(socket, id, ask, hello_said);
+    if let Verb::Hello(request) = frame.verb {
+        return handle_hello(socket, id, request, hello_said);
     }
     if !hello_said {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::HelloExpected, "the first frame must be hello"));
@@ -89,39 +89,39 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         return socket.write(&ServerFrame { id: Some(id), body });
     }
     if let Who::Agent { agent, .. } = who
-        && is_work(&frame.verb)
+        && is_user_action(&frame.verb)
     {
         socket.hub.notices.acts(agent);
     }
     match frame.verb {
         Verb::Hello(_) => {}
-        Verb::Send(ask) => send(socket, who, id, ask, now),
-        Verb::History(ask) => history(socket, who, id, ask),
-        Verb::Cursor(ask) => cursor(socket, who, id, ask),
-        Verb::Typing(ask) => {
-            let draft = draft_of(socket, who, ask.draft);
-            let call = ShardCall::Typing { session: ask.session, party: who.party(), on: ask.on, draft };
-            ask_shard(socket, who, id, ask.session, call, |_| Reply::Ok);
+        Verb::Send(request) => send(socket, who, id, request, now),
+        Verb::History(request) => history(socket, who, id, request),
+        Verb::Cursor(request) => cursor(socket, who, id, request),
+        Verb::Typing(request) => {
+            let draft = draft_of(socket, who, request.draft);
+            let call = ShardCall::Typing { session: request.session, party: who.party(), on: request.on, draft };
+            ask_shard(socket, who, id, request.session, call, |_| Reply::Ok);
         }
-        Verb::Close(ask) => close(socket, who, id, ask),
-        Verb::Ping(ask) => ping(socket, id, &ask),
+        Verb::Close(request) => close(socket, who, id, request),
+        Verb::Ping(request) => ping(socket, id, &request),
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
             agent::dispatch(socket, who, id, &frame.verb);
         }
-        Verb::About(ask) => agent::about(socket, who, id, ask),
-        Verb::Visit(ask) => visitor::visit(socket, who, id, ask),
-        Verb::Trigger(ask) => visitor::trigger(socket, who, id, ask),
-        Verb::Handoff(ask) => handoff(socket, who, id, ask.session),
-        Verb::Transfer(ask) => agent::transfer(socket, who, id, ask),
-        Verb::Watch(ask) => watch::watch(socket, who, id, ask),
-        Verb::Inbox(ask) => follow_inbox(socket, who, id, ask.on),
+        Verb::About(request) => agent::about(socket, who, id, request),
+        Verb::Visit(request) => visitor::visit(socket, who, id, request),
+        Verb::Trigger(request) => visitor::trigger(socket, who, id, request),
+        Verb::Handoff(request) => handoff(socket, who, id, request.session),
+        Verb::Transfer(request) => agent::transfer(socket, who, id, request),
+        Verb::Watch(request) => watch::watch(socket, who, id, request),
+        Verb::Inbox(request) => follow_inbox(socket, who, id, request.on),
     }
 }
 
-/// Whether an agent does this only with the page in front. Pages ask for the rest by themselves.
-fn is_work(verb: &Verb<'_>) -> bool {
+/// Whether an agent sends this only while using the page. Pages send the other requests automatically.
+fn is_user_action(verb: &Verb<'_>) -> bool {
     match verb {
-        Verb::Cursor(ask) => ask.read.is_some(),
+        Verb::Cursor(request) => request.read.is_some(),
         Verb::Hello(_) | Verb::History(_) | Verb::Ping(_) | Verb::Queue(_) | Verb::Watch(_) | Verb::Inbox(_) => false,
         _ => true,
     }
@@ -139,11 +139,11 @@ fn follow_inbox(socket: &Arc<Socket>, who: Who, id: u64, on: bool) {
     });
 }
 
-fn close(socket: &Arc<Socket>, who: Who, id: u64, ask: Close<'_>) {
-    let session = ask.session;
-    let seen = ask.seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
+fn close(socket: &Arc<Socket>, who: Who, id: u64, request: Close<'_>) {
+    let session = request.session;
+    let seen = request.seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
     if let Who::Agent { agent, site } = who {
-        let reason = ask.reason.unwrap_or_default().into_owned();
+        let reason = request.reason.unwrap_or_default().into_owned();
         return agent::close(socket, (agent, site), id, (session, seen, reason));
     }
     let close = Command::CloseSeen { session, by: who.party(), seen, reason: String::new() };
@@ -162,25 +162,25 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
     ask_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| Reply::Ok);
 }
 
-fn handle_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
+fn handle_hello(socket: &Arc<Socket>, id: u64, request: Hello<'_>, hello_said: bool) {
     if hello_said {
         return socket
             .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
     }
-    let Some((bearer, token)) = secrets::parse_token(&ask.token) else {
+    let Some((bearer, token)) = secrets::parse_token(&request.token) else {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid"));
     };
     socket.with(|state| {
         state.hello_said = true;
-        state.device = ask.device.into();
+        state.device = request.device.into();
     });
-    let resume = ask.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
+    let resume = request.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
     let hub = socket.hub.clone();
     let socket = socket.clone();
     socket.hub.clone().spawn(async move { hello(hub, socket, HelloRequest { id, bearer, token, resume }).await });
 }
 
-/// A visitor may ask only about their own session. An agent's rights are checked by the session's leader.
+/// A visitor may access only their own session. The session's leader checks an agent's rights.
 fn may_access(who: Who, session: SessionId) -> bool {
     match who {
         Who::Visitor { session: own, .. } => own == session,
@@ -192,17 +192,17 @@ pub(super) fn forbidden() -> ErrorInfo<'static> {
     ErrorInfo::new(ErrorCode::Forbidden, "this session is not yours")
 }
 
-fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant) {
-    if !may_access(who, ask.session) {
+fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Instant) {
+    if !may_access(who, request.session) {
         return socket.error(Some(id), forbidden());
     }
     let Some(router) = socket.hub.router() else {
         return socket.error(Some(id), error_of(&ShardReply::Unknown));
     };
     let device = socket.with(|state| state.device.clone());
-    let (session, from, n, cid) = (ask.session, who.party(), ask.n.unwrap_or(0), ask.cid.into());
-    let is_message = ask.content.is_message();
-    let command = match ask.content {
+    let (session, from, n, cid) = (request.session, who.party(), request.n.unwrap_or(0), request.cid.into());
+    let is_message = request.content.is_message();
+    let command = match request.content {
         ref content if !passes_moderation(socket, who, content) => Command::Bar { session, from, device, n, cid },
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
@@ -253,8 +253,8 @@ fn draft_of(socket: &Socket, who: Who, draft: Option<Cow<'_, str>>) -> String {
     draft.filter(passes_moderation).unwrap_or_default().into_owned()
 }
 
-/// Answers a request with the result of the future that `work` returns, within the socket's limit of requests.
-/// `work` itself runs now, so that its calls keep their order among the socket's requests.
+/// Responds to a request with the result of the future that `work` returns, within the socket's request limit.
+/// `work` itself runs immediately, so that its calls keep their order among the socket's requests.
 fn ask<F>(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, work: impl FnOnce(Arc<Router>, ShardId) -> F)
 where
     F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
@@ -265,7 +265,7 @@ where
     ask_target(socket, id, Target::Session(session), work);
 }
 
-/// As `ask`, for any actor. The caller must check whether the socket may ask this.
+/// Like `ask`, for any target. The caller must check that the socket may make this request.
 pub(super) fn ask_target<F>(socket: &Arc<Socket>, id: u64, target: Target, work: impl FnOnce(Arc<Router>, ShardId) -> F)
 where
     F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
@@ -281,7 +281,7 @@ where
     answer_admitted(socket, id, async move { answer.await.map_err(|reply| error_of(&reply)) });
 }
 
-/// Counts a request that begins. False: the socket has too many, and got an error.
+/// Counts a new request. Returns false, and sends an error, if the socket has too many.
 fn admit(socket: &Socket, id: u64) -> bool {
     let admitted = socket.with(|state| {
         let admitted = state.asking < REQUESTS_MAX;
@@ -298,7 +298,7 @@ fn admit(socket: &Socket, id: u64) -> bool {
     admitted
 }
 
-/// Answers a request that [`admit`] has counted.
+/// Responds to a request that [`admit`] has counted.
 fn answer_admitted(
     socket: &Arc<Socket>,
     id: u64,
@@ -315,7 +315,7 @@ fn answer_admitted(
     });
 }
 
-/// Asks the session's leader, and answers with what `ok` makes of the reply.
+/// Calls the session's leader, and responds with the result of passing its reply to `ok`.
 fn ask_shard(
     socket: &Arc<Socket>,
     who: Who,
@@ -325,9 +325,9 @@ fn ask_shard(
     ok: impl FnOnce(&ShardReply) -> Reply<'static> + std::marker::Send + 'static,
 ) {
     ask(socket, who, id, session, |router, shard| {
-        let asked = router.call(shard, call);
+        let pending = router.call(shard, call);
         async move {
-            match asked.await {
+            match pending.await {
                 reply @ (ShardReply::Done | ShardReply::Cursor { .. } | ShardReply::History { .. }) => Ok(ok(&reply)),
                 other => Err(other),
             }
@@ -335,18 +335,18 @@ fn ask_shard(
     });
 }
 
-fn history(socket: &Arc<Socket>, who: Who, id: u64, ask: History) {
-    let page = match ask.from {
+fn history(socket: &Arc<Socket>, who: Who, id: u64, request: History) {
+    let page = match request.from {
         HistoryFrom::After(seq) => Page::After(seq),
         HistoryFrom::Before(seq) => Page::Before(seq),
         HistoryFrom::Latest => Page::Latest,
     };
-    let limit = ask.limit.unwrap_or(HISTORY_LIMIT_DEFAULT).min(HISTORY_LIMIT_MAX) as u32;
+    let limit = request.limit.unwrap_or(HISTORY_LIMIT_DEFAULT).min(HISTORY_LIMIT_MAX) as u32;
     let site = match who {
         Who::Visitor { .. } => None,
         Who::Agent { site, .. } => Some(site),
     };
-    let (session, hub) = (ask.session, socket.hub.clone());
+    let (session, hub) = (request.session, socket.hub.clone());
     let call = ShardCall::History { session, page, limit, site };
     if let Who::Visitor { session: own, is_identified, .. } = who
         && own != session
@@ -358,7 +358,7 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, ask: History) {
             history_page(&hub, session, visitor, reply, false)
         });
     }
-    // An agent may read a session that the socket does not follow. Its visitor is then not known here and must be asked for.
+    // An agent may read a session that the socket does not follow. Its visitor is then unknown and must be looked up.
     let known = socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor));
     match known {
         Some(visitor) => {
@@ -381,14 +381,15 @@ fn history_page(
     Reply::History(HistoryPage { session, events, head: *head })
 }
 
-/// History of a session that was merged into `own`. That is `None` for an unverified visitor, who may only have claimed to be that customer.
+/// Reads the history of a session that was merged into `own`. `own` is `None` for an unverified visitor, who may only
+/// have claimed to be that customer.
 fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
     ask_target(socket, id, Target::Session(earlier), move |router, shard| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
-        let asked: Option<SessionView> = ask_node(&node, leader, &SessionRequest { session: earlier }).await;
-        let view = asked.filter(|view| own.is_some() && view.merged_into == own);
+        let response: Option<SessionView> = ask_node(&node, leader, &SessionRequest { session: earlier }).await;
+        let view = response.filter(|view| own.is_some() && view.merged_into == own);
         let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
         match router.call(shard, call).await {
             page @ ShardReply::History { .. } => Ok(history_page(&hub, earlier, view.visitor, &page, false)),
@@ -397,7 +398,7 @@ fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlie
     });
 }
 
-/// History of a session that this socket does not follow: a second call tells who its visitor is.
+/// Reads the history of a session that this socket does not follow. A second call looks up its visitor.
 fn unfollowed_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
     ask(socket, who, id, session, |router, shard| {
@@ -415,9 +416,9 @@ fn unfollowed_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionI
     });
 }
 
-fn cursor(socket: &Arc<Socket>, who: Who, id: u64, ask: Cursor) {
-    let session = ask.session;
-    let (received, read) = (ask.received.unwrap_or(0), ask.read.unwrap_or(0));
+fn cursor(socket: &Arc<Socket>, who: Who, id: u64, request: Cursor) {
+    let session = request.session;
+    let (received, read) = (request.received.unwrap_or(0), request.read.unwrap_or(0));
     // The leader decides whose conversation this is. The socket may not follow it yet.
     let from = match who {
         Who::Visitor { visitor, .. } => proto::client::Party::Visitor(visitor),
@@ -430,10 +431,10 @@ fn cursor(socket: &Arc<Socket>, who: Who, id: u64, ask: Cursor) {
     });
 }
 
-fn ping(socket: &Arc<Socket>, id: u64, ask: &Ping) {
+fn ping(socket: &Arc<Socket>, id: u64, request: &Ping) {
     let heads = socket.with(|state| {
         let wanted =
-            |session: &SessionId| ask.heads.is_empty() || ask.heads.iter().any(|head| head.session == *session);
+            |session: &SessionId| request.heads.is_empty() || request.heads.iter().any(|head| head.session == *session);
         state
             .sessions
             .iter()

@@ -1,5 +1,5 @@
-//! What a socket remembers of a send until its ack.
-//! Invariant: the text is not copied for this: the socket shares the call with the router, which keeps it for repeats.
+//! The state that a socket keeps for a send until its ack.
+//! Invariant: the text is not copied. The socket shares the call with the router, which keeps it for retries.
 
 use super::socket::error_of;
 use node_base::shedding::message_size;
@@ -21,7 +21,7 @@ pub struct Sent {
     pub call: Arc<ShardCall>,
     /// False for an act.
     pub is_message: bool,
-    /// The `Bar` stands for a text above the setting `message_bytes_max`.
+    /// True if the `Bar` replaces a text that exceeds the `message_bytes_max` setting.
     pub is_too_large: bool,
     pub started: Instant,
 }
@@ -35,7 +35,7 @@ impl Sent {
         }
     }
 
-    /// The error for a reply that is no ack.
+    /// Returns the error for a reply that is not an ack.
     pub fn error(&self, reply: &ShardReply) -> ErrorInfo<'static> {
         match reply {
             ShardReply::Refused(Refused::Blocked) if self.is_too_large => {
@@ -46,8 +46,8 @@ impl Sent {
     }
 
     /// The event that this send created, for the other sockets of this node.
-    /// `None` if only the leader knows it: the details of attachments, how the conversation spells a label, and whether an edit or a recall
-    /// is of a note and therefore private.
+    /// Returns `None` if only the leader knows it: attachment details, the conversation's spelling of a label, and
+    /// whether an edit or a recall targets a note and is therefore private.
     pub fn body(&self) -> Option<EventBody> {
         let ShardCall::Propose(command) = self.call.as_ref() else { return None };
         match command.clone() {

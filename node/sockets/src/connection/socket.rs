@@ -1,4 +1,4 @@
-//! The state of one client connection: who it is, the sessions it follows, its requests under way, and the frames it must get.
+//! The state of one client connection: its identity, subscriptions, in-flight requests and outgoing frames.
 //! Invariant: the state changes only under one short lock, and the actor is woken after that.
 
 use super::hello::OriginCheck;
@@ -30,10 +30,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, SystemTime};
 
-/// Requests of one socket that may be under way. Further ones are answered with `overloaded`.
+/// The maximum number of in-flight requests per socket. Further ones get the error `overloaded`.
 pub const REQUESTS_MAX: usize = 256;
 
-/// Who is at the other end of a socket, once it has said hello.
+/// The authenticated client of a socket, known after its hello.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Who {
     Visitor { session: SessionId, visitor: VisitorId, site: SiteId, is_identified: bool, token: TokenHash },
@@ -53,15 +53,15 @@ impl Who {
 pub struct State {
     pub who: Option<Who>,
     pub hello_said: bool,
-    /// The page that opened the socket, if it has another origin than the chat.
+    /// The page that opened the socket, if its origin differs from the chat's.
     pub page: Option<Arc<dyn OriginCheck>>,
     /// The welcome is queued: events and new subscriptions may follow it.
     pub welcomed: bool,
     /// An agent's token, and the generation of the account for which it was issued.
     pub login: Option<(TokenHash, u32)>,
-    /// The key with which a visitor's identity was proved.
+    /// The key that verified the visitor's identity.
     pub proven_by: Option<IdentityKey>,
-    /// Keeps what the site blocks, or for an agent the site's labels, known on this node.
+    /// Keeps the site's blocklist, or for an agent the site's labels, cached on this node.
     pub site_list: Option<Hold>,
     /// The agent under whom the hub lists this socket.
     pub listed: Option<AgentId>,
@@ -72,25 +72,25 @@ pub struct State {
     pub frames: Frames,
     pub close: Option<CloseCode>,
     pub closed: bool,
-    /// The client is to get a ping.
+    /// A ping is due to be sent.
     pub ping: bool,
-    /// The client was told that it reads too slowly.
+    /// The client has been sent the `too_slow` error.
     too_slow: bool,
     pub faults_in_a_row: u32,
     sends: Pending<Sent>,
-    /// Requests other than sends that are under way.
+    /// The number of in-flight requests other than sends.
     pub asking: usize,
     /// The pages of the visitor's visit, as the page reports them.
     pub visit: Option<Box<Visited>>,
     pub triggers: PageTriggers,
-    /// The hub keeps this visitor informed of their place in the queue.
+    /// The hub sends this visitor updates of their queue position.
     pub place_watched: bool,
 }
 
-/// One client connection, shared by its actor, the hub and requests under way.
+/// One client connection, shared by its actor, the hub and in-flight requests.
 pub struct Socket {
     pub hub: Arc<Hub>,
-    /// Counts the sockets of this process, from 1.
+    /// The sockets of this process are numbered from 1.
     pub number: u64,
     pub since: SystemTime,
     pub address: Option<IpAddr>,
@@ -171,7 +171,7 @@ impl Socket {
         self.waker.wake();
     }
 
-    /// Tells the client once that it reads too slowly, and closes the socket.
+    /// Sends the `too_slow` error once, and closes the socket.
     fn too_slow(&self) {
         if self.with(|state| std::mem::replace(&mut state.too_slow, true)) {
             return;
@@ -179,22 +179,22 @@ impl Socket {
         metrics::counter!("chat_connections_dropped_total").increment(1);
         self.error(None, ErrorInfo::new(ErrorCode::TooSlow, "the client is reading frames too slowly"));
         // The actor notices this only when the client reads again, so the hub must forget the socket now.
-        // That runs as a task of its own, because the caller may hold the hub's lock.
+        // That runs in a separate task, because the caller may hold the hub's lock.
         if let Some(me) = self.arc() {
             self.hub.spawn(async move { me.hub.forget(&me) });
         }
     }
 
-    /// Takes a party's cursors in a session, and sends them if they are news to the client.
+    /// Stores a party's cursors in a session, and sends them if they have changed.
     pub fn update_cursor(&self, session: SessionId, party: Party, received: u64, read: u64) {
-        // Stored before the session is settled, too: the leader's answer may be older than this push.
+        // Store them even before the session is settled, because the leader's response may be older than this push.
         self.with(|state| {
             state.subscription(session).into_iter().for_each(|sub| sub.marks.update(party, (received, read)));
         });
         self.send_cursor(session, party);
     }
 
-    /// Takes both sides' cursors from the leader's answer to an attach.
+    /// Stores both sides' cursors from the leader's response to an attach.
     pub fn update_cursors(&self, session: SessionId, found: &SessionState) {
         self.update_cursor(session, Party::Visitor, found.visitor_cursor.0, found.visitor_cursor.1);
         if let Some(agent) = found.agent {
@@ -218,7 +218,7 @@ impl Socket {
         });
     }
 
-    /// Tells that a party is typing. Only the agent who has the conversation, and those who watch it, get the text.
+    /// Sends a typing indicator. Only the assigned agent and those who watch the conversation get the draft.
     pub fn send_typing(&self, session: SessionId, party: Party, on: bool, draft: &str) {
         let sees_draft = self.with(|state| {
             let Some(Who::Agent { agent, .. }) = state.who else { return false };
@@ -237,7 +237,7 @@ impl Socket {
         party: Party,
         frame: impl FnOnce(&mut Subscription, proto::client::Party) -> Option<Reply<'static>>,
     ) {
-        let told = self.with(|state| {
+        let queued = self.with(|state| {
             if state.who.is_none_or(|who| who.party() == party) {
                 return None;
             }
@@ -247,7 +247,7 @@ impl Socket {
             // Written under the same lock, so that a newer frame of another thread cannot overtake it.
             Some(state.write(ServerFrame { id: None, body }.encode(self.format())))
         });
-        told.into_iter().for_each(|fits| self.written(fits));
+        queued.into_iter().for_each(|fits| self.written(fits));
     }
 
     pub fn error(&self, id: Option<u64>, error: ErrorInfo<'static>) {
@@ -277,7 +277,7 @@ impl Socket {
         self.waker.wake();
     }
 
-    /// Registers a send. `None`: too many requests are under way.
+    /// Registers a send. Returns `None` if too many requests are in flight.
     pub fn start_send(&self, sent: Sent) -> Option<u64> {
         self.with(|state| (state.in_flight() < REQUESTS_MAX).then(|| state.sends.push(sent)))
     }
@@ -290,7 +290,7 @@ impl Socket {
             let index = state.sessions.iter().position(|sub| sub.session == session)?;
             let sub = &mut state.sessions[index];
             let Some(visitor) = sub.visitor else {
-                // The attach is under way. If it does not bring this event, the history will, because `head` now shows that it exists.
+                // The attach is in flight. If it omits this event, the raised `head` causes a history read.
                 sub.head = sub.head.max(event.seq);
                 return None;
             };
@@ -316,7 +316,7 @@ impl Socket {
         self.waker.wake();
         if pumped.ended {
             self.hub.ended(self, session);
-            // A list that names this session's next conversation may have come before the end of this one.
+            // The list with this session's next conversation may have arrived before this one ended.
             if let (Some(me), Some(Who::Agent { agent, .. })) = (self.arc(), self.with(|state| state.who)) {
                 me.hub.follow_open(&me, agent);
             }
@@ -331,7 +331,8 @@ impl Socket {
     fn acked(&self, key: u64, seq: u64, ts: u64, dup: bool, text: Option<String>) {
         let is_stored_as_sent = !dup && text.is_none();
         FailPoint::BeforeAck.pass();
-        // Remove the send and queue its ack under one lock: in between, the event would not be recognized as the socket's own.
+        // Remove the send and queue its ack under one lock: in between, the event would not be recognized as the
+        // socket's own.
         let acked = self.with(|state| {
             let sent = state.sends.remove(key)?;
             let ack = Ack { session: sent.session, cid: Cow::Borrowed(sent.cid()), seq, ts, dup, text };
@@ -339,13 +340,13 @@ impl Socket {
             let index = state.sessions.iter().position(|sub| sub.session == sent.session);
             let pumped = match index {
                 Some(index) => {
-                    // What an act changed is told by the event itself, or by the next one.
+                    // The state change of an act is applied from the event itself, or from the next one.
                     if sent.is_message {
                         state.sessions[index].on_own_message(seq);
                     }
                     state.put(index, seq, Item::Ack { frame, again: Vec::new() })
                 }
-                // The socket no longer follows the session: the ack is only an answer.
+                // The socket no longer follows the session, so the ack is only a response.
                 None => Pumped { overflow: !state.frames.push(frame), ..Pumped::default() },
             };
             Some((sent, pumped))
@@ -365,8 +366,8 @@ impl Socket {
         match sent.body().filter(|_| is_stored_as_sent).map(|body| Event { seq, ts_ms: ts, body }) {
             // The leader does not push to this node, so its other sockets get the message from here.
             Some(event) => others.iter().for_each(|socket| socket.deliver(session, &event)),
-            // For a repeated send, the first answer may have been lost, and with it the event for the others. Or only the history has the
-            // whole event, or its filtered text. So the other sockets read the history.
+            // The other sockets must read the history. On a retry, they may have missed the event with the lost first
+            // response. Otherwise only the history has the full event or its filtered text.
             None => self.hub.catch_up_others(self, session, seq),
         }
     }
@@ -390,15 +391,15 @@ impl ReplySink for Socket {
 }
 
 impl State {
-    /// The number of requests that have no answer yet.
+    /// The number of requests that have no response yet.
     pub fn in_flight(&self) -> usize {
         self.sends.len() + self.asking
     }
 
-    /// False when the client reads too slowly; see [`Socket::written`].
+    /// Returns false if the client reads too slowly. See [`Socket::written`].
     #[must_use]
     pub fn write(&mut self, frame: Encoded) -> bool {
-        // A socket over its limit is being closed. It gets one more frame that says why, and nothing after that.
+        // A socket over its limit is being closed. It gets one more frame with the reason, and nothing after that.
         let is_over = self.frames.bytes() > WAITING_BYTES_MAX;
         is_over && self.close.is_some() || self.frames.push(frame)
     }
@@ -418,7 +419,7 @@ impl State {
         let fits = sub.put(seq, item, frames);
         let pumped = sub.pump(frames, |key| sends.contains(key));
         if pumped.ended {
-            // Removed under this lock: an event that comes a moment later must find no subscription, or the next one.
+            // Remove it under this lock: a later event must find either no subscription or the next one.
             sessions.remove(index);
         }
         Pumped { overflow: pumped.overflow || !fits, ..pumped }
@@ -434,15 +435,15 @@ impl State {
         pumped
     }
 
-    /// The last seq of a session that its client can know of: the last one written, plus one if an own send is under way, because that
-    /// may open a conversation. `u64::MAX` if nothing was written yet.
+    /// The last seq of a session that the client can know: the last one written, plus one if its own send is in flight,
+    /// because that may open a conversation. Returns `u64::MAX` if nothing was written yet.
     pub fn known(&self, session: SessionId) -> u64 {
         let Some(sub) = self.sessions.iter().find(|sub| sub.session == session) else { return u64::MAX };
         let own = sub.holds_ack() || self.sends.iter().any(|(_, sent)| sent.session == session);
-        sub.cursor.map_or(u64::MAX, |told| told + u64::from(own))
+        sub.cursor.map_or(u64::MAX, |cursor| cursor + u64::from(own))
     }
 
-    /// The key of this socket's send that created the event, while its ack is under way.
+    /// The key of this socket's send that created the event, while its ack is pending.
     fn own_send(&self, session: SessionId, body: &EventBody) -> Option<u64> {
         let (from, device, cid) = body.sent_by()?;
         if self.sends.is_empty() || Some(from) != self.who.map(Who::party) || self.device != device {
@@ -452,7 +453,7 @@ impl State {
     }
 }
 
-/// An agent's subscription ends when the conversation is closed, given to somebody else or put back into the queue.
+/// An agent's subscription ends when the conversation is closed, reassigned or returned to the queue.
 fn ends_for(who: Option<Who>, body: &EventBody) -> bool {
     match (who, body) {
         (Some(Who::Agent { .. }), EventBody::Closed { .. } | EventBody::Queued { .. }) => true,

@@ -10,7 +10,7 @@ use proto::log::command::Party;
 use tokio::runtime::Handle;
 
 #[tokio::test]
-async fn a_socket_that_does_not_read_answers_is_told_so_once_and_closed_as_one_that_does_not_read_events() {
+async fn client_that_reads_no_responses_gets_one_too_slow_error() {
     let socket = Socket::new(Hub::new(Handle::current()), None, None, Place::default());
     let message = "x".repeat(WAITING_BYTES_MAX / 4);
     let answer = || {
@@ -29,12 +29,12 @@ async fn a_socket_that_does_not_read_answers_is_told_so_once_and_closed_as_one_t
         (frames, state.close)
     });
     assert_eq!(close, Some(CloseCode::TryAgain));
-    let told: Vec<bool> = frames.iter().map(|frame| frame.contains("too_slow")).collect();
-    assert_eq!(told, [false, false, false, false, true], "what comes behind that is not queued");
+    let is_too_slow: Vec<bool> = frames.iter().map(|frame| frame.contains("too_slow")).collect();
+    assert_eq!(is_too_slow, [false, false, false, false, true], "later frames are not queued");
 }
 
 #[tokio::test]
-async fn an_agent_who_comes_back_to_a_session_is_not_told_the_cursor_of_a_late_push() {
+async fn reattached_agent_does_not_get_a_stale_cursor() {
     let session = SessionId(1);
     let socket = Socket::new(Hub::new(Handle::current()), None, None, Place::default());
     socket.with(|state| {

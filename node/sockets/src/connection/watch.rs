@@ -49,7 +49,8 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
                 return Ok(Reply::Ok);
             }
             Err(other) => {
-                // The conversation may have become the supervisor's own, and its list may have counted it as followed.
+                // The conversation may have been assigned to the supervisor, and skipped by `follow_open` because it
+                // looked followed.
                 hub.follow_open(&me, agent);
                 return Err(other);
             }
@@ -72,7 +73,7 @@ pub fn stop_watching(socket: &Arc<Socket>, agent: AgentId) {
     }
 }
 
-/// Stops watching a session. If the conversation is the supervisor's own by now, the socket keeps following it.
+/// Stops watching a session. If the conversation is assigned to the supervisor, the socket keeps following it.
 fn stop(socket: &Arc<Socket>, agent: AgentId, session: SessionId) {
     let is_over = socket.with(|state| {
         let sub = state.subscription(session)?;

@@ -6,10 +6,10 @@ use cluster::node::ClusterNode;
 use node_base::util::secrets::IdentityKey;
 use std::time::Duration;
 
-/// Longest wait until this node has caught up with the site's keys.
+/// The timeout for catching up on the site's keys.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
 
-/// Whether a login is valid, as far as the site's keys tell.
+/// Whether a login is valid according to the site's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LoginStatus {
     Valid,
@@ -18,7 +18,7 @@ pub enum LoginStatus {
     Unknown,
 }
 
-/// Whether the site still has the key that proved the visitor. Always true for visitors without a proof.
+/// Whether the site still has the key that verified the visitor. Always true for unverified visitors.
 pub fn is_still_verified(state: &MetaState, proven_by: Option<IdentityKey>) -> bool {
     let Some(key) = proven_by else { return true };
     let keeps_logins = state.site_rules.get(&key.site).is_some_and(|rules| rules.keeps_logins);
@@ -26,15 +26,15 @@ pub fn is_still_verified(state: &MetaState, proven_by: Option<IdentityKey>) -> b
     keeps_logins || keys.iter().any(|(_, secret)| IdentityKey::new(key.site, secret) == key)
 }
 
-/// The same. A node that may be behind first catches up with the others before it refuses anybody.
+/// Like `is_still_verified`, but catches up with the meta group before it refuses a login.
 pub async fn login_status(node: &ClusterNode, proven_by: Option<IdentityKey>) -> LoginStatus {
-    let look = || node.with_meta(|state| is_still_verified(state, proven_by)) == Some(true);
-    if look() {
+    let is_verified = || node.with_meta(|state| is_still_verified(state, proven_by)) == Some(true);
+    if is_verified() {
         return LoginStatus::Valid;
     }
     match node.meta_catch_up(CATCH_UP_WITHIN).await {
         false => LoginStatus::Unknown,
-        true if look() => LoginStatus::Valid,
+        true if is_verified() => LoginStatus::Valid,
         true => LoginStatus::Ended,
     }
 }

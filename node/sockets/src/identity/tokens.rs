@@ -1,5 +1,6 @@
-//! Checks the proofs by which a site's own pages say who a visitor is: a signed token, or the HMAC of a name.
-//! Invariant: the algorithm is always HMAC-SHA256, whatever a token says, and a proof is valid for one site only.
+//! Verifies the identity proofs that a site's pages send for a visitor: a signed token, or the HMAC of a user ID.
+//! Invariant: the algorithm is always HMAC-SHA256, regardless of the token's header, and a proof is valid for only one
+//! site.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use node_base::util::secrets::hash_token;
@@ -10,11 +11,11 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-/// Longest token, in bytes.
+/// The maximum size of a token, in bytes.
 const TOKEN_BYTES_MAX: usize = 4 << 10;
-/// Longest time for which a token may be valid, in seconds.
+/// The maximum lifetime of a token, in seconds.
 const LIFE_S_MAX: f64 = 86_400.0;
-/// How far the clocks of two machines may differ, in seconds.
+/// The allowed clock skew, in seconds.
 const LEEWAY_S: f64 = 60.0;
 /// Length of an HMAC, in hexadecimal digits.
 const HASH_CHARS: usize = 64;
@@ -30,16 +31,17 @@ pub enum Given {
     Hmac { user: String, hash: String },
 }
 
-/// A visitor whose identity was proved.
+/// A visitor whose identity was verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedIdentity {
-    /// The site's own name for the user.
+    /// The site's own ID for the user.
     pub user: String,
     pub name: Option<String>,
     pub email: Option<String>,
-    /// Identifies a token, so that its second use is noticed. An HMAC may be used until its key is removed, and gets a new value each time.
+    /// Identifies a token, so that a replay is detected. An HMAC can be reused until its key is removed, so it gets a
+    /// new value each time.
     pub proof: TokenHash,
-    /// Until when the proof is valid, in milliseconds since 1970.
+    /// When the proof expires, in milliseconds since 1970.
     pub until_ms: u64,
     /// The key with which the proof was signed.
     pub signed_by: SecretBytes,
@@ -66,7 +68,7 @@ struct Header {
     crit: Option<Value>,
 }
 
-/// The text of a key, as its maker is shown it.
+/// Encodes a key as the text that is shown to its creator.
 pub fn shown(secret: &SecretBytes) -> String {
     Base64UrlUnpadded::encode_string(&secret.0)
 }
@@ -89,7 +91,7 @@ pub fn verify(
     }
 }
 
-/// Accepts a signature by the bytes of the secret and by its text: most libraries take a text as it stands.
+/// Accepts a signature made with the secret's bytes or with its text, because most libraries use the text as is.
 fn is_signed(secret: &SecretBytes, message: &[u8], signature: &[u8]) -> bool {
     let is_by = |key: &[u8]| hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), message, signature).is_ok();
     is_by(&secret.0) || is_by(shown(secret).as_bytes())
@@ -115,10 +117,10 @@ fn verify_hmac(
     let signed_by = keys.iter().find(|(_, secret)| is_signed(secret, user.as_bytes(), &signature));
     let signed_by = signed_by
         .ok_or(IdentityError::Unsigned("hash does not match the HMAC of user for any of this site's identity keys"))?;
-    let mut drawn = [0; 16];
-    getrandom::fill(&mut drawn)
+    let mut nonce = [0; 16];
+    getrandom::fill(&mut nonce)
         .map_err(|_| IdentityError::Unsigned("the node failed to generate random bytes: try again"))?;
-    let proof = hash_token(&format!("hmac {drawn:?}"));
+    let proof = hash_token(&format!("hmac {nonce:?}"));
     Ok(VerifiedIdentity {
         user: user.to_owned(),
         name: None,
@@ -175,7 +177,7 @@ fn wrong(claim: &'static str, why: impl Into<String>) -> IdentityError {
     IdentityError::Claim { claim, why: why.into() }
 }
 
-/// Checks for whom and when the token is valid. Returns its end with the leeway, in seconds since 1970.
+/// Checks the token's audience and validity period. Returns its expiry plus the leeway, in seconds since 1970.
 fn valid_until_s(claims: &Map<String, Value>, site: &str, now_s: f64) -> Result<f64, IdentityError> {
     let is_for_us = match claims.get("aud") {
         Some(Value::String(name)) => name == site,
@@ -200,7 +202,7 @@ fn valid_until_s(claims: &Map<String, Value>, site: &str, now_s: f64) -> Result<
     Ok(until_s)
 }
 
-/// A time as RFC 7519 writes it: seconds since 1970, perhaps with a fraction.
+/// Reads an RFC 7519 time: seconds since 1970, optionally with a fraction.
 fn seconds(claims: &Map<String, Value>, claim: &'static str) -> Result<Option<f64>, IdentityError> {
     match claims.get(claim) {
         None | Some(Value::Null) => Ok(None),
@@ -208,7 +210,7 @@ fn seconds(claims: &Map<String, Value>, claim: &'static str) -> Result<Option<f6
     }
 }
 
-/// A claim that is a text. Some pages send null or an empty text for what they do not know: then there is none.
+/// Reads a string claim. Null and blank strings count as missing, because some pages send them for unknown values.
 fn text<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<Option<&'a str>, IdentityError> {
     match claims.get(claim) {
         None | Some(Value::Null) => Ok(None),
@@ -228,7 +230,7 @@ fn value(text: &str, claim: &'static str) -> Result<String, IdentityError> {
     Err(wrong(claim, format!("must be at most {ATTRIBUTE_BYTES_MAX} bytes long, with no control characters")))
 }
 
-/// The name as an attribute. One that is too long is cut, as a visitor with half a name is better than none.
+/// Converts the name to an attribute. A long name is truncated, because part of a name is better than none.
 fn name_of(name: &str) -> Option<String> {
     let line: String = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
     let line = line.trim();
@@ -268,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_of_either_key_says_who_the_visitor_is() {
+    fn token_signed_with_either_key_identifies_the_visitor() {
         for key in [1, 2] {
             let proven = check(token(&[key; 32], &json!({"alg": "HS256", "typ": "JWT"}), &claims(|_| {}))).unwrap();
             assert_eq!((proven.user.as_str(), proven.name.as_deref(), proven.email), ("u17", Some("Zoë"), None));
@@ -286,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_signs_as_it_was_shown_and_decoded() {
+    fn secret_works_as_displayed_text_and_as_decoded_bytes() {
         let secret = SecretBytes(vec![2; 32]);
         let as_shown = token(shown(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
         assert_eq!(check(as_shown).unwrap().signed_by, secret);
@@ -296,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_taken_however_rfc_7519_lets_it_be_written() {
+    fn all_claim_formats_of_rfc_7519_are_accepted() {
         let thai = "สมชาย ใจดีมากและเป็นลูกค้าประจำของร้านเรามานานหลายปีแล้ว";
         let proven =
             |change: fn(&mut Value)| check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(change))).unwrap();
@@ -307,7 +309,7 @@ mod tests {
         let long = claims(|claims| claims["name"] = json!(thai));
         assert_eq!(check(token(&[1; 32], &json!({"alg": "HS256"}), &long)).unwrap().name.as_deref(), Some(thai));
         let cut = proven(|claims| claims["name"] = json!("ก".repeat(100))).name.unwrap();
-        assert_eq!(cut, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "whole letters stay");
+        assert_eq!(cut, "ก".repeat(ATTRIBUTE_BYTES_MAX / 3), "truncated at a character boundary");
         assert_eq!(proven(|claims| claims["name"] = json!("Zoë\nMay")).name.as_deref(), Some("Zoë May"));
         let until_ms = proven(|claims| claims["exp"] = json!(1_795_420_860.5)).until_ms;
         assert_eq!(until_ms, NOW_MS + 60_500 + 60_000);
@@ -378,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hmac_of_a_name_proves_it_and_nothing_else_does() {
+    fn only_the_correct_hmac_verifies_a_user() {
         let hash = hex::encode(sign(&[2; 32], "u17"));
         let given = |user: &str, hash: &str| Given::Hmac { user: user.to_owned(), hash: hash.to_owned() };
         let check = |given: Given| verify(&keys(), "shop", &given, NOW_MS);

@@ -1,5 +1,6 @@
 //! Sends push notifications to agents' browsers.
-//! Invariant: an agent is notified about a conversation at most once per `COOLDOWN`, and no text is logged or sent unencrypted.
+//! Invariant: an agent is notified about a conversation at most once per `COOLDOWN`, and no text is logged or sent
+//! unencrypted.
 
 use super::browsers::{self, Browser};
 use super::encryption::BrowserKeys;
@@ -25,59 +26,59 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
-/// After a notice, an agent hears nothing more of the same conversation for this time.
+/// After a notification, an agent gets no other one for the same conversation for this long.
 const COOLDOWN: Duration = Duration::from_secs(30);
-/// Conversations for which that is remembered. While there are more, nobody is told of them.
+/// The maximum number of tracked cooldowns. While the table is full, other conversations cause no notifications.
 const COOLDOWNS_MAX: usize = 10_000;
-/// Notices that are prepared and sent at the same time. Further ones are dropped.
+/// The maximum number of notifications in flight. Further ones are dropped.
 const IN_FLIGHT_MAX: usize = 64;
-/// How often a push service is asked, and the pause in between.
+/// The maximum number of attempts per notification, and the delay between them.
 const ATTEMPTS_MAX: u32 = 3;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// A push service that asks for a longer pause is not asked again.
+/// A request is not retried if the push service asks for a longer delay than this.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-/// Characters of a message and of a name. A push service takes at most 4096 bytes.
+/// The character limits for a message and a name. A push service accepts at most 4096 bytes.
 const TEXT_CHARS_MAX: usize = 160;
 const NAME_CHARS_MAX: usize = 80;
 
-/// What the console's service worker gets.
+/// The data that the console's service worker receives.
 #[derive(Serialize)]
 struct Payload<'a> {
     kind: Kind,
     session: SessionId,
-    /// What the visitor calls themselves.
+    /// The name that the visitor gave.
     name: Option<&'a str>,
     text: &'a str,
 }
 
-/// Sends notices. `contact`: whom the operators of push services may write to, as a `mailto:` address.
+/// Sends notifications. `contact` is the `mailto:` address that push service operators can write to.
 struct Sender {
     allowed: Arc<Allowed>,
     clients: Mutex<Senders>,
     contact: String,
     tokens: Tokens,
-    told: Mutex<HashMap<(AgentId, SessionId), Instant>>,
-    places: Arc<Semaphore>,
+    notified_at: Mutex<HashMap<(AgentId, SessionId), Instant>>,
+    permits: Arc<Semaphore>,
 }
 
-/// Looks at what happens in the shards that this node leads and tells agents of it, until the node is gone.
+/// Notifies agents about activity in the shards that this node leads, until the node stops.
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
     let taken = hub.upgrade().and_then(|hub| hub.notices.queue.lock().take());
     let Some(mut queue) = taken else { return };
-    let places = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
-    let (clients, told) = (Mutex::default(), Mutex::default());
+    let permits = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
+    let (clients, notified_at) = (Mutex::default(), Mutex::default());
     let sender = Arc::new(Sender {
         allowed,
         clients,
         contact: usable_contact(contact),
         tokens: Tokens::default(),
-        told,
-        places,
+        notified_at,
+        permits,
     });
     let mut offers = Offers::default();
-    while let Some(happened) = queue.recv().await {
+    while let Some(activity) = queue.recv().await {
         let Some(hub) = hub.upgrade() else { return };
-        let notices = match happened {
+        let notices = match activity {
             Activity::Event { shard, session, event } => events::of_event(&shard, session, &event),
             Activity::Seat { shard, agent } => events::of_seat(&shard, agent, &mut offers),
             Activity::LoggedOut { shard, agent } => {
@@ -97,8 +98,8 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
 fn clean_up(hub: &Arc<Hub>, site: SiteId, agent: AgentId) {
     let Some(node) = hub.node() else { return };
     hub.spawn(async move {
-        if let Some(kept) = browsers::read(&node, site).await {
-            browsers::with_login(&node, site, agent, kept.browsers).await;
+        if let Some(settings) = browsers::read(&node, site).await {
+            browsers::with_login(&node, site, agent, settings.browsers).await;
         }
     });
 }
@@ -113,31 +114,31 @@ impl Sender {
             return;
         }
         let Some(node) = hub.node() else { return };
-        let Ok(place) = self.places.clone().try_acquire_owned() else { return count("dropped") };
+        let Ok(permit) = self.permits.clone().try_acquire_owned() else { return count("dropped") };
         let (sender, tasks) = (self.clone(), hub.clone());
         hub.spawn(async move {
             sender.notify_agent(&tasks, &node, notice).await;
-            drop(place);
+            drop(permit);
         });
     }
 
     fn is_in_cooldown(&self, notice: &Notice) -> bool {
-        self.told.lock().get(&(notice.agent, notice.session)).is_some_and(|at| at.elapsed() < COOLDOWN)
+        self.notified_at.lock().get(&(notice.agent, notice.session)).is_some_and(|at| at.elapsed() < COOLDOWN)
     }
 
-    /// True for one notice of a conversation in `COOLDOWN`.
+    /// Starts the cooldown. Returns true for at most one notification per agent and conversation in `COOLDOWN`.
     fn claim(&self, notice: &Notice) -> bool {
-        let mut told = self.told.lock();
+        let mut notified_at = self.notified_at.lock();
         let key = (notice.agent, notice.session);
-        if told.get(&key).is_some_and(|at| at.elapsed() < COOLDOWN) {
+        if notified_at.get(&key).is_some_and(|at| at.elapsed() < COOLDOWN) {
             return false;
         }
-        if told.len() >= COOLDOWNS_MAX {
-            told.retain(|_, at| at.elapsed() < COOLDOWN);
+        if notified_at.len() >= COOLDOWNS_MAX {
+            notified_at.retain(|_, at| at.elapsed() < COOLDOWN);
         }
-        let has_room = told.len() < COOLDOWNS_MAX;
+        let has_room = notified_at.len() < COOLDOWNS_MAX;
         if has_room {
-            told.insert(key, Instant::now());
+            notified_at.insert(key, Instant::now());
         }
         has_room
     }
@@ -146,14 +147,14 @@ impl Sender {
         if is_agent_active(node, notice.agent).await {
             return;
         }
-        let Some(kept) = browsers::read(node, notice.site).await else { return count("failed") };
-        if !kept.browsers.iter().any(|browser| browser.agent == notice.agent) {
+        let Some(settings) = browsers::read(node, notice.site).await else { return count("failed") };
+        if !settings.browsers.iter().any(|browser| browser.agent == notice.agent) {
             return hub.notices.forget(notice.agent);
         }
-        let browsers = browsers::with_login(node, notice.site, notice.agent, kept.browsers).await;
+        let browsers = browsers::with_login(node, notice.site, notice.agent, settings.browsers).await;
         let site = node.with_meta(|state| state.sites.get(&notice.site).map(|row| row.name.clone())).flatten();
         let client = site.and_then(|site| self.clients.lock().of_site(&site, &self.allowed));
-        let (Some(key), Some(client)) = (kept.key, client) else { return count("failed") };
+        let (Some(key), Some(client)) = (settings.key, client) else { return count("failed") };
         let text = payload(node, &notice).await;
         if browsers.is_empty() || !self.claim(&notice) {
             return;
@@ -169,7 +170,7 @@ impl Sender {
         futures_util::future::join_all(sent).await;
     }
 
-    /// Sends a notice to one browser, and returns the result as the metric names it.
+    /// Sends a notification to one browser, and returns the metric label for the result.
     async fn send(
         &self,
         client: &Egress,
@@ -189,7 +190,7 @@ impl Sender {
             match failed.status {
                 Some(404 | 410) => return "gone",
                 Some(400..=499) if failed.status != Some(429) => {
-                    // The address is a secret of the browser, so only its host is logged.
+                    // The endpoint is secret, so only its host is logged.
                     let service = url.host_str().unwrap_or_default();
                     let reason = reason_of(&failed.body);
                     tracing::warn!(service, why = failed.why, reason, "a push service rejected a notification");
@@ -204,7 +205,7 @@ impl Sender {
 
     fn headers(&self, key: &SiteKey, url: &Url, notice: &Notice) -> Option<HeaderMap> {
         let authorization = self.tokens.get(key, url, &self.contact, now_ms())?;
-        // An offer is soon over. Anything else may wait until the browser is there again.
+        // An offer expires soon. Other notifications can wait until the browser is back online.
         let ttl = if notice.kind == Kind::Offer { "60" } else { "14400" };
         Some(HeaderMap::from_iter([
             (AUTHORIZATION, HeaderValue::from_str(&authorization).ok()?),
@@ -212,27 +213,28 @@ impl Sender {
             (CONTENT_TYPE, HeaderValue::from_static("application/octet-stream")),
             (HeaderName::from_static("ttl"), HeaderValue::from_static(ttl)),
             (HeaderName::from_static("urgency"), HeaderValue::from_static("high")),
-            // Of several notices of a session that wait there, a push service keeps the last.
+            // A push service keeps only the latest pending notification for each topic.
             (HeaderName::from_static("topic"), HeaderValue::from_str(&topic(notice.session)).ok()?),
         ]))
     }
 }
 
-/// The reason that Apple's service sends with an error, such as `BadJwtToken`. Other text is not logged, because it can contain the endpoint.
+/// The reason that Apple's service sends with an error, such as `BadJwtToken`. Other text is not logged, because it can
+/// contain the endpoint.
 fn reason_of(body: &str) -> Option<String> {
     let body: serde_json::Value = serde_json::from_str(body).ok()?;
     body["reason"].as_str().filter(|reason| reason.bytes().all(|byte| byte.is_ascii_alphabetic())).map(str::to_owned)
 }
 
-/// A name for the session that tells a push service nothing. Source: RFC 8030, section 5.4, for its form.
+/// Returns a topic for the session that reveals nothing to the push service. RFC 8030, section 5.4 defines the format.
 fn topic(session: SessionId) -> String {
     Base64UrlUnpadded::encode_string(&Sha256::digest(session.to_string())[..24])
 }
 
-/// The text of a notice, before it is encrypted.
+/// Builds the plaintext payload of a notification.
 async fn payload(node: &ClusterNode, notice: &Notice) -> Vec<u8> {
-    let ask = LinesRequest { site: notice.site, sessions: vec![notice.session] };
-    let found: Option<Lines> = ask_leader(node, node.router.shard_of(Target::Session(notice.session)), &ask).await;
+    let request = LinesRequest { site: notice.site, sessions: vec![notice.session] };
+    let found: Option<Lines> = ask_leader(node, node.router.shard_of(Target::Session(notice.session)), &request).await;
     let line = found.and_then(|found| found.lines.into_iter().next());
     let (name, last) = line.map(|line| (line.name, line.text)).unwrap_or_default();
     let name = name.map(|name| truncated(&name, NAME_CHARS_MAX));
@@ -250,14 +252,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_agent_is_told_of_a_conversation_once_in_a_while() {
+    fn agent_is_notified_once_per_conversation_and_cooldown() {
         let sender = Sender {
             allowed: Arc::default(),
             clients: Mutex::default(),
             contact: String::new(),
             tokens: Tokens::default(),
-            told: Mutex::default(),
-            places: Arc::new(Semaphore::new(1)),
+            notified_at: Mutex::default(),
+            permits: Arc::new(Semaphore::new(1)),
         };
         let notice = |agent, session| Notice {
             site: SiteId(1),
@@ -278,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_has_the_form_that_push_services_take() {
+    fn topic_has_the_format_that_push_services_accept() {
         let topic = topic(SessionId(7));
         assert!(topic.len() == 32 && topic.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')));
     }

@@ -1,5 +1,6 @@
-//! Encrypts a notice so that only one browser can read it. The push service in between sees its length alone.
-//! Invariant: each notice has a key of its own, so a nonce is never used twice. Sources: RFC 8291, and RFC 8188 for the form of the body.
+//! Encrypts a notification so that only one browser can read it. The push service sees only its length.
+//! Invariant: each notification has its own key, so a nonce is never reused.
+//! Sources: RFC 8291, and RFC 8188 for the body format.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use ring::aead;
@@ -12,12 +13,12 @@ use ring::rand::{SecureRandom, SystemRandom};
 const PUBLIC_KEY_BYTES: usize = 65;
 const SECRET_BYTES: usize = 16;
 const SALT_BYTES: usize = 16;
-/// The size of a record that the body names. A notice is always one shorter record.
+/// The record size that the body declares. A notification is always a single, shorter record.
 const RECORD_BYTES: u32 = 4096;
 /// Marks the end of the last record.
 const LAST: u8 = 2;
 
-/// What a browser gave for encrypting its notices.
+/// The keys that a browser provided for encrypting its notifications.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrowserKeys {
     public: Vec<u8>,
@@ -25,7 +26,7 @@ pub struct BrowserKeys {
 }
 
 impl BrowserKeys {
-    /// Reads the two keys of a `PushSubscription`. `None`: one of them is not what browsers send.
+    /// Parses the two keys of a `PushSubscription`. Returns `None` if either one is malformed.
     pub fn parse(p256dh: &str, auth: &str) -> Option<BrowserKeys> {
         let public = Base64UrlUnpadded::decode_vec(p256dh.trim_end_matches('=')).ok()?;
         let secret = Base64UrlUnpadded::decode_vec(auth.trim_end_matches('=')).ok()?;
@@ -35,7 +36,7 @@ impl BrowserKeys {
 
     /// The body of a push, with `Content-Encoding: aes128gcm`.
     /// # Errors
-    /// The browser's public key is no point of the curve, or the machine has no randomness.
+    /// The browser's public key is not on the curve, or the system cannot generate random bytes.
     pub fn encrypt(&self, text: &[u8]) -> Result<Vec<u8>, Unspecified> {
         let random = SystemRandom::new();
         let mut salt = [0; SALT_BYTES];
@@ -93,20 +94,20 @@ mod tests {
 
     /// Source: RFC 8291, appendix A.
     #[test]
-    fn a_notice_is_encrypted_as_in_the_example_of_the_rfc() {
+    fn encryption_matches_the_rfc_example() {
         let public = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
         let keys = BrowserKeys::parse(public, "BTBZMqHH6r4Tts7J_aSIgg").unwrap();
         let shared = bytes("kyrL1jIIOHEzg3sM2ZWRHDRB62YACZhhSlknJ672kSs");
         let own = bytes("BP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A8");
         let salt = *bytes("DGv6ra1nlYgDCS1FRnbzlw").first_chunk().unwrap();
         let body = keys.seal(&shared, &own, salt, b"When I grow up, I want to be a watermelon").unwrap();
-        let told = "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmY\
+        let expected = "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmY\
                     WAmS6TlzAC8wEqKK6PBru3jl7A_yl95bQpu6cVPTpK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN";
-        assert_eq!(Base64UrlUnpadded::encode_string(&body), told);
+        assert_eq!(Base64UrlUnpadded::encode_string(&body), expected);
     }
 
     #[test]
-    fn only_the_browser_reads_a_notice() {
+    fn browser_can_decrypt_a_notification() {
         let random = SystemRandom::new();
         let browser = EphemeralPrivateKey::generate(&ECDH_P256, &random).unwrap();
         let public = browser.compute_public_key().unwrap().as_ref().to_vec();
@@ -123,10 +124,13 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_no_browser_sends_are_refused() {
+    fn malformed_browser_keys_are_refused() {
         let public = Base64UrlUnpadded::encode_string(&[4; PUBLIC_KEY_BYTES]);
         let secret = Base64UrlUnpadded::encode_string(&[1; SECRET_BYTES]);
-        assert!(BrowserKeys::parse(&public, &secret).is_some_and(|keys| keys.encrypt(b"x").is_err()), "no point");
+        assert!(
+            BrowserKeys::parse(&public, &secret).is_some_and(|keys| keys.encrypt(b"x").is_err()),
+            "not on the curve"
+        );
         for (p256dh, auth) in
             [("", secret.as_str()), (&public, ""), (&secret, &secret), (&public, "%%"), (&public, &public)]
         {

@@ -1,5 +1,6 @@
-//! Decides which agents are told of what happens: of an offer, of what a visitor writes in their own conversations, and of a note that mentions them.
-//! Invariant: an offer is told once, however often the agent's seat changes meanwhile.
+//! Decides which agents are notified: about an offer, a visitor's message in their own conversations, or a note that
+//! mentions them.
+//! Invariant: an offer causes one notification, no matter how often the agent's seat changes in the meantime.
 
 use chat::Effect;
 use cluster::shard::Shard;
@@ -9,7 +10,7 @@ use serde::Serialize;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Something of which an agent may have to be told.
+/// Something that an agent may need to be notified about.
 pub enum Activity {
     Event {
         shard: Arc<Shard>,
@@ -36,31 +37,31 @@ pub enum Kind {
     Mention,
 }
 
-/// What one agent is told.
+/// A notification for one agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
     pub site: SiteId,
     pub agent: AgentId,
     pub session: SessionId,
     pub kind: Kind,
-    /// `None`: the last message of the session.
+    /// If `None`, the session's last message is used.
     pub text: Option<String>,
 }
 
 impl Activity {
-    /// `None`: nobody is told of it. `wants`: whether the agent allows notices.
+    /// Returns `None` if the effect causes no notification. `wants` returns whether an agent has notifications enabled.
     pub fn of(shard: &Arc<Shard>, effect: &Effect, wants: impl Fn(AgentId) -> bool) -> Option<Activity> {
         let shard = || shard.clone();
         match effect {
             Effect::Event { session, event } => {
-                let is_told = match &event.body {
+                let should_notify = match &event.body {
                     EventBody::Assigned { agent, .. } => wants(*agent),
                     other => match other.note() {
                         Some((_, _, mentions)) => mentions.iter().any(|agent| wants(*agent)),
                         None => other.message_author() == Some(Party::Visitor),
                     },
                 };
-                is_told.then(|| Activity::Event { shard: shard(), session: *session, event: event.clone() })
+                should_notify.then(|| Activity::Event { shard: shard(), session: *session, event: event.clone() })
             }
             Effect::AgentSessions { agent, .. } if wants(*agent) => {
                 Some(Activity::Seat { shard: shard(), agent: *agent })
@@ -73,24 +74,25 @@ impl Activity {
     }
 }
 
-/// Remembers the offers of which agents were told.
+/// Tracks the offers that agents were already notified about.
 #[derive(Default)]
 pub struct Offers {
     /// The numbers of the agent's open offers.
-    told: HashMap<AgentId, Vec<u64>>,
+    notified: HashMap<AgentId, Vec<u64>>,
 }
 
 impl Offers {
     /// The sessions that are newly offered. `open`: session and number of each offer to the agent.
     fn new_offers(&mut self, agent: AgentId, open: &[(SessionId, u64)]) -> Vec<SessionId> {
         let numbers: Vec<u64> = open.iter().map(|(_, number)| *number).collect();
-        let before = if numbers.is_empty() { self.told.remove(&agent) } else { self.told.insert(agent, numbers) };
+        let before =
+            if numbers.is_empty() { self.notified.remove(&agent) } else { self.notified.insert(agent, numbers) };
         let before = before.unwrap_or_default();
         open.iter().filter(|(_, number)| !before.contains(number)).map(|(session, _)| *session).collect()
     }
 }
 
-/// The notices of an event in a session.
+/// Returns the notifications for an event in a session.
 pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice> {
     let Ok(Some(view)) = shard.peek(|state, rows| state.session(rows, session)) else { return Vec::new() };
     let site = view.site;
@@ -109,7 +111,7 @@ pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice>
     }
 }
 
-/// The notices of an agent's new offers.
+/// Returns the notifications for an agent's new offers.
 pub fn of_seat(shard: &Shard, agent: AgentId, offers: &mut Offers) -> Vec<Notice> {
     let Ok(Some(view)) = shard.peek(|state, rows| state.agent(rows, agent)) else { return Vec::new() };
     let open: Vec<(SessionId, u64)> = view.offers.iter().map(|(session, number, _)| (*session, *number)).collect();
@@ -122,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_offer_is_told_once_and_again_when_it_is_a_new_one() {
+    fn each_offer_causes_one_notification() {
         let mut offers = Offers::default();
         let (ann, one, two) = (AgentId(1), SessionId(1), SessionId(2));
         assert_eq!(offers.new_offers(ann, &[(one, 1)]), [one]);
@@ -130,6 +132,6 @@ mod tests {
         assert_eq!(offers.new_offers(AgentId(2), &[(one, 3)]), [one]);
         assert!(offers.new_offers(ann, &[(one, 1)]).is_empty());
         assert_eq!(offers.new_offers(ann, &[(one, 4)]), [one]);
-        assert!(offers.new_offers(ann, &[]).is_empty() && !offers.told.contains_key(&ann));
+        assert!(offers.new_offers(ann, &[]).is_empty() && !offers.notified.contains_key(&ann));
     }
 }

@@ -1,13 +1,12 @@
-//! Tells agents who have no page in front what happens, by notices of their browsers (Web Push). The node that leads what happens sends them.
-//! Invariant: nothing waits for a notice. One that cannot be sent is lost, and the conversation is as it was.
+//! Sends browser notifications (Web Push) to agents who are not using the console. The node that leads the shard with
+//! the activity sends them.
+//! Invariant: nothing waits for a notification. One that cannot be sent is dropped, without affecting the conversation.
 
-/// Who is told what.
 mod events;
 
 mod browsers;
 mod delivery;
 
-/// The form in which push services take a notice.
 mod encryption;
 mod signature;
 
@@ -32,48 +31,49 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// What has happened and was not looked at yet. Above it, agents are not told.
+/// The limit on unprocessed activity. Above it, notifications are dropped.
 const ACTIVITY_QUEUE_MAX: usize = 10_000;
-/// How often the other nodes are asked who allows notices. An agent who allows them is also told to all nodes at once.
+/// How often the nodes are asked which agents have notifications enabled. Enabling them is also broadcast to all nodes
+/// immediately.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// An agent who did something in this time, and has a page open, has it in front.
+/// An agent counts as active if they have a page open and did something within this time.
 const ACTIVE_WITHIN: Duration = Duration::from_secs(30);
-/// Agents whose last act a node remembers.
+/// The maximum number of agents whose last activity a node tracks.
 const ACTIVE_AGENTS_MAX: usize = 10_000;
 
-/// What a node knows of the agents who allow notices.
+/// A node's state about the agents who have notifications enabled.
 pub struct Notices {
-    /// False as long as nobody allows notices: then nothing is looked at.
+    /// False while no agent has notifications enabled, so that all activity can be skipped.
     is_wanted: AtomicBool,
     wanted: RwLock<HashSet<AgentId>>,
-    /// When an agent last did something at this node.
+    /// When each agent last did something on this node.
     acted: Mutex<HashMap<AgentId, Instant>>,
-    happened: mpsc::Sender<Activity>,
+    activity_sender: mpsc::Sender<Activity>,
     queue: Mutex<Option<mpsc::Receiver<Activity>>>,
 }
 
 impl Default for Notices {
     fn default() -> Notices {
-        let (happened, queue) = mpsc::channel(ACTIVITY_QUEUE_MAX);
+        let (activity_sender, queue) = mpsc::channel(ACTIVITY_QUEUE_MAX);
         Notices {
             is_wanted: AtomicBool::new(false),
             wanted: RwLock::default(),
             acted: Mutex::default(),
-            happened,
+            activity_sender,
             queue: Mutex::new(Some(queue)),
         }
     }
 }
 
 impl Notices {
-    /// Remembers that these agents allow notices.
+    /// Records that these agents have notifications enabled.
     pub fn want(&self, agents: impl IntoIterator<Item = AgentId>) {
         let mut wanted = self.wanted.write();
         wanted.extend(agents);
         self.is_wanted.store(!wanted.is_empty(), Ordering::Relaxed);
     }
 
-    /// Forgets an agent who was found to have no browser for notices.
+    /// Removes an agent who turned out to have no subscribed browser.
     fn forget(&self, agent: AgentId) {
         let mut wanted = self.wanted.write();
         wanted.remove(&agent);
@@ -84,19 +84,19 @@ impl Notices {
         self.wanted.read().contains(&agent)
     }
 
-    /// Queues an effect of a shard that this node leads, if an agent may have to be told of it.
+    /// Queues an effect of a shard that this node leads, if an agent may need to be notified about it.
     pub fn note(&self, shard: &Arc<Shard>, effect: &Effect) {
         if !self.is_wanted.load(Ordering::Relaxed) {
             return;
         }
-        if let Some(happened) = Activity::of(shard, effect, |agent| self.wants(agent))
-            && self.happened.try_send(happened).is_err()
+        if let Some(activity) = Activity::of(shard, effect, |agent| self.wants(agent))
+            && self.activity_sender.try_send(activity).is_err()
         {
             metrics::counter!("chat_push_notices_total", "result" => "dropped").increment(1);
         }
     }
 
-    /// Remembers that the agent does something just now.
+    /// Records that the agent has just done something.
     pub fn acts(&self, agent: AgentId) {
         if !self.is_wanted.load(Ordering::Relaxed) {
             return;
@@ -111,28 +111,28 @@ impl Notices {
     }
 }
 
-/// What one node knows of an agent at work.
+/// An agent's activity on one node.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct AtWork {
-    /// The agent has a socket there.
+    /// The agent has a socket on the node.
     has_page: bool,
-    /// The agent did something there lately.
+    /// The agent did something on the node recently.
     acted: bool,
 }
 
-/// What this node knows of an agent at work.
+/// Returns an agent's activity on this node.
 pub fn local_activity(hub: &Hub, agent: AgentId) -> AtWork {
     let acted = hub.notices.acted.lock().get(&agent).is_some_and(|at| at.elapsed() < ACTIVE_WITHIN);
     AtWork { has_page: hub.has_agent(agent), acted }
 }
 
-/// Whether the agent has a page in front, at whichever node. A node that does not answer has none.
+/// Whether the agent is using the console on any node. Nodes that do not respond are ignored.
 async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
-    let told: Vec<AtWork> = ask_every_node(node, &AtWorkRequest { agent }).await;
-    told.iter().any(|at| at.has_page) && told.iter().any(|at| at.acted)
+    let responses: Vec<AtWork> = ask_every_node(node, &AtWorkRequest { agent }).await;
+    responses.iter().any(|at| at.has_page) && responses.iter().any(|at| at.acted)
 }
 
-/// Learns from the leaders of desks who allows notices, until the node is gone.
+/// Polls the desk leaders for the agents who have notifications enabled, until the node stops.
 pub async fn learn(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;

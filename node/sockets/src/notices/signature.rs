@@ -1,5 +1,7 @@
-//! Tells push services who sends a notice. Each site has one key pair, made when its first agent allows notices.
-//! Invariant: a browser takes notices only from the key that its page subscribed with. Source: RFC 8292 (VAPID).
+//! Identifies the sender of a notification to push services. Each site has one key pair, which is created when its
+//! first agent enables notifications.
+//! Invariant: a browser accepts notifications only from the key that its page subscribed with. Source: RFC 8292
+//! (VAPID).
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use lru::LruCache;
@@ -53,25 +55,26 @@ pub struct SiteKey {
 }
 
 impl SiteKey {
-    /// Makes a key pair, as the text in which a site keeps it. `None`: the machine has no randomness.
+    /// Generates a key pair in its stored text form. Returns `None` if the system cannot generate random bytes.
     pub fn new_text() -> Option<String> {
-        let made = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new()).ok()?;
-        Some(Base64UrlUnpadded::encode_string(made.as_ref()))
+        let pkcs8 = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &SystemRandom::new()).ok()?;
+        Some(Base64UrlUnpadded::encode_string(pkcs8.as_ref()))
     }
 
-    /// Reads that text.
+    /// Parses the text that `new_text` returns.
     pub fn parse(text: &str) -> Option<SiteKey> {
         let bytes = Base64UrlUnpadded::decode_vec(text).ok()?;
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &bytes, &SystemRandom::new()).ok()?;
         Some(SiteKey { pair })
     }
 
-    /// The public key, as `PushManager.subscribe` takes it.
+    /// The public key, in the format that `PushManager.subscribe` expects.
     pub fn public(&self) -> String {
         Base64UrlUnpadded::encode_string(self.pair.public_key().as_ref())
     }
 
-    /// The value of the `Authorization` header for this push service. `contact`: whom its operators may write to.
+    /// The `Authorization` header value for this push service. `contact` is the address that its operators can write
+    /// to.
     pub fn authorization(&self, service: &Url, contact: &str, now_ms: u64) -> Option<String> {
         let audience = service.origin().ascii_serialization();
         let claims = serde_json::json!({ "aud": audience, "exp": now_ms / 1_000 + VALID_S, "sub": contact });
@@ -109,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_push_service_can_check_who_sends_and_to_whom() {
+    fn push_service_can_verify_the_sender_and_audience() {
         let text = SiteKey::new_text().unwrap();
         let key = SiteKey::parse(&text).unwrap();
         let service: Url = "https://push.example.com:8443/send/abc?d=e".parse().unwrap();
@@ -120,11 +123,11 @@ mod tests {
         let public = UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, bytes(public));
         public.verify(signed.as_bytes(), &bytes(signature)).unwrap();
         let claims: serde_json::Value = serde_json::from_slice(&bytes(signed.split_once('.').unwrap().1)).unwrap();
-        let told = serde_json::json!({
+        let expected = serde_json::json!({
             "aud": "https://push.example.com:8443", "exp": 1_000 + VALID_S, "sub": "mailto:chat@example.com"
         });
-        assert_eq!(claims, told);
-        assert_eq!(SiteKey::parse(&text).unwrap().public(), key.public(), "it outlives a restart");
+        assert_eq!(claims, expected);
+        assert_eq!(SiteKey::parse(&text).unwrap().public(), key.public(), "the key survives a restart");
         assert!(SiteKey::parse("").is_none() && SiteKey::parse("AAAA").is_none());
     }
 }

@@ -1,4 +1,5 @@
-//! Closes the sockets of agents whose account or login is no longer valid, as soon as this node's copy of the meta group's state says so.
+//! Closes the sockets of agents whose account or login is no longer valid, as soon as this node's replica of the meta
+//! group has the change.
 //! It also triggers the same check for visitors.
 //! Invariant: a socket has no right that its agent has lost.
 
@@ -19,7 +20,7 @@ use std::time::{Duration, Instant};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often the shards are asked whether a login has expired while its sockets were open.
-const AGE_LOOK_EVERY: Duration = Duration::from_secs(3_600);
+const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// What the account allows one socket.
 enum Verdict {
@@ -39,31 +40,32 @@ fn access_of(state: &MetaState, agent: AgentId, generation: u32) -> Verdict {
 
 /// Checks the sockets whenever the meta group's state has changed.
 pub async fn watch_accounts(hub: Weak<Hub>) {
-    let (mut seen, mut ages_seen) = (Seen::default(), Instant::now());
+    let (mut seen, mut expiry_checked_at) = (Seen::default(), Instant::now());
     loop {
-        let Some(here) = hub.upgrade() else { return };
-        let Some(node) = here.node() else {
-            drop(here);
+        let Some(strong_hub) = hub.upgrade() else { return };
+        let Some(node) = strong_hub.node() else {
+            drop(strong_hub);
             tokio::time::sleep(RETRY_AFTER).await;
             continue;
         };
         let changes = node.watch_meta();
-        let sockets = here.sockets_of_agents();
+        let sockets = strong_hub.sockets_of_agents();
         for (agent, socket) in sockets {
-            here.check_socket(&node, agent, &socket);
+            strong_hub.check_socket(&node, agent, &socket);
         }
-        here.check_visitor_sockets(&node, &mut seen);
-        if ages_seen.elapsed() >= AGE_LOOK_EVERY {
-            ages_seen = Instant::now();
-            let agents: BTreeSet<AgentId> = here.sockets_of_agents().into_iter().map(|(agent, _)| agent).collect();
-            let hub = here.clone();
-            here.spawn(async move {
+        strong_hub.check_visitor_sockets(&node, &mut seen);
+        if expiry_checked_at.elapsed() >= EXPIRY_CHECK_INTERVAL {
+            expiry_checked_at = Instant::now();
+            let agents: BTreeSet<AgentId> =
+                strong_hub.sockets_of_agents().into_iter().map(|(agent, _)| agent).collect();
+            let task_hub = strong_hub.clone();
+            strong_hub.spawn(async move {
                 for agent in agents {
-                    hub.check_logins(agent).await;
+                    task_hub.check_logins(agent).await;
                 }
             });
         }
-        drop((here, node));
+        drop((strong_hub, node));
         match changes {
             Some(mut changes) => drop(tokio::time::timeout(CHECK_INTERVAL, changes.changed()).await),
             None => tokio::time::sleep(CHECK_INTERVAL).await,
@@ -110,7 +112,7 @@ impl Hub {
         self.maps.lock().agents.get(&agent).map(|entry| entry.sockets.clone()).unwrap_or_default()
     }
 
-    /// Asks a new leader whether each login is still valid. The old one may have died before it told that some had ended.
+    /// Asks a new leader whether each login is still valid. The old one may have died before it pushed a logout.
     pub(super) async fn check_logins(self: &Arc<Self>, agent: AgentId) {
         let Some(router) = self.router() else { return };
         let logins = self.agent_sockets(agent).into_iter().filter_map(|one| one.with(|state| state.login));
@@ -119,8 +121,8 @@ impl Hub {
         tokens.dedup();
         for token in tokens {
             let shard = router.shard_of(Target::Agent(agent));
-            let asked = router.call(shard, ShardCall::AgentToken { agent, token }).await;
-            if matches!(asked, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent)) {
+            let reply = router.call(shard, ShardCall::AgentToken { agent, token }).await;
+            if matches!(reply, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent)) {
                 self.end_logins(agent, |known| *known == token);
             }
         }

@@ -1,4 +1,4 @@
-//! Limits the open sockets of a node: in all, per address, per token, and of clients that have not said hello.
+//! Limits a node's open sockets: in total, per address, per token, and for clients that have not sent hello.
 //! Invariant: each open socket is counted once, and a closed one is not counted.
 
 use node_base::util::client_address::public_network;
@@ -12,15 +12,15 @@ use std::time::{Duration, Instant};
 const PER_TOKEN_MAX: usize = 16;
 /// Sockets without a hello from one public address. A real client sends its hello within a round trip.
 const PENDING_PER_ADDRESS_MAX: usize = 128;
-/// A new socket may replace the oldest one of its token only this often. Otherwise too many tabs that reconnect would replace each
-/// other for ever.
+/// A new socket may replace the oldest one of its token only this often. Otherwise, surplus tabs would keep
+/// reconnecting and replacing each other forever.
 const EVICTION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The sockets that a node has open.
 #[derive(Debug, Default)]
 pub(super) struct Admission {
     open: HashMap<u64, Entry>,
-    /// The sockets that have not said hello, oldest first.
+    /// The sockets that have not sent hello, oldest first.
     new: BTreeSet<u64>,
     networks: HashMap<IpAddr, Counts>,
     tokens: HashMap<u64, Tabs>,
@@ -43,21 +43,22 @@ struct Entry {
 #[derive(Debug, Default)]
 struct Tabs {
     numbers: Vec<u64>,
-    gave_way: Option<Instant>,
+    evicted_at: Option<Instant>,
 }
 
-/// The most sockets that a node accepts.
+/// The limits on a node's open sockets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SocketLimits {
     pub all: usize,
-    /// From one public address (IPv6: one /64). Private addresses have no limit: they are proxies or people on the own network.
+    /// The limit per public address (per /64 for IPv6). Private addresses have no limit, because they are proxies or
+    /// users on the local network.
     pub of_address: usize,
 }
 
-/// The answer to a socket that has said hello.
+/// The admission decision for a socket that has sent hello.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum HelloAdmission {
-    Taken,
+    Accepted,
     /// Accepted; the socket with this number must be closed for it.
     Replaces(u64),
     /// The token has too many sockets; try again after this time.
@@ -65,7 +66,8 @@ pub(super) enum HelloAdmission {
 }
 
 impl Admission {
-    /// When sockets without a hello hold all of their places, stops counting the oldest one and returns it. The caller must close it.
+    /// If there is no slot for another socket without a hello, stops counting the oldest such socket and returns it.
+    /// The caller must close it.
     pub fn evict_pending(&mut self, address: Option<IpAddr>, limits: SocketLimits) -> Option<u64> {
         let is_needed = self.is_crowded(limits) && self.has_room_for(address.and_then(public_network), limits);
         let oldest = self.new.first().copied().filter(|_| is_needed)?;
@@ -73,7 +75,7 @@ impl Admission {
         Some(oldest)
     }
 
-    /// Counts a new socket. False: a limit is reached, and the socket is refused and not counted.
+    /// Counts a new socket. Returns false, without counting it, if a limit is reached.
     pub fn open(&mut self, number: u64, address: Option<IpAddr>, limits: SocketLimits) -> bool {
         let network = address.and_then(public_network);
         if self.is_crowded(limits) || !self.has_room_for(network, limits) {
@@ -88,7 +90,7 @@ impl Admission {
         true
     }
 
-    /// Sockets without a hello get at most half of the places, so that idle connections cannot keep clients out.
+    /// Sockets without a hello get at most half of the slots, so that idle connections cannot keep clients out.
     fn is_crowded(&self, limits: SocketLimits) -> bool {
         self.open.len() >= limits.all || self.new.len() >= limits.all.div_ceil(2)
     }
@@ -102,17 +104,17 @@ impl Admission {
     pub fn register_token(&mut self, number: u64, token: &TokenHash, now: Instant) -> HelloAdmission {
         let token = token.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
         let Some(entry) = self.open.get_mut(&number).filter(|entry| entry.token.is_none()) else {
-            return HelloAdmission::Taken;
+            return HelloAdmission::Accepted;
         };
         let tabs = self.tokens.entry(token).or_default();
-        let mut introduced = HelloAdmission::Taken;
+        let mut outcome = HelloAdmission::Accepted;
         if tabs.numbers.len() >= PER_TOKEN_MAX {
-            let age = tabs.gave_way.map(|at| now.duration_since(at));
+            let age = tabs.evicted_at.map(|at| now.duration_since(at));
             if let Some(age) = age.filter(|age| *age < EVICTION_INTERVAL) {
                 return HelloAdmission::TooMany(EVICTION_INTERVAL - age);
             }
-            tabs.gave_way = Some(now);
-            introduced = HelloAdmission::Replaces(tabs.numbers[0]);
+            tabs.evicted_at = Some(now);
+            outcome = HelloAdmission::Replaces(tabs.numbers[0]);
         }
         tabs.numbers.push(number);
         entry.token = Some(token);
@@ -120,7 +122,7 @@ impl Admission {
         if let Some(counts) = entry.network.and_then(|network| self.networks.get_mut(&network)) {
             counts.new -= 1;
         }
-        introduced
+        outcome
     }
 
     /// Stops counting a socket. Does nothing if it was already called for that socket.
@@ -161,18 +163,18 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_tab_of_a_token_gives_way_once_a_minute() {
+    fn oldest_tab_of_a_token_is_evicted_at_most_once_a_minute() {
         let (mut admission, now) = (Admission::default(), Instant::now());
         let mut say_hello = |number: u64, token: u8, now| {
             assert!(admission.open(number, None, LIMITS));
-            let introduced = admission.register_token(number, &[token; 32], now);
-            if let HelloAdmission::Replaces(oldest) = introduced {
+            let outcome = admission.register_token(number, &[token; 32], now);
+            if let HelloAdmission::Replaces(oldest) = outcome {
                 admission.close(oldest);
             }
-            introduced
+            outcome
         };
         for number in 0..PER_TOKEN_MAX as u64 {
-            assert_eq!(say_hello(number, 1, now), HelloAdmission::Taken);
+            assert_eq!(say_hello(number, 1, now), HelloAdmission::Accepted);
         }
         assert_eq!(say_hello(20, 1, now), HelloAdmission::Replaces(0));
         let soon = now + Duration::from_secs(20);
@@ -181,21 +183,21 @@ mod tests {
             HelloAdmission::TooMany(Duration::from_secs(40)),
             "the tab that was closed is back"
         );
-        assert_eq!(say_hello(22, 2, soon), HelloAdmission::Taken, "somebody else");
+        assert_eq!(say_hello(22, 2, soon), HelloAdmission::Accepted, "another token");
         assert_eq!(say_hello(23, 1, now + EVICTION_INTERVAL), HelloAdmission::Replaces(1));
     }
 
     #[test]
-    fn sockets_without_a_hello_leave_half_of_the_places() {
+    fn sockets_without_a_hello_get_half_of_the_slots() {
         let mut admission = Admission::default();
         let silent = (0..100).take_while(|number| admission.open(*number, None, LIMITS)).count();
         assert_eq!(silent, 50);
-        assert_eq!(admission.register_token(7, &[1; 32], Instant::now()), HelloAdmission::Taken);
-        assert!(admission.open(200, None, LIMITS), "one has said hello");
+        assert_eq!(admission.register_token(7, &[1; 32], Instant::now()), HelloAdmission::Accepted);
+        assert!(admission.open(200, None, LIMITS), "one has sent hello");
     }
 
     #[test]
-    fn the_oldest_socket_without_a_hello_makes_room_and_an_address_has_few() {
+    fn pending_sockets_are_limited_per_address_and_evicted_in_order() {
         let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, of_address: 400 });
         assert_eq!((0..400).take_while(|number| admission.open(*number, from("8.8.8.8"), limits)).count(), 128);
         assert!((400..472).all(|number| admission.open(number, None, limits)));
@@ -205,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn one_address_of_the_internet_has_its_share_and_proxies_have_all() {
+    fn public_addresses_are_limited_and_private_ones_are_not() {
         let mut admission = Admission::default();
         let mut number = 0;
         let mut open = |address: &str| {
@@ -218,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_left_of_sockets_that_are_gone() {
+    fn closed_sockets_leave_no_state() {
         let mut admission = Admission::default();
         for number in 0..40 {
             assert!(admission.open(number, from(&format!("8.8.8.{}", number % 8)), LIMITS));

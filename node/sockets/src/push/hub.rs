@@ -1,4 +1,4 @@
-//! Knows which sockets of this node follow which sessions and agents, and gives them the events that leaders push.
+//! Tracks which sockets of this node follow which sessions and agents, and delivers the events that leaders push.
 //! Invariant: a socket is registered here before its attach is sent, so that it misses no push.
 
 use super::admission::{Admission, HelloAdmission, SocketLimits};
@@ -29,9 +29,9 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// Pause before a call is repeated that found no leader.
+/// The delay before retrying a call that found no leader.
 pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// Sockets that a node accepts, if it may open that many files. Above it, new connections are refused.
+/// The maximum number of sockets per node, if its file limit allows that many. Further connections are refused.
 pub const SOCKETS_MAX: usize = 150_000;
 
 type Sockets = Vec<Arc<Socket>>;
@@ -50,8 +50,8 @@ pub(super) struct AgentSockets {
     pub version: u64,
     /// The agent's state, offers and mentions, as last sent to their sockets.
     pub seat: Option<Seat>,
-    /// True when a new leader was not told that this node has sockets of the agent, because none had finished its hello.
-    pub untold: bool,
+    /// True if the agent was not attached at a new leader, because none of their sockets had finished its hello.
+    pub needs_attach: bool,
 }
 
 /// The sockets of this node.
@@ -122,10 +122,10 @@ impl Hub {
         (page.take(limit).collect(), all.len())
     }
 
-    /// Calls `look` for every socket, without blocking sockets that open or close.
-    pub fn each_socket(&self, mut look: impl FnMut(&Socket)) {
+    /// Calls `visit` for every socket, without blocking sockets that open or close.
+    pub fn each_socket(&self, mut visit: impl FnMut(&Socket)) {
         let all: Vec<Weak<Socket>> = self.all.lock().values().cloned().collect();
-        all.iter().filter_map(Weak::upgrade).for_each(|socket| look(&socket));
+        all.iter().filter_map(Weak::upgrade).for_each(|socket| visit(&socket));
     }
 
     /// Whether the visitor of that session has an open socket on this node.
@@ -139,12 +139,12 @@ impl Hub {
         sockets.iter().any(is_theirs)
     }
 
-    /// Sets the limits of open sockets. At first they are those that a node is built for.
+    /// Sets the limits on open sockets. Both default to `SOCKETS_MAX`.
     pub fn limit_sockets(&self, limits: SocketLimits) {
         *self.limits.write() = limits;
     }
 
-    /// Registers a new socket. False: this node or the client's address has too many sockets.
+    /// Registers a new socket. Returns false if this node or the client's address has too many sockets.
     pub fn opened(&self, socket: &Arc<Socket>) -> bool {
         let limits = *self.limits.read();
         let mut admission = self.admission.lock();
@@ -172,7 +172,7 @@ impl Hub {
             |wait| ErrorInfo::retry(ErrorCode::RateLimited, "this token has too many open connections", wait);
         let on_hello = self.admission.lock().register_token(socket.number, token, Instant::now());
         match on_hello {
-            HelloAdmission::Taken => {}
+            HelloAdmission::Accepted => {}
             HelloAdmission::TooMany(wait) => return Err(too_many(wait)),
             HelloAdmission::Replaces(oldest) => {
                 let oldest = self.all.lock().get(&oldest).and_then(Weak::upgrade);
@@ -207,14 +207,14 @@ impl Hub {
         }
     }
 
-    /// Tells every client to reconnect to another node and closes its socket. This is spread over the time `over`, so that the other
-    /// nodes do not get all clients at once.
+    /// Asks every client to reconnect to another node, and closes its socket. This is spread over the duration `over`,
+    /// so that the other nodes do not get all clients at once.
     pub async fn drain(&self, retry: Duration, over: Duration) {
         const STEPS: usize = 50;
         let sockets: Vec<Arc<Socket>> = self.all.lock().values().filter_map(Weak::upgrade).collect();
         let drain = proto::client::Drain { retry_ms: retry.as_millis() as u64 };
-        for some in sockets.chunks(sockets.len().div_ceil(STEPS).max(1)) {
-            for socket in some {
+        for batch in sockets.chunks(sockets.len().div_ceil(STEPS).max(1)) {
+            for socket in batch {
                 socket.write(&ServerFrame { id: None, body: Reply::Drain(drain) });
                 socket.close(proto::client::CloseCode::GoingAway);
             }
@@ -233,7 +233,7 @@ impl Hub {
         }
     }
 
-    /// Ends one subscription. If it was this node's last one of the session, the leader is told.
+    /// Ends one subscription, and notifies the leader if it was this node's last one for the session.
     pub fn detach(&self, socket: &Socket, session: SessionId) {
         socket.with(|state| state.sessions.retain(|sub| sub.session != session));
         self.ended(socket, session);
@@ -261,7 +261,7 @@ impl Hub {
         }
     }
 
-    /// Tells the leader that no socket here follows the session.
+    /// Notifies the leader that no socket on this node follows the session.
     pub fn unfollow(&self, session: SessionId) {
         let Some(router) = self.router() else { return };
         let shard = router.shard_of(Target::Session(session));
@@ -274,7 +274,8 @@ impl Hub {
         }
     }
 
-    /// Sends another detach if no socket follows the session. The leader may have processed an attach after the detach that followed it.
+    /// Sends another detach if no socket follows the session. The leader may have processed an attach after the detach
+    /// that followed it.
     pub(super) fn unfollow_if_left(&self, session: SessionId) {
         if !self.follows(session) {
             self.unfollow(session);
@@ -316,14 +317,15 @@ impl Hub {
         }
     }
 
-    /// Sends another detach if the agent has no socket here. The leader may have processed an attach after the detach that followed it.
+    /// Sends another detach if the agent has no socket here. The leader may have processed an attach after the detach
+    /// that followed it.
     pub fn leave_agent_if_gone(&self, agent: AgentId) {
         if !self.has_agent(agent) {
             self.leave_agent(agent);
         }
     }
 
-    /// Tells the agent's leader that this node has no socket of theirs. Returns the agent's shard.
+    /// Notifies the agent's leader that this node has no socket of theirs. Returns the agent's shard.
     fn leave_agent(&self, agent: AgentId) -> Option<ShardId> {
         let router = self.router()?;
         let shard = router.shard_of(Target::Agent(agent));
@@ -340,7 +342,8 @@ impl Hub {
         self.maps.lock().sessions.get(&session).cloned().unwrap_or_default()
     }
 
-    /// The sockets of this node that follow the session, without the author's. Mostly there are none, and nothing is allocated.
+    /// The sockets of this node that follow the session, except the author's. Usually there are none, so nothing is
+    /// allocated.
     pub fn other_sockets_of(&self, session: SessionId, author: &Socket) -> Sockets {
         let maps = self.maps.lock();
         let sockets = maps.sessions.get(&session).into_iter().flatten();

@@ -1,5 +1,6 @@
-//! Tells agents who follow their site's conversation lists what has changed there, by asking the leaders of all shards.
-//! Invariant: a node asks once per site for all its agents. A change that it misses shows when the page loads the list again.
+//! Polls the leaders of all shards for changes to a site's conversation lists, and sends them to the agents who follow
+//! those lists.
+//! Invariant: a node polls once per site for all its agents. A missed change appears when the page reloads the list.
 
 use super::hub::Hub;
 use crate::calls::ask::{ask_node, members};
@@ -14,7 +15,7 @@ use std::time::Duration;
 
 /// Time between two checks for changes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// A node that does not answer within this time is asked again with the next check.
+/// A node that does not respond within this time is asked again in the next check.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// The sockets of agents who follow lists, by socket number.
@@ -65,25 +66,25 @@ impl Hub {
         });
     }
 
-    /// Follows the lists of a site. When this returns, the socket will hear of every later change.
+    /// Follows the lists of a site. Once this returns, the socket receives every later change.
     pub async fn follow_inbox(&self, socket: &Arc<Socket>, site: SiteId) {
         self.inboxes.set(socket, true);
         let is_new = !self.inboxes.seen.lock().contains_key(&site);
         if is_new {
-            // Without numbers to start from, the leaders report where their feeds stand, and no changes.
+            // Without start positions, the leaders return only their current feed positions.
             self.inbox_changes(site).await;
         }
     }
 
-    /// The changes at a site since the last look at it.
+    /// Returns a site's changes since the last check.
     async fn inbox_changes(&self, site: SiteId) -> Inbox {
         let mut inbox = Inbox { lines: Vec::new(), gone: Vec::new() };
         let Some(node) = self.node() else { return inbox };
         let after = self.inboxes.seen.lock().get(&site).cloned().unwrap_or_default();
-        let ask = ChangesRequest { site, after: after.clone() };
-        let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node(&node, to, &ask));
-        let asked = members(&node).into_iter().map(ask_one);
-        for changes in futures_util::future::join_all(asked).await.into_iter().flatten().flatten() {
+        let request = ChangesRequest { site, after: after.clone() };
+        let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node(&node, to, &request));
+        let responses = members(&node).into_iter().map(ask_one);
+        for changes in futures_util::future::join_all(responses).await.into_iter().flatten().flatten() {
             let mut seen = self.inboxes.seen.lock();
             let seen = seen.entry(site).or_default();
             for (shard, head) in changes.heads {
@@ -102,7 +103,7 @@ impl Hub {
 
 fn send_changes(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
     let mut parts: Vec<Inbox> =
-        lines.chunks(LINES_MAX).map(|some| Inbox { lines: some.to_vec(), gone: Vec::new() }).collect();
+        lines.chunks(LINES_MAX).map(|chunk| Inbox { lines: chunk.to_vec(), gone: Vec::new() }).collect();
     match parts.first_mut() {
         Some(first) => first.gone = std::mem::take(&mut gone),
         None if !gone.is_empty() => parts.push(Inbox { lines, gone }),

@@ -1,5 +1,6 @@
-//! Brings events to the sockets that follow them: leaders push to the nodes that subscribed, and each node's hub to its sockets.
-//! Invariant: a lost or reordered push costs a read of the history, never an event.
+//! Delivers events to the sockets that follow them: leaders push to the subscribed nodes, and each node's hub pushes to
+//! its sockets.
+//! Invariant: a lost or reordered push causes a history read, never a lost event.
 
 mod accounts;
 mod admission;

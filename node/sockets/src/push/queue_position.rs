@@ -1,5 +1,5 @@
-//! Tells waiting visitors their position in the queue, which the leader of the site's desk knows.
-//! Invariant: a node asks only about visitors who have a socket here, and once at a time about each.
+//! Sends waiting visitors their queue position, which comes from the leader of the site's desk.
+//! Invariant: a node asks only about visitors who have a socket on it, with one request at a time for each.
 
 use super::hub::Hub;
 use crate::connection::{Socket, Who};
@@ -34,7 +34,7 @@ impl Places {
                     Some(Who::Visitor { session, site, .. }) if state.waits(session) => Some((site, session)),
                     _ => None,
                 };
-                // Before the welcome it is not known whose socket it is.
+                // Before the welcome, the socket's client is unknown.
                 let stays = !state.closed && (found.is_some() || state.who.is_none());
                 // Set under this lock: a visitor who begins to wait a moment later is added again.
                 state.place_watched = stays;
@@ -50,7 +50,7 @@ impl Places {
 }
 
 impl Hub {
-    /// Adds the socket to those that are told their position, if its visitor is waiting.
+    /// Registers the socket for position updates if its visitor is waiting.
     pub fn watch_position(&self, socket: &Socket, session: SessionId) {
         let begins = socket.with(|state| {
             let is_agent = matches!(state.who, Some(Who::Agent { .. }));
@@ -78,15 +78,15 @@ impl Hub {
 
     async fn refresh_positions(&self) {
         for (site, waiting) in self.places.waiting() {
-            for some in waiting.chunks(PLACES_MAX) {
+            for batch in waiting.chunks(PLACES_MAX) {
                 let Some(router) = self.router() else { return };
-                let sessions = some.iter().map(|(session, _)| *session).collect();
-                let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Places { site, sessions });
-                // Without an answer from the desk, the visitors are told nothing.
-                let Ok(ShardReply::Places(places)) = tokio::time::timeout(CHECK_INTERVAL, asked).await else { break };
+                let sessions = batch.iter().map(|(session, _)| *session).collect();
+                let pending = router.call(router.shard_of(Target::Desk(site)), ShardCall::Places { site, sessions });
+                // If the desk does not respond, no positions are sent.
+                let Ok(ShardReply::Places(places)) = tokio::time::timeout(CHECK_INTERVAL, pending).await else { break };
                 let places: HashMap<SessionId, QueuedPosition> =
                     places.into_iter().map(|place| (place.session, place)).collect();
-                for (session, socket) in some {
+                for (session, socket) in batch {
                     if let Some(place) = places.get(session) {
                         send_position(socket, *place);
                     }
@@ -97,7 +97,7 @@ impl Hub {
 }
 
 fn send_position(socket: &Socket, QueuedPosition { session, position, wait_ms, opens_ms: opens }: QueuedPosition) {
-    let told = socket.with(|state| {
+    let queued = socket.with(|state| {
         let welcomed = state.welcomed;
         let sub = state.subscription(session).filter(|sub| welcomed && sub.cursor.is_some());
         if !sub.is_some_and(|sub| sub.set_position((position, wait_ms.is_some(), opens))) {
@@ -106,5 +106,5 @@ fn send_position(socket: &Socket, QueuedPosition { session, position, wait_ms, o
         let body = Reply::Place(Place { session, position, wait_ms, opens });
         Some(state.write(ServerFrame { id: None, body }.encode(socket.format())))
     });
-    told.into_iter().for_each(|fits| socket.written(fits));
+    queued.into_iter().for_each(|fits| socket.written(fits));
 }

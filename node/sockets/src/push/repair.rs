@@ -1,5 +1,5 @@
-//! Closes gaps after lost pushes: missing events are read from the history, and new leaders are told what this node follows.
-//! Invariant: a dropped push costs a read, never an event.
+//! Closes gaps after lost pushes: reads missing events from the history, and resubscribes at new leaders.
+//! Invariant: a dropped push causes a history read, never a lost event.
 
 use super::hub::{Hub, RETRY_AFTER};
 use crate::connection::{Socket, WAITING_BYTES_MAX};
@@ -11,25 +11,25 @@ use std::time::Duration;
 
 /// Events per read of the history.
 const PAGE: u32 = 200;
-/// Pause before a socket is checked again whose client has not read its frames yet.
+/// The delay before rechecking a socket whose client has not read its frames yet.
 const RESUME_AFTER: Duration = Duration::from_millis(20);
 
 impl Hub {
-    /// The session has reached `seq`: all sockets here read up to it, except the author's, which got the ack.
+    /// Makes the session's sockets on this node read up to `seq`, except the author's, which got the ack.
     pub fn catch_up_others(self: &Arc<Self>, author: &Socket, session: SessionId, seq: u64) {
         for socket in self.other_sockets_of(session, author) {
             self.resume_reading(socket, session, seq);
         }
     }
 
-    /// The session has reached `seq`: all sockets here read up to it.
+    /// Makes the session's sockets on this node read up to `seq`.
     pub fn heard(self: &Arc<Self>, session: SessionId, seq: u64) {
         for socket in self.sockets_of(session) {
             self.resume_reading(socket, session, seq);
         }
     }
 
-    /// The session has reached at least `seq`: a socket that is behind reads the missing events.
+    /// Records that the session has reached at least `seq`, and reads the missing events if the socket is behind.
     pub(super) fn resume_reading(self: &Arc<Self>, socket: Arc<Socket>, session: SessionId, seq: u64) {
         let behind = socket.with(|state| {
             let Some(sub) = state.subscription(session) else { return false };
@@ -77,9 +77,9 @@ impl Hub {
                         let Some(sub) = state.subscription(session) else { return true };
                         sub.head = sub.head.max(head);
                         let moved = sub.cursor.is_none_or(|now| now > cursor);
-                        let level = sub.cursor.is_none_or(|now| now >= head);
+                        let is_caught_up = sub.cursor.is_none_or(|now| now >= head);
                         // An own event that waits for its ack holds the cursor back; the ack will move it.
-                        let done = level || !moved;
+                        let done = is_caught_up || !moved;
                         sub.repairing = !done;
                         done
                     });
@@ -135,7 +135,8 @@ impl Hub {
             match router.call(shard, ShardCall::Attach { session, token: None, after: lowest.or(Some(u64::MAX)) }).await
             {
                 ShardReply::Attached(found) => {
-                    // A leader that died may not have told that a visitor logged out. Sockets that said hello after this call are not checked.
+                    // A leader may have died before it pushed a logout. Sockets that sent hello after this call are not
+                    // checked.
                     self.log_out(&sockets, session, |token| !found.tokens.contains(token));
                     for socket in self.sockets_of(session) {
                         socket.update_cursors(session, &found);
@@ -152,10 +153,11 @@ impl Hub {
         }
     }
 
-    /// Tells the agent's leader of this node if it changed while the first socket was saying hello.
+    /// Attaches the agent again if their leader changed during the first socket's hello.
     pub fn attach_agent_missed(self: &Arc<Self>, agent: AgentId) {
-        let is_untold = self.maps.lock().agents.get_mut(&agent).is_some_and(|entry| std::mem::take(&mut entry.untold));
-        if is_untold && let Some(router) = self.router() {
+        let needs_attach =
+            self.maps.lock().agents.get_mut(&agent).is_some_and(|entry| std::mem::take(&mut entry.needs_attach));
+        if needs_attach && let Some(router) = self.router() {
             let (hub, shard) = (self.clone(), router.shard_of(Target::Agent(agent)));
             self.spawn(async move { hub.reattach_agent(shard, agent).await });
         }
@@ -166,9 +168,9 @@ impl Hub {
             let known = {
                 let mut maps = self.maps.lock();
                 let Some(entry) = maps.agents.get_mut(&agent) else { return };
-                // A socket that is still saying hello has not proved who it is. It tells this leader once it has.
+                // A socket is not authenticated until its hello finishes. It then attaches at this leader.
                 let known = entry.sockets.iter().any(|socket| socket.with(|state| state.welcomed));
-                entry.untold |= !known;
+                entry.needs_attach |= !known;
                 known
             };
             let Some(router) = self.router().filter(|_| known) else { return };

@@ -1,5 +1,5 @@
-//! Sends pushes again that found a full queue. Only the last event of each session and the last list of each agent are kept.
-//! Invariant: a node whose link stays up gets the newest event in the end, and reads the ones before it.
+//! Retries pushes that hit a full queue. Only the last event of each session and the last list of each agent are kept.
+//! Invariant: a node whose link stays up eventually gets the newest event, and reads the earlier ones from the history.
 
 use super::Hub;
 use cluster::node::ClusterNode;
@@ -12,7 +12,8 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 const RETRY_EVERY: Duration = Duration::from_millis(100);
-/// Sessions and agents per node. Above it, pushes are dropped: a node that is so far behind loses its link and then subscribes again.
+/// The maximum number of sessions and agents per node. Further pushes are dropped: a node that is so far behind loses
+/// its link and then subscribes again.
 const MISSED_MAX: usize = 50_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -48,30 +49,30 @@ impl Missed {
         missed
     }
 
-    /// Stores the pushes that must be repeated. Cursors, typing and presence may be lost.
+    /// Stores the pushes that must be retried. Cursors, typing and presence may be lost.
     pub fn add(&self, to: NodeId, pushes: Pushes) {
         let mut by_node = self.by_node.lock();
         let kept = by_node.entry(to).or_default();
         for push in pushes.items {
-            let about = match &push {
+            let subject = match &push {
                 Push::Event { session, .. } => Subject::Session(*session),
                 Push::Agent { agent, .. } => Subject::Agent(*agent),
                 Push::LoggedOut { session, .. } => Subject::Tokens(*session),
                 Push::AgentLoggedOut { agent, .. } => Subject::Logins(*agent),
                 Push::Cursor { .. } | Push::Typing { .. } | Push::BotTyping { .. } | Push::Presence { .. } => continue,
             };
-            let is_newer = kept.get(&about).is_none_or(|(_, known)| sequence_of(known) <= sequence_of(&push));
+            let is_newer = kept.get(&subject).is_none_or(|(_, known)| sequence_of(known) <= sequence_of(&push));
             self.wake.notify_one();
             if let (Push::LoggedOut { gone, .. }, Some((_, Push::LoggedOut { gone: known, .. }))) =
-                (&push, kept.get_mut(&about))
+                (&push, kept.get_mut(&subject))
             {
                 known.extend(gone);
             } else if let (Push::AgentLoggedOut { gone, .. }, Some((_, Push::AgentLoggedOut { gone: known, .. }))) =
-                (&push, kept.get_mut(&about))
+                (&push, kept.get_mut(&subject))
             {
                 known.extend(gone);
-            } else if is_newer && (kept.len() < MISSED_MAX || kept.contains_key(&about)) {
-                kept.insert(about, (pushes.shard, push));
+            } else if is_newer && (kept.len() < MISSED_MAX || kept.contains_key(&subject)) {
+                kept.insert(subject, (pushes.shard, push));
             }
         }
     }

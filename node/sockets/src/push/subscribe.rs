@@ -9,7 +9,8 @@ use proto::log::command::Target;
 use proto::peer::{AgentState, SessionState, ShardCall, ShardReply};
 use std::sync::Arc;
 
-/// Sends an agent's state to a socket. Call this under the hub's lock, so that an older state cannot follow a newer one.
+/// Sends an agent's state to a socket. Call this under the hub's lock, so that an older state cannot follow a newer
+/// one.
 fn send_seat(seat: Option<&Seat>, socket: &Socket) {
     if let Some(seat) = seat
         && socket.with(|state| state.welcomed)
@@ -76,7 +77,7 @@ impl Hub {
                 Ok(found) if found.agent == Some(agent) => return self.settle(socket, session),
                 // The agent has begun to watch it in the meantime, so it stays, whoever has the conversation.
                 Ok(_) if self.is_watched(socket, session) => return self.settle(socket, session),
-                // It was closed or given to another agent since the list was made.
+                // It was closed or reassigned since the list was read.
                 Ok(_) => return self.detach(socket, session),
                 // It is already attached, or no longer exists.
                 Err(ShardReply::Done | ShardReply::Refused(_)) => return,
@@ -86,10 +87,11 @@ impl Hub {
         }
     }
 
-    /// Subscribes a socket to a session and sets where it continues. Events wait until [`Hub::settle`]. With `watching`, the subscription
-    /// does not end when an agent loses the conversation.
+    /// Subscribes a socket to a session and sets where it continues. Events wait until [`Hub::settle`]. With
+    /// `watching`, the subscription does not end when an agent loses the conversation.
     /// # Errors
-    /// The leader's refusal, `Done` if the socket already follows the session or is closed, or `Unknown` without a leader.
+    /// The leader's refusal, `Done` if the socket already follows the session or is closed, or `Unknown` without a
+    /// leader.
     pub async fn attach_session(
         self: &Arc<Self>,
         socket: &Arc<Socket>,
@@ -121,19 +123,19 @@ impl Hub {
         fresh
     }
 
-    /// Attaches a reserved session once its shard works again, and settles it if `may_follow` agrees.
+    /// Attaches a reserved session once its shard works again, and settles it if `authorize` returns true.
     pub fn attach_later(
         self: &Arc<Self>,
         socket: &Arc<Socket>,
         session: SessionId,
         after: u64,
-        may_follow: impl Fn(&Socket, &SessionState) -> bool + Send + 'static,
+        authorize: impl Fn(&Socket, &SessionState) -> bool + Send + 'static,
     ) {
         let (hub, socket) = (self.clone(), socket.clone());
         self.spawn(async move {
             while socket.with(|state| !state.closed && state.subscription(session).is_some()) {
                 match hub.attach_reserved(&socket, session, None, Some(after)).await {
-                    Ok(found) if may_follow(&socket, &found) => return hub.settle(&socket, session),
+                    Ok(found) if authorize(&socket, &found) => return hub.settle(&socket, session),
                     Ok(_) | Err(ShardReply::Refused(_)) => return hub.detach(&socket, session),
                     Err(_) => tokio::time::sleep(RETRY_AFTER).await,
                 }
@@ -170,7 +172,7 @@ impl Hub {
         Ok(found)
     }
 
-    /// Starts the flow of a session's events to the socket, and reads the events that the attach did not bring.
+    /// Starts delivering a session's events to the socket, and reads the events that the attach did not return.
     pub fn settle(self: &Arc<Self>, socket: &Arc<Socket>, session: SessionId) {
         let pumped = socket.with(|state| {
             if let Some(sub) = state.subscription(session) {
@@ -180,7 +182,7 @@ impl Hub {
         });
         socket.after(session, pumped);
         socket.send_other_cursor(session);
-        // Reads up to the newest event that the attach named or that was pushed since.
+        // Read up to the newest event that the attach reported or that was pushed since.
         self.resume_reading(socket.clone(), session, 0);
     }
 }

@@ -1,5 +1,6 @@
-//! Knows which nodes have subscribed to the sessions and agents that this node leads.
-//! Invariant: a node may be listed too long, but never missing: nodes subscribe again after every change of leader or link.
+//! Tracks which nodes have subscribed to the sessions and agents that this node leads.
+//! Invariant: a node may stay listed too long, but is never missing, because nodes subscribe again after every leader
+//! or link change.
 
 use chat::{AgentView, Effect};
 use cluster::shard::Shard;
@@ -11,7 +12,7 @@ use proto::peer::{AgentState, Push};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// Sessions with subscribers that a node's leaders keep. Above it, subscribing to further sessions is refused.
+/// The maximum number of subscribed sessions across a node's leaders. Further subscriptions are refused.
 const SUBSCRIPTIONS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
@@ -27,7 +28,7 @@ pub struct Subscribers {
 }
 
 impl Subscribers {
-    /// False: there are too many subscriptions.
+    /// Returns false if there are too many subscriptions.
     pub fn add_session(&self, shard: ShardId, session: SessionId, node: NodeId) -> bool {
         let mut maps = self.maps.lock();
         if maps.sessions.len() >= SUBSCRIPTIONS_MAX && !maps.sessions.contains_key(&session) {
@@ -97,12 +98,12 @@ impl Subscribers {
         });
     }
 
-    /// Turns an effect into pushes for the subscribed nodes, except `told`, which learns of it from the answer to its call. Returns how
-    /// many nodes get an event.
+    /// Turns an effect into pushes for the subscribed nodes. An event skips `origin`, which gets it in the response to
+    /// its call. Returns how many nodes get an event.
     pub fn route(
         &self,
         shard: &Arc<Shard>,
-        told: Option<NodeId>,
+        origin: Option<NodeId>,
         effect: Effect,
         rounds: &mut BTreeMap<NodeId, Vec<Push>>,
     ) -> u32 {
@@ -110,11 +111,11 @@ impl Subscribers {
             Effect::Event { session, event } => {
                 let maps = self.maps.lock();
                 let Some((_, nodes)) = maps.sessions.get(&session) else { return 0 };
-                for node in nodes.iter().filter(|node| Some(**node) != told) {
+                for node in nodes.iter().filter(|node| Some(**node) != origin) {
                     let push = Push::Event { session, event: event.as_ref().clone() };
                     rounds.entry(*node).or_default().push(push);
                 }
-                return nodes.iter().filter(|node| Some(**node) != told).count() as u32;
+                return nodes.iter().filter(|node| Some(**node) != origin).count() as u32;
             }
             Effect::Cursor { session, party, received, read } => {
                 self.to_session(session, &Push::Cursor { session, party, received, read }, rounds);
@@ -163,7 +164,7 @@ impl Subscribers {
         }
     }
 
-    /// Pushes that somebody is typing. This is not logged.
+    /// Builds the pushes for a typing indicator. It is not written to the log.
     pub fn typing(&self, session: SessionId, party: Party, on: bool, draft: String) -> BTreeMap<NodeId, Vec<Push>> {
         let mut rounds = BTreeMap::new();
         self.to_session(session, &Push::Typing { session, party, on, draft }, &mut rounds);

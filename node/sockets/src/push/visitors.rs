@@ -1,5 +1,5 @@
 //! Closes the sockets of visitors whose site was closed or no longer accepts their login.
-//! Invariant: this node's copy of the meta group's state decides, as soon as it has changed.
+//! Invariant: a change takes effect as soon as this node's replica of the meta group has it.
 
 use super::hub::Hub;
 use crate::connection::{Socket, Who};
@@ -11,7 +11,7 @@ use proto::ids::SiteId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The keys and rules that decide about visitors' logins, as they were at the last check.
+/// The keys and rules that determine whether visitor logins are valid, as of the last check.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
     keys: BTreeMap<SiteId, IdentityKeysRow>,
@@ -19,7 +19,7 @@ pub(super) struct Seen {
 }
 
 impl Seen {
-    /// Stores the current keys and rules. True if they have changed.
+    /// Stores the current keys and rules. Returns true if they have changed.
     fn update(&mut self, state: &MetaState) -> bool {
         let is_new = self.keys != state.identity_keys || self.rules != state.site_rules;
         if is_new {
@@ -45,8 +45,8 @@ impl Hub {
     pub(crate) fn check_visitor_socket(self: &Arc<Self>, node: &ClusterNode, socket: &Arc<Socket>) {
         let (who, proven_by) = socket.with(|state| (state.who, state.proven_by));
         let Some(Who::Visitor { site, .. }) = who else { return };
-        let judge = |state: &MetaState| (state.is_closed(site), is_still_verified(state, proven_by));
-        let error = match node.with_meta(judge) {
+        let read_access = |state: &MetaState| (state.is_closed(site), is_still_verified(state, proven_by));
+        let error = match node.with_meta(read_access) {
             Some((true, _)) => ErrorInfo::new(ErrorCode::Forbidden, "this site is closed"),
             Some((_, false)) => ErrorInfo::new(ErrorCode::Unauthorized, "the token is no longer valid: log in again"),
             _ => return,

@@ -64,7 +64,7 @@ mod tests {
     const RATE: Rate = Rate { interval: SECOND, burst: 3 };
 
     #[test]
-    fn a_burst_passes_and_then_one_request_in_each_interval() {
+    fn burst_is_allowed_and_then_one_request_per_interval() {
         let (mut buckets, now) = (Buckets::default(), Instant::now());
         assert!((0..3).all(|_| buckets.take(1, RATE, 1, now).is_ok()));
         assert!((0..9).all(|_| buckets.take(1, RATE, 1, now) == Err(Denied::Wait(SECOND))), "refusals cost nothing");

@@ -1,5 +1,5 @@
-//! Limits how fast visitors, agents and API keys write. Each node counts by itself, before anything is proposed.
-//! Invariant: a limited request changes nothing, so the client can send it again after the time that the error names.
+//! Limits how fast visitors, agents and API keys write. Each node counts independently, before anything is proposed.
+//! Invariant: a limited request changes nothing, so the client can retry it after the delay in the error.
 
 pub mod buckets;
 
@@ -22,7 +22,7 @@ use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// Challenges are given out at up to this many times a limit's rate.
+/// Challenges are issued at up to this many times a limit's rate.
 const CHALLENGE_FACTOR: u32 = 10;
 /// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
 const SHEDDING_CHALLENGES: Rate = Rate { interval: Duration::from_millis(20), burst: 100 };
@@ -51,7 +51,7 @@ impl Mode {
     }
 }
 
-/// Whose requests a limit counts.
+/// The subject whose requests a limit counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Key(u128);
 
@@ -131,13 +131,13 @@ impl RateLimits {
         self.counts.lock().typing.take(sender, rate, 1, Instant::now()).map_err(|_| Limited::BY_SHEDDING)
     }
 
-    /// Counts a challenge for the whole node. Returns false when the node is overloaded and has given out too many.
+    /// Counts a challenge for the whole node. Returns false if the node is overloaded and has issued too many.
     pub fn take_node_challenge(&self) -> bool {
         !shedding::is_shed(Work::UnchallengedVisitors)
             || self.counts.lock().shedding_challenges.take((), SHEDDING_CHALLENGES, 1, Instant::now()).is_ok()
     }
 
-    /// Counts a challenge. Returns false when too many were given out.
+    /// Counts a challenge. Returns false if too many were issued.
     pub fn take_challenge(&self, limit: Limit, key: Key) -> bool {
         let mut counts = self.counts.lock();
         let Some(&Rate { interval, burst }) = counts.rates.get(limit as usize) else { return true };
@@ -171,7 +171,7 @@ impl RateLimits {
     }
 }
 
-/// Keeps the node's limits equal to the settings, until the node is gone.
+/// Keeps the node's limits in sync with the settings, until the node stops.
 pub async fn follow_settings(hub: Weak<Hub>) {
     let mut cleaned = Instant::now();
     loop {
@@ -192,7 +192,7 @@ pub async fn follow_settings(hub: Weak<Hub>) {
     }
 }
 
-/// Stores the mode of a new cluster. A cluster without one was upgraded, and only counts.
+/// Stores the mode of a new cluster. An upgraded cluster has no stored mode, and counts without enforcing.
 pub async fn set_first_mode(node: &ClusterNode, mode: Mode) {
     let command = MetaCommand::SetSetting { name: RATE_LIMITS_MODE.into(), value: Some(mode.name().into()) };
     if node.meta_propose(command, Duration::from_secs(10)).await != MetaReply::Done {
@@ -200,14 +200,14 @@ pub async fn set_first_mode(node: &ClusterNode, mode: Mode) {
     }
 }
 
-/// The request to the operator of a cluster for which nobody has chosen a mode.
+/// Returns advice for the operator if no mode has been chosen.
 pub fn advice(node: &ClusterNode) -> Option<String> {
     let text = "Rate limits are counted but not enforced. Check the metric chat_rate_limited_total, then run \
         `everdesk admin settings set rate_limits --value enforce`.";
     node.with_meta(|state| state.setting(RATE_LIMITS_MODE).is_none())?.then(|| text.to_owned())
 }
 
-/// Shows every series of the metric before its first hit.
+/// Registers every series of the metric, so that it is exported before its first hit.
 pub fn register_metrics() {
     for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([FREE_PERCENT_MIN]) {
         for mode in [Mode::Observe, Mode::Enforce] {

@@ -1,5 +1,6 @@
-//! Reads a session's attachments at the shard's leader. This needs no session actor, because a finished attachment can only be deleted.
-//! Invariant: an answer takes into account everything acknowledged before the call.
+//! Reads a session's attachments at the shard's leader. This needs no session actor, because a finished attachment can
+//! only be deleted.
+//! Invariant: a response reflects every write that was acknowledged before the call.
 
 use cluster::shard::Shard;
 use node_base::util::secrets::same_hash;
@@ -9,7 +10,8 @@ use proto::model::attachment::Variant;
 use proto::peer::{Refused, ShardReply};
 use std::sync::Arc;
 
-/// The description of a finished attachment. If a token is given, it must be the visitor's, and the files of notes are not found.
+/// Reads the metadata of a finished attachment. If a token is given, it must be the visitor's, and files attached to
+/// notes are hidden.
 pub async fn attachment(
     shard: &Arc<Shard>,
     session: SessionId,
@@ -35,7 +37,7 @@ pub async fn attachment(
     shard.read_or_halt(read, |reply| reply).await
 }
 
-/// One piece of a finished attachment.
+/// Reads one chunk of a finished attachment.
 pub async fn attachment_chunk(
     shard: &Arc<Shard>,
     session: SessionId,

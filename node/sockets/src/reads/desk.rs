@@ -1,5 +1,5 @@
 //! Reads a site's desk at the leader of its shard: the queue, opening hours, feed, resources and audit chain.
-//! Invariant: an answer has a size limit and comes from a replica that leads.
+//! Invariant: a response has a size limit and comes from the leader.
 
 use cluster::shard::Shard;
 use proto::client::limits::QUEUE_LIMIT_MAX;
@@ -16,17 +16,18 @@ const FEED_BYTES_MAX: usize = 1 << 20;
 const AUDIT_ENTRIES_MAX: u32 = 1_000;
 /// Bytes of entries in one page of an audit chain, approximately.
 const AUDIT_BYTES_MAX: usize = 1 << 20;
-/// Sessions whose places one call may ask for.
+/// The maximum number of sessions whose queue positions one call may request.
 pub const PLACES_MAX: usize = 1_000;
 
-/// The conversations at the head of the queue, with everything acknowledged before.
+/// Reads the conversations at the head of the queue. The read is linearizable.
 pub async fn queue(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(QUEUE_LIMIT_MAX as usize);
     let reply = |(waiting, total)| ShardReply::Queue { waiting, total };
     shard.read_or_halt(|state, rows| state.waiting(rows, site, limit), reply).await
 }
 
-/// The places of these sessions in the queue, as this leader knows them. They may be slightly old, because callers ask again soon.
+/// The queue positions of these sessions, as this leader knows them. They may be slightly stale, which is acceptable
+/// because callers poll.
 pub fn places(shard: &Arc<Shard>, site: SiteId, sessions: &[SessionId]) -> ShardReply {
     let sessions = &sessions[..sessions.len().min(PLACES_MAX)];
     if shard.serving().is_none() {
@@ -49,18 +50,19 @@ pub fn hours(shard: &Arc<Shard>, site: SiteId) -> ShardReply {
     }
 }
 
-/// A site's resources of one kind, with everything acknowledged before.
+/// Reads a site's resources of one kind. The read is linearizable.
 pub async fn resources(shard: &Arc<Shard>, site: SiteId, kind: ItemKind) -> ShardReply {
     shard.read_or_halt(|state, rows| state.items(rows, site, kind), ShardReply::Resources).await
 }
 
-/// A page of a site's audit chain, with everything acknowledged before.
+/// Reads a page of a site's audit chain. The read is linearizable.
 pub async fn audit(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> ShardReply {
     let limit = limit.min(AUDIT_ENTRIES_MAX) as usize;
     shard.read_or_halt(|state, rows| state.audit(rows, site, after, limit, AUDIT_BYTES_MAX), ShardReply::Audit).await
 }
 
-/// The events of a site in this shard after number `after`. They come from applied state, so they are committed, whoever leads now.
+/// The events of a site in this shard after number `after`. They come from applied state, so they are committed,
+/// whoever leads now.
 pub async fn feed(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> ShardReply {
     let limit = limit.min(FEED_ITEMS_MAX) as usize;
     if shard.serving().is_none() {

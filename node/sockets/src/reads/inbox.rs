@@ -1,5 +1,6 @@
-//! Reads a site's conversation lists from the shards that this node leads. The caller merges the answers of all nodes.
-//! Invariant: an answer has a size limit and comes from replicas that lead.
+//! Reads a site's conversation lists from the shards that this node leads. The caller merges the responses of all
+//! nodes.
+//! Invariant: a response has a size limit and comes from leaders.
 
 use crate::calls::sessions::SessionState;
 use crate::reads::customers::Customer;
@@ -19,9 +20,9 @@ use std::fmt;
 use std::str::FromStr;
 use utoipa::ToSchema;
 
-/// Lines in one answer.
+/// The maximum number of rows in one response.
 pub const LINES_MAX: usize = 200;
-/// A shard applies nothing while its list is read, so a list is read in parts. This is the limit of parts per answer.
+/// The maximum number of slices per response. A list is read in slices, because a shard applies nothing during a read.
 const SLICES_MAX: usize = 50;
 /// Events of a shard that one check for changes reads.
 const EVENTS_MAX: usize = 1_000;
@@ -37,7 +38,7 @@ pub enum Sort {
     Wait,
 }
 
-/// A place in a list as text, from which the next page continues.
+/// A pagination cursor: the list position from which the next page continues, serialized as text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place(pub InboxPosition);
 
@@ -75,7 +76,7 @@ impl<'de> Deserialize<'de> for Place {
     }
 }
 
-/// Which conversations are asked for: filters, order and page.
+/// A query for conversations: filters, order and page.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InboxRequest {
     pub site: SiteId,
@@ -88,7 +89,7 @@ pub struct InboxRequest {
     pub rating: Option<(u8, u8)>,
     pub from_ms: Option<u64>,
     pub to_ms: Option<u64>,
-    /// Texts that must all occur in what is known of the visitor, in lower case.
+    /// Lowercase search terms that must all occur in the visitor's details.
     pub who: Vec<String>,
     #[serde(default)]
     pub sla: Option<SlaState>,
@@ -118,7 +119,8 @@ impl InboxRequest {
         }
     }
 
-    /// The filters for conversations that are not closed, and for closed ones; `None`: they are not asked for.
+    /// Returns the filters for unclosed and for closed conversations. A filter is `None` if the query excludes that
+    /// kind.
     fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
         let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
         let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot, Standing::Closed];
@@ -153,7 +155,7 @@ pub struct InboxPart<Line = InboxLine> {
     pub shards: Vec<ShardId>,
     /// In the order of the list.
     pub lines: Vec<(Place, Line)>,
-    /// The place after which the next page begins; `None` if there is no more.
+    /// The cursor for the next page, or `None` on the last page.
     pub next: Option<Place>,
     /// Conversations in the whole list that are not closed.
     pub open: u64,
@@ -176,7 +178,7 @@ pub struct Counts {
     pub sla: SlaCounts,
 }
 
-/// The lines of these sessions, as far as this node leads their shards.
+/// Returns the inbox rows of those sessions whose shards this node leads.
 /// # Errors
 /// As for `local_list`.
 pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
@@ -190,7 +192,7 @@ pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> 
     Ok(found)
 }
 
-/// One node's part of the lines that were asked for by session.
+/// One node's part of the inbox rows that were requested by session.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Lines {
     pub shards: Vec<ShardId>,
@@ -225,19 +227,19 @@ fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T
 /// The part of a list that is in the shards led by this node.
 /// # Errors
 /// Rows cannot be read, or the cluster still uses a version without lists.
-pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, Problem> {
-    let (open, closed) = ask.filters();
-    read_list(node, ask, &[open, closed], line)
+pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<InboxPart, Problem> {
+    let (open, closed) = request.filters();
+    read_list(node, request, &[open, closed], line)
 }
 
 /// The part of the customer list that is in the shards led by this node.
 /// # Errors
 /// As for `local_list`.
-pub fn local_customers(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart<Customer>, Problem> {
-    let (open, closed) = ask.filters();
-    let contacts = InboxFilter { contacts: true, ..ask.filter(Vec::new()) };
-    read_list(node, ask, &[open, closed, Some(contacts)], |shard, session| {
-        let customer = peek(shard, |state, rows| state.customer(rows, ask.site, session))?;
+pub fn local_customers(node: &ClusterNode, request: &InboxRequest) -> Result<InboxPart<Customer>, Problem> {
+    let (open, closed) = request.filters();
+    let contacts = InboxFilter { contacts: true, ..request.filter(Vec::new()) };
+    read_list(node, request, &[open, closed, Some(contacts)], |shard, session| {
+        let customer = peek(shard, |state, rows| state.customer(rows, request.site, session))?;
         Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
     })
 }
@@ -245,12 +247,12 @@ pub fn local_customers(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPa
 /// Reads a page of the sessions that match any of the filters.
 fn read_list<Line>(
     node: &ClusterNode,
-    ask: &InboxRequest,
+    request: &InboxRequest,
     filters: &[Option<InboxFilter>],
     line: impl Fn(&Shard, SessionId) -> Result<Option<Line>, Problem>,
 ) -> Result<InboxPart<Line>, Problem> {
-    let limit = ask.limit.min(LINES_MAX);
-    let order = match ask.sort {
+    let limit = request.limit.min(LINES_MAX);
+    let order = match request.sort {
         Sort::Last => InboxOrder::Activity,
         Sort::Wait => InboxOrder::Wait,
     };
@@ -259,10 +261,10 @@ fn read_list<Line>(
     for shard in node.router.led() {
         // Closed conversations may take many slices. The others are read once.
         for filter in filters.iter().flatten() {
-            let mut after = ask.after.map(|Place(after)| after);
+            let mut after = request.after.map(|Place(after)| after);
             let mut count = 0;
             for _ in 0..SLICES_MAX {
-                let page = peek(&shard, |state, rows| match ask.sla {
+                let page = peek(&shard, |state, rows| match request.sla {
                     Some(sla) => state.inbox_by_sla(rows, (filter, (sla, now_ms())), order, after, limit - count),
                     None => state.inbox(rows, filter, order, after, limit - count),
                 })?;
@@ -280,7 +282,7 @@ fn read_list<Line>(
     }
     places.retain(|(place, _)| found.next.is_none_or(|next| *place <= next));
     places.sort_by_key(|(place, _)| *place);
-    // What was closed between the two reads is in both parts.
+    // A conversation that was closed between the two reads is in both parts.
     let mut seen = BTreeSet::new();
     places.retain(|(place, _)| seen.insert(place.0.session));
     if places.len() > limit {
@@ -293,7 +295,8 @@ fn read_list<Line>(
     Ok(found)
 }
 
-/// The earlier of two places. A merged list must end where its first part ended, or conversations would be missing in it.
+/// Returns the earlier of two cursors. A merged list must end where its shortest part ended, or it would skip
+/// conversations.
 pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
     [one, other].into_iter().flatten().min()
 }
@@ -318,16 +321,17 @@ pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem>
     Ok(counts)
 }
 
-/// The current lines of conversations that have changed. For a shard that is not in `after`, only its feed position is returned.
+/// Returns the current rows of changed conversations. For a shard that is not in `after`, it returns only the feed
+/// position.
 /// # Errors
 /// As for `local_list`.
-pub fn local_changes(node: &ClusterNode, ask: &ChangesRequest) -> Result<Changes, Problem> {
+pub fn local_changes(node: &ClusterNode, request: &ChangesRequest) -> Result<Changes, Problem> {
     let mut changes = Changes::default();
     for shard in node.router.led() {
-        let after = ask.after.get(&shard.id).copied();
+        let after = request.after.get(&shard.id).copied();
         let (changed, next) = peek(&shard, |state, rows| match after {
             None => Ok((Vec::new(), state.feed_head())),
-            Some(after) => state.changed_sessions(rows, ask.site, after, EVENTS_MAX),
+            Some(after) => state.changed_sessions(rows, request.site, after, EVENTS_MAX),
         })?;
         changes.heads.insert(shard.id, next);
         for session in changed {
@@ -382,7 +386,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_reads_back_and_nothing_else_is_one() {
+    fn cursor_round_trips_and_malformed_ones_are_rejected() {
         let place = Place(InboxPosition { group: 1, ms: u64::MAX, session: SessionId(7) });
         assert_eq!(place.to_string().parse(), Ok(place));
         for wrong in

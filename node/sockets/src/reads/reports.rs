@@ -1,5 +1,6 @@
-//! Reads a shard's figures for reports at its leader. The caller adds up the figures of several shards.
-//! Invariant: an answer has a size limit, comes from a replica that leads, and includes everything acknowledged before.
+//! Reads a shard's report statistics at its leader. The caller sums the results of several shards.
+//! Invariant: a response has a size limit, comes from the leader, and reflects every write that was acknowledged
+//! before.
 
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
@@ -12,19 +13,20 @@ use proto::peer::report::{ConversationTimes, ReportRequest};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Roll-ups that one answer reads. This takes a few milliseconds, during which the shard applies nothing.
+/// The maximum number of rollups per response. Reading them takes a few milliseconds, during which the shard applies
+/// nothing.
 const ROLLUPS_MAX: usize = 2_000;
-/// Periods that one call may ask for.
+/// The maximum number of periods that one call may request.
 pub const STRETCHES_MAX: usize = 1_000;
 
-/// `by_quarters`: the call counts time by quarters of an hour, not by hours.
-pub async fn report(shard: &Arc<Shard>, ask: &ReportRequest, by_quarters: bool) -> ShardReply {
-    if ask.starts.len() > STRETCHES_MAX || !ask.starts.is_sorted() {
+/// With `by_quarters`, the request counts time in quarter hours instead of hours.
+pub async fn report(shard: &Arc<Shard>, request: &ReportRequest, by_quarters: bool) -> ShardReply {
+    if request.starts.len() > STRETCHES_MAX || !request.starts.is_sorted() {
         return ShardReply::Unknown;
     }
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| match by_quarters {
-        true => state.report_by_quarters(rows, ask, ROLLUPS_MAX),
-        false => state.report(rows, ask, ROLLUPS_MAX),
+        true => state.report_by_quarters(rows, request, ROLLUPS_MAX),
+        false => state.report(rows, request, ROLLUPS_MAX),
     };
     shard.read_or_halt(read, ShardReply::Report).await
 }

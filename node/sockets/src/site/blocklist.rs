@@ -1,4 +1,4 @@
-//! Which networks and words a site blocks.
+//! The networks and words that a site blocks.
 //! Invariant: a visitor's socket is welcomed only once the site's list is known here, or cannot be read.
 
 use super::site_lists::SiteList;
@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use unicode_segmentation::UnicodeSegmentation;
 use utoipa::ToSchema;
 
-/// Longest word, in bytes.
+/// The maximum length of a word, in bytes.
 const WORD_BYTES_MAX: usize = 64;
 
 /// A blocklist entry: a network or a word.
@@ -26,7 +26,7 @@ pub enum Blocked {
 }
 
 impl Blocked {
-    /// Why it cannot be blocked; `None` when it can.
+    /// Returns why the entry is invalid, or `None` if it is valid.
     pub fn fault(&self) -> Option<&'static str> {
         match self {
             Blocked::Network(network) if network.prefix_len() == 0 => {
@@ -41,11 +41,11 @@ impl Blocked {
     }
 }
 
-/// What a site blocks.
+/// A site's blocked networks and words.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Blocklist {
     networks: Vec<IpNet>,
-    /// In the form that `folded` gives.
+    /// Normalized with `folded`.
     words: Vec<String>,
 }
 
@@ -74,20 +74,21 @@ impl Blocklist {
         self.words.iter().any(|word| {
             text.match_indices(word.as_str()).any(|(at, _)| {
                 let ends = ends.get_or_insert_with(|| word_ends(&text));
-                [at, at + word.len()].iter().all(|place| ends.binary_search(place).is_ok())
+                [at, at + word.len()].iter().all(|offset| ends.binary_search(offset).is_ok())
             })
         })
     }
 }
 
-/// The form in which words are compared: lower case, and each character in its usual form, as Macs write `é` as two and visitors `ｃａｓｉｎｏ`. Characters with which Unicode joins two words (`casino.com`, `the_casino`, `casino's`) become
-/// blanks.
+/// Normalizes text for comparison: lowercase, and Unicode-normalized, because Macs write `é` as two code points and
+/// visitors may write `ｃａｓｉｎｏ`. Characters that Unicode treats as joining two words (`casino.com`, `the_casino`,
+/// `casino's`) become spaces.
 fn folded(text: &str) -> String {
     let joins = |c: char| matches!(c, '_' | '.' | ':' | '\'' | '\u{2019}' | '\u{2018}' | '\u{b7}' | '\u{2027}');
     chat::text::normalized(text).to_lowercase().chars().map(|c| if joins(c) { ' ' } else { c }).collect()
 }
 
-/// Where words begin and end, ascending. In scripts without blanks between words, every character ends one.
+/// Returns the word boundaries in ascending order. In scripts without spaces, every character is a word.
 fn word_ends(text: &str) -> Vec<usize> {
     let is_katakana =
         |c: char| matches!(c, '\u{30a0}'..='\u{30ff}' | '\u{31f0}'..='\u{31ff}' | '\u{ff66}'..='\u{ff9f}');
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_found_whole_in_every_script_that_parts_them() {
+    fn only_whole_words_match_in_scripts_with_spaces() {
         let words = ["Casino", "赌博", "buy now!", "ставка", "tour", "カジノ", "การพนัน", "can't", "café"];
         let list = Blocklist::new(words.map(word).into_iter());
         for (text, has) in [
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn networks_hold_their_addresses_and_nobody_blocks_everybody() {
+    fn networks_match_their_addresses_and_slash_zero_is_refused() {
         let network = |text: &str| Blocked::Network(text.parse().unwrap());
         let list = Blocklist::new([network("192.0.2.0/24"), network("2001:db8::/32")].into_iter());
         for (address, has) in [("192.0.2.77", true), ("192.0.3.1", false), ("2001:db8::1", true), ("::1", false)] {

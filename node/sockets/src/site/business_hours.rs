@@ -1,6 +1,6 @@
-//! Tells whether a site is open, and when it opens next. Each leader writes the answer into the log, because two builds may have different rules
-//! for a time zone.
-//! Invariant: a time of day is what the clocks in the site's time zone show, also when they change that day.
+//! Computes whether a site is open, and when it opens next. The leader writes the result to the log, because two builds
+//! may have different rules for a time zone.
+//! Invariant: a time of day is the wall-clock time in the site's time zone, even on a day when the clocks change.
 
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
@@ -14,22 +14,22 @@ use proto::model::desk::{Hours, Stretch};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// How often it is checked whether a site has opened or closed.
+/// How often to check whether a site has opened or closed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// How many days ahead the next opening is searched: over a year, for hours that name a single date.
+/// How many days ahead to search for the next opening. It is over a year, for schedules with only a single date.
 const DAYS_AHEAD: i32 = 400;
-/// The days before and after today in which a wait can begin and still get an exact SLA due time. The days after today cover a shard that misses
-/// an update.
+/// The days before and after today in which a wait can begin and still get an exact SLA due time. The days after today
+/// cover a shard that misses an update.
 const SLA_DAYS: (i32, i32) = (60, 7);
 
-/// The time zone of that name. The machine's rules come first, because they are updated when a law changes. The rules in this program serve for
-/// names that a machine lacks, such as `US/Pacific`.
+/// Looks up a time zone. The system's database comes first, because it is updated when laws change. The bundled
+/// database covers names that the system lacks, such as `US/Pacific`.
 pub fn zone(name: &str) -> Option<TimeZone> {
     zone_of(jiff::tz::db(), name)
 }
 
-fn zone_of(machine: &TimeZoneDatabase, name: &str) -> Option<TimeZone> {
-    machine.get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)).ok()
+fn zone_of(system: &TimeZoneDatabase, name: &str) -> Option<TimeZone> {
+    system.get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)).ok()
 }
 
 /// Whether there is such a time zone.
@@ -37,8 +37,10 @@ pub fn is_zone(name: &str) -> bool {
     zone(name).is_some()
 }
 
-/// Until when the site is closed at that time; both are milliseconds since 1970, and 0 means that no opening is known. `None` when the site is
-/// open. A site whose time zone is unknown here counts as open, so that nobody waits for that.
+/// Returns when the site next opens if it is closed at `now_ms`, in milliseconds since 1970, or 0 if no opening is
+/// known.
+/// Returns `None` if the site is open. A site with an unknown time zone counts as open, so that visitors do not wait
+/// because of it.
 pub fn closed_until(hours: &Hours, now_ms: u64) -> Option<u64> {
     let zone = zone(&hours.zone)?;
     let now = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone());
@@ -54,8 +56,8 @@ pub fn closed_until(hours: &Hours, now_ms: u64) -> Option<u64> {
     Some(days.into_iter().find_map(opens).unwrap_or(0))
 }
 
-/// The start and end of the periods around `now_ms` in which the site is open, ascending, in milliseconds since 1970. They reach far enough ahead
-/// to contain `target_ms` of open time. `None` if the time zone is unknown.
+/// The start and end of the periods around `now_ms` in which the site is open, ascending, in milliseconds since 1970.
+/// They reach far enough ahead to contain `target_ms` of open time. `None` if the time zone is unknown.
 pub fn open_periods(hours: &Hours, now_ms: u64, target_ms: u64) -> Option<Vec<(u64, u64)>> {
     let zone = zone(&hours.zone)?;
     let today = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone()).date();
@@ -77,8 +79,8 @@ pub fn open_periods(hours: &Hours, now_ms: u64, target_ms: u64) -> Option<Vec<(u
     Some(periods)
 }
 
-/// When the clocks show this minute of a date, in milliseconds since 1970. For a time that they skip or repeat that day, the library chooses what
-/// most people expect.
+/// Converts a wall-clock minute on a date to milliseconds since 1970. For a time that is skipped or repeated on that
+/// day, it uses the library's default disambiguation.
 fn ms_of(zone: &TimeZone, date: Date, minute: u16) -> Option<u64> {
     let time = date.to_datetime(Time::midnight()).checked_add(i32::from(minute).minutes()).ok()?;
     u64::try_from(time.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()).ok()
@@ -93,7 +95,7 @@ fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = Stretch> {
     own.into_iter().flat_map(|day| day.open.iter().copied()).chain(usual.map(|(_, stretch)| *stretch))
 }
 
-/// Tells the desks that this node leads whether their sites are open, until the node is gone.
+/// Keeps the open or closed state up to date at the desks that this node leads, until the node stops.
 pub async fn watch(handle: Weak<NodeHandle>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
@@ -108,9 +110,9 @@ pub async fn watch(handle: Weak<NodeHandle>) {
 }
 
 fn update_site(shard: &Arc<Shard>, site: SiteId) {
-    let Ok(Some((hours, told))) = shard.peek(|state, rows| state.hours(rows, site)) else { return };
+    let Ok(Some((hours, stored))) = shard.peek(|state, rows| state.hours(rows, site)) else { return };
     let closed = closed_until(&hours, now_ms());
-    if closed != told && shard.serving().is_some() {
+    if closed != stored && shard.serving().is_some() {
         // The next check shows whether it was stored. A shard without a quorum must not delay the other sites.
         shard.propose(&Command::Hours { site, closed }, ReplyTo::Nobody);
     }
@@ -131,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_site_is_open_by_the_clocks_of_its_own_zone() {
+    fn business_hours_use_the_site_time_zone() {
         let hours = nine_to_six("Asia/Shanghai");
         // A Monday.
         assert_eq!(closed_until(&hours, at("2026-11-23T00:59:59Z")), Some(at("2026-11-23T01:00:00Z")));
@@ -153,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_of_the_machine_count_and_names_that_it_lacks_are_known_all_the_same() {
+    fn system_time_zones_win_and_bundled_ones_fill_in() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("Changed"), fixed(5)).unwrap();
         std::fs::create_dir(dir.path().join("Asia")).unwrap();
@@ -165,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_holiday_is_closed_and_a_day_of_its_own_has_its_own_hours() {
+    fn holidays_and_special_dates_override_the_weekly_hours() {
         let mut hours = nine_to_six("Europe/Berlin");
         hours.days = vec![
             Day { date: 20_261_225, open: Vec::new() },
@@ -178,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clocks_go_forward_and_back_and_the_day_opens_at_nine() {
+    fn opening_times_follow_daylight_saving_changes() {
         let mut hours = nine_to_six("America/New_York");
         hours.week.push((Weekday(6), Stretch { from: 150, to: 18 * 60 }));
         // Summer time begins on Sunday, 8 March 2026, at 2:00. So 2:30 does not exist that day, and becomes 3:30.
@@ -189,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_site_that_never_opens_says_so_and_one_of_an_unknown_zone_is_open() {
+    fn empty_schedule_never_opens_and_unknown_zone_is_open() {
         let never = Hours { zone: "UTC".into(), ..Hours::default() };
         assert_eq!(closed_until(&never, at("2026-11-23T00:00:00Z")), Some(0));
         let whole_day = vec![(Weekday(0), Stretch { from: 0, to: 1_440 })];

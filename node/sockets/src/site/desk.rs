@@ -140,7 +140,7 @@ pub struct SeatView {
     pub rules: Seat,
 }
 
-/// The default for the answers of older nodes.
+/// The default for responses from older nodes.
 fn is_reachable() -> bool {
     true
 }
@@ -264,17 +264,17 @@ mod tests {
     }
 
     #[test]
-    fn a_node_of_an_earlier_version_asks_for_all_seats() {
+    fn request_from_an_older_node_asks_for_all_seats() {
         let question = serde_json::json!({"site": SiteId(1)});
         assert!(matches!(serde_json::from_value(question), Ok(DeskRequest { only_seat: None, .. })));
     }
 
     #[test]
-    fn every_channel_has_the_name_that_the_rules_know_it_by() {
+    fn channel_names_match_the_routing_rule_names() {
         for (number, name) in (0..).zip(Channel::NAMES) {
-            let told = ChannelName::of(Channel(number));
-            assert_eq!(serde_json::to_value(told).unwrap(), name);
-            assert_eq!(told.channel(), Channel(number));
+            let converted = ChannelName::of(Channel(number));
+            assert_eq!(serde_json::to_value(converted).unwrap(), name);
+            assert_eq!(converted.channel(), Channel(number));
         }
     }
 }

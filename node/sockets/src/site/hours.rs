@@ -1,5 +1,6 @@
-//! A site's opening hours, as people write them: with a lunch break, several shifts, or a night shift.
-//! Invariant: what you read back means what you set. Hours after midnight stand at the next day then, and shifts that touch are one.
+//! Parses and formats a site's business hours, including lunch breaks, multiple shifts and night shifts.
+//! Invariant: the hours that are read back are equivalent to those that were set. Hours after midnight move to the next
+//! day, and adjacent shifts are merged.
 
 use jiff::civil::Date;
 use node_base::http::problem::Problem;
@@ -10,7 +11,7 @@ use utoipa::ToSchema;
 
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 const WHOLE_DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
-/// Minutes of a day.
+/// Minutes in a day.
 const DAY_MINUTES: u16 = 1_440;
 
 /// The site's business hours, in its own time zone. Conversations are not assigned automatically outside business
@@ -103,7 +104,7 @@ impl HoursView {
     }
 }
 
-/// The dates with hours of their own.
+/// Parses the dates with special hours.
 fn days(given: &[DayView], week: &[Vec<Stretch>; 7]) -> Result<Vec<Day>, Problem> {
     let mut days: BTreeMap<Date, Vec<Stretch>> = BTreeMap::new();
     let mut after_midnight = Vec::new();
@@ -127,17 +128,17 @@ fn days(given: &[DayView], week: &[Vec<Stretch>; 7]) -> Result<Vec<Day>, Problem
     Ok(days.into_iter().map(|(date, shifts)| Day { date: number(date), open: joined(shifts) }).collect())
 }
 
-/// The shifts in order. Those that touch or overlap become one.
+/// Sorts the shifts, and merges those that touch or overlap.
 fn joined(mut shifts: Vec<Stretch>) -> Vec<Stretch> {
     shifts.sort_unstable();
-    let mut apart: Vec<Stretch> = Vec::with_capacity(shifts.len());
+    let mut merged: Vec<Stretch> = Vec::with_capacity(shifts.len());
     for shift in shifts {
-        match apart.last_mut() {
+        match merged.last_mut() {
             Some(last) if shift.from <= last.to => last.to = last.to.max(shift.to),
-            _ => apart.push(shift),
+            _ => merged.push(shift),
         }
     }
-    apart
+    merged
 }
 
 fn time(minute: u16) -> String {
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn hours_that_were_set_read_back() {
+    fn hours_round_trip() {
         let json = r#"{"zone":"UTC","week":[{"day":"mon","from":"09:00","to":"24:00"}],"days":[{"date":"2026-12-25","open":[]},{"date":"2026-12-31","open":[{"from":"10:00","to":"14:30"}]}]}"#;
         let hours = set(json).ok().unwrap();
         assert_eq!(hours.week, [(Weekday(0), Stretch { from: 540, to: 1_440 })]);
@@ -220,7 +221,7 @@ mod tests {
         let lunch = week(&[("mon", "13:00", "18:00"), ("Monday", "9:00", "12:00")]);
         assert_eq!(lunch, [(0, stretch(9, 12)), (0, stretch(13, 18))]);
         let shifts = week(&[("tue", "06:00", "14:00"), ("tue", "14:00", "22:00")]);
-        assert_eq!(shifts, [(1, stretch(6, 22))], "one follows the other");
+        assert_eq!(shifts, [(1, stretch(6, 22))], "adjacent shifts are merged");
         let night = week(&[("sun", "22:00", "06:00"), ("mon", "06:00", "8")]);
         assert_eq!(night, [(0, stretch(0, 8)), (6, stretch(22, 24))]);
         let until_midnight = week(&[("Fri", "6 pm", "00:00"), ("sat", "00:00", "24:00")]);
@@ -228,8 +229,8 @@ mod tests {
     }
 
     #[test]
-    fn a_night_shift_of_a_date_ends_on_the_next_day_with_its_usual_hours() {
-        // A Thursday. Friday has hours of its own only by the night before.
+    fn night_shift_on_a_special_date_keeps_the_next_days_hours() {
+        // The date is a Thursday. Friday gets special hours only because of the night shift.
         let json = r#"{"zone":"UTC","week":[{"day":"fri","from":"09:00","to":"18:00"}],
             "days":[{"date":"2026-12-31","open":[{"from":"20:00","to":"02:00"}]}]}"#;
         let hours = set(json).ok().unwrap();
@@ -239,8 +240,8 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_the_entry_and_why() {
-        for (zone, day, from, to, date, told) in [
+    fn error_names_the_invalid_entry_and_the_reason() {
+        for (zone, day, from, to, date, expected) in [
             ("Mars/Olympus", "mon", "09:00", "18:00", "2026-12-25", "unknown time zone \"Mars/Olympus\""),
             (
                 "UTC",
@@ -263,7 +264,7 @@ mod tests {
                 r#"{{"zone":"{zone}","week":[{first},{{"day":"{day}","from":"{from}","to":"{to}"}}],"days":[{{"date":"{date}"}}]}}"#
             );
             let refused = set(&json).unwrap_err().detail;
-            assert!(refused.contains(told), "{refused}");
+            assert!(refused.contains(expected), "{refused}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the label that people mean, because letter case has no meaning in labels: `VIP` is `vip` if the site or the conversation has that.
+//! Matches labels case-insensitively: `VIP` becomes `vip` if the site or the conversation already has that label.
 
 use super::site_lists::SiteList;
 use crate::push::Hub;
@@ -32,7 +32,7 @@ pub fn with_site_spelling(hub: &Hub, site: SiteId, act: Act) -> Act {
 pub fn with_conversation_spelling<'a>(shard: &Shard, command: &'a Command) -> Cow<'a, Command> {
     let Command::Act { session, act: Act::Label { label, .. }, .. } = command else { return Cow::Borrowed(command) };
     let view = shard.peek(|state, rows| state.session(rows, *session));
-    // Without an answer, the state tells why when the command is applied.
+    // If the read fails, applying the command reports the error.
     let Some(known) = view.ok().flatten().and_then(|view| spelled(&view.labels, label)) else {
         return Cow::Borrowed(command);
     };

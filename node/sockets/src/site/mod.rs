@@ -1,4 +1,4 @@
-//! Settings of a site that nodes cache or enforce.
+//! A site's settings that nodes cache, enforce or convert for the API.
 
 pub mod blocklist;
 pub mod business_hours;

@@ -120,7 +120,7 @@ impl ConditionView {
             *address = with_usual_host(address).into_owned();
         }
         if let Some(start) = &mut self.starts_with {
-            // The host may go on, as in `https://shop`, so no slash ends it.
+            // The prefix may end in the middle of a host, as in `https://shop`, so no slash is added.
             let usual = with_usual_host(start);
             let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
             *start = usual.to_owned();

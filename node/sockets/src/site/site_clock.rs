@@ -1,4 +1,4 @@
-//! Writes times for people, by the clock of a site: the time zone of its opening hours.
+//! Formats times for display in a site's time zone, which is that of its business hours.
 
 use super::business_hours::zone;
 use crate::calls::ask::ask_leader;
@@ -9,12 +9,13 @@ use jiff::tz::TimeZone;
 use proto::ids::SiteId;
 use proto::log::command::Target;
 
-/// The clock of a site. One without opening hours has UTC, and says so.
+/// A site's clock. A site without business hours uses UTC, and its times are marked as UTC.
 #[derive(Debug, Clone, Default)]
 pub struct SiteClock(Option<TimeZone>);
 
 impl SiteClock {
-    /// Asks the site's desk for its time zone. Without an answer it is UTC, so that a transcript does not have to wait.
+    /// Asks the site's desk for its time zone. Falls back to UTC without a response, so that a transcript is not
+    /// delayed.
     /// Call it on the cluster's runtime.
     pub async fn of(node: &ClusterNode, site: SiteId) -> SiteClock {
         let desk: Option<DeskView> =
@@ -22,7 +23,7 @@ impl SiteClock {
         SiteClock(desk.and_then(|desk| desk.rules.hours).and_then(|hours| zone(&hours.zone)))
     }
 
-    /// The time of a line (RFC 3339) in this form, as `strftime` takes it.
+    /// Formats an RFC 3339 time with a `strftime` format.
     pub fn written(&self, at: &str, form: &str) -> String {
         let Ok(time) = at.parse::<Timestamp>() else { return at.to_owned() };
         match &self.0 {
@@ -42,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_written_by_the_sites_clock() {
+    fn times_are_formatted_in_the_site_time_zone() {
         let at = "2026-12-18T15:39:36.048Z";
         let form = "%-d %B %Y, %H:%M";
         assert_eq!(SiteClock::in_zone("Asia/Shanghai").written(at, form), "18 December 2026, 23:39");

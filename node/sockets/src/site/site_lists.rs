@@ -1,5 +1,6 @@
-//! Caches lists of sites that a socket needs without waiting, such as blocked words and labels. They are stored with the site's desk.
-//! Invariant: a list stays cached while a socket holds it, and a change is known within seconds.
+//! Caches per-site lists that a socket needs without waiting, such as blocked words and labels. They are stored at the
+//! site's desk.
+//! Invariant: a list stays cached while a socket holds it, and changes take effect within seconds.
 
 use crate::push::Hub;
 use cluster::node::ClusterNode;
@@ -13,14 +14,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// How often the lists are read again.
+/// How often the lists are refreshed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
-/// After so many readings without use, a list that no socket holds is dropped.
+/// A list that no socket holds is evicted after this many refreshes without use.
 const UNUSED_REFRESHES_MAX: u32 = 40;
-/// Most sites whose lists of one kind are cached. For others the list is read at each hello.
+/// The maximum number of sites in the cache for one kind of list. For other sites, the list is read at each hello.
 const SITES_MAX: usize = 10_000;
 
-/// What is made from a site's entries of one kind.
+/// A list that is built from a site's resources of one kind.
 pub trait SiteList: Default {
     const KIND: ItemKind;
 
@@ -30,7 +31,7 @@ pub trait SiteList: Default {
 struct CacheEntry<T> {
     list: Arc<T>,
     unused: AtomicU32,
-    /// Has a copy in each [`Hold`].
+    /// Each [`Hold`] has a clone of this.
     holds: Arc<()>,
 }
 
@@ -38,7 +39,7 @@ struct CacheEntry<T> {
 pub struct Hold(#[allow(dead_code, reason = "its copies are counted")] Arc<()>);
 
 impl<T> CacheEntry<T> {
-    /// Asked at each reading.
+    /// Call this once per refresh: it also counts the refreshes without use.
     fn is_needed(&self) -> bool {
         Arc::strong_count(&self.holds) > 1 || self.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_REFRESHES_MAX
     }
@@ -64,8 +65,8 @@ impl<T: SiteList> SiteLists<T> {
         Some(known.list.clone())
     }
 
-    /// The list of a site, read from its desk if needed. Without a leader of the desk's shard the list is empty until the next reading, so that people can
-    /// still come in.
+    /// Returns a site's list, and reads it from the desk if needed. If the desk's shard has no leader, the list is
+    /// empty until the next refresh, so that clients can still connect.
     pub async fn ensure(&self, node: &ClusterNode, site: SiteId) -> Arc<T> {
         match self.get(site) {
             Some(known) => known,
@@ -73,7 +74,7 @@ impl<T: SiteList> SiteLists<T> {
         }
     }
 
-    /// As `ensure`, for a socket that will need the list again and again.
+    /// Like `ensure`, for a socket that needs the list repeatedly.
     pub async fn hold(&self, node: &ClusterNode, site: SiteId) -> (Arc<T>, Option<Hold>) {
         let list = self.ensure(node, site).await;
         (list, self.sites.read().get(&site).map(|known| Hold(known.holds.clone())))
@@ -94,7 +95,7 @@ impl<T: SiteList> SiteLists<T> {
         list
     }
 
-    /// Reads the lists again that were used lately. Drops the others.
+    /// Refreshes the lists that are held or were used recently, and evicts the others.
     async fn refresh(&self, node: &ClusterNode) {
         let used: Vec<SiteId> = {
             let mut sites = self.sites.write();
@@ -121,7 +122,7 @@ async fn fetch<T: SiteList>(node: &ClusterNode, site: SiteId) -> Option<T> {
     }
 }
 
-/// Reads the cached lists again every few seconds, until the node is gone.
+/// Refreshes the cached lists every few seconds, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;

@@ -43,7 +43,7 @@ impl StorageQuotas {
         self.measured.lock().clone()
     }
 
-    /// `None`: the site has not been measured yet.
+    /// Returns `None` if the site has not been measured yet.
     pub fn used_bytes(&self, site: SiteId) -> Option<u64> {
         self.shards.lock().values().filter_map(|sites| sites.get(&site).copied()).reduce(|sum, bytes| sum + bytes)
     }
@@ -99,7 +99,7 @@ pub fn quota_bytes(node: &ClusterNode, site: SiteId) -> Option<u64> {
     Some(u64::from(mib) << 20)
 }
 
-/// Measures and collects the usage, until the node is gone.
+/// Measures and collects the usage, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(MEASURE_EVERY).await;
@@ -118,7 +118,7 @@ pub async fn watch(hub: Weak<Hub>) {
     }
 }
 
-/// The bytes of these sites in a shard. `None`: this node does not lead it, or cannot read it.
+/// Measures the bytes of these sites in a shard. Returns `None` if this node does not lead it or cannot read it.
 async fn measure(shard: &Arc<Shard>, sites: &[SiteId]) -> Option<Vec<(SiteId, u64)>> {
     let (mut sums, mut from) = (BTreeMap::new(), None);
     loop {

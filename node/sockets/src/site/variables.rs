@@ -1,7 +1,7 @@
 //! Replaces variables such as `{{visitor.name}}` and `{{agent.name|our team}}` in the texts of a site.
 //! Invariant: a value is inserted as it is; variables in it are not replaced.
 
-/// Longest name of a variable with its fallback, in bytes. Anything longer is ordinary text.
+/// The maximum length of a variable's name with its fallback, in bytes. Anything longer is ordinary text.
 const NAME_BYTES_MAX: usize = 256;
 
 /// Replaces the variables of a text. One without a value becomes its fallback, or nothing.
@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_are_replaced_once_and_what_is_not_known_falls_back() {
+    fn variables_are_replaced_once_and_unknown_ones_fall_back() {
         for (text, expected) in [
             ("Hello {{visitor.name}}, I am {{ agent.name }}.", "Hello Ada, I am ann."),
             ("Hello {{visitor.age|you}}{{visitor.empty| !}}", "Hello you!"),

@@ -1,4 +1,4 @@
-//! Notices visitors who closed the page while they waited in the queue, and those who came back.
+//! Detects visitors who closed the page while they waited in the queue, and those who came back.
 //! Invariant: each check reads a limited number of rows, however many conversations are open.
 
 use super::CHECK_INTERVAL;
@@ -16,12 +16,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A visitor has left after this time without a connection. Loading another page or reconnecting after a node failure takes less.
+/// A visitor has left after this time without a connection. Loading another page or reconnecting after a node failure
+/// takes less.
 const ABSENT_FOR: Duration = Duration::from_secs(30);
 /// Open conversations of a shard that one check reads.
 const ROWS_PER_CHECK: usize = 250;
 
-/// Those of the sessions whose visitor is connected to this node.
+/// Returns the sessions whose visitor is connected to this node.
 pub fn present(hub: &Hub, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
     sessions.retain(|session| hub.has_visitor(*session));
     sessions
@@ -57,7 +58,7 @@ pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
     }
 }
 
-/// Since when visitors have been absent in every pass over the shard.
+/// Tracks when each visitor's absence began, across consecutive passes over the shard.
 #[derive(Default)]
 struct Absences {
     last_pass: BTreeMap<SessionId, Instant>,

@@ -1,5 +1,7 @@
-//! Response time targets: a site's settings, the task that copies them to all shards, and the task that notices visitors who left.
-//! Invariant: only leaders use a calendar. Shards get business hours as periods of absolute time, and do all counting themselves.
+//! Response time targets: a site's settings, the task that copies them to all shards, and the task that notices
+//! visitors who left.
+//! Invariant: only leaders use a calendar. Shards get business hours as periods of absolute time, and do all counting
+//! themselves.
 
 pub mod departures;
 pub mod publisher;
@@ -14,7 +16,7 @@ use std::time::Duration;
 /// How often the tasks look for changes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Runs both tasks for each shard that this node leads, until the node is gone.
+/// Runs both tasks for each shard that this node leads, until the node stops.
 pub async fn watch(handle: Weak<NodeHandle>) {
     let (mut publishers, mut watchers) = (LeaderTasks::default(), LeaderTasks::default());
     loop {

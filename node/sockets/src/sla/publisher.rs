@@ -1,4 +1,5 @@
-//! Copies the SLA schedules of a shard's desks to all shards, whenever the settings, the business hours or the date change.
+//! Copies the SLA schedules of a shard's desks to all shards, whenever the settings, the business hours or the date
+//! change.
 //! Invariant: a new leader sends every schedule again, so all shards end up with the same one.
 
 use super::CHECK_INTERVAL;
@@ -18,7 +19,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// An unchanged schedule is sent again after this time, in case a delayed command from an earlier leader has replaced it.
+/// An unchanged schedule is sent again after this time, in case a delayed command from an earlier leader has replaced
+/// it.
 const RESEND_AFTER: Duration = Duration::from_secs(600);
 
 /// Sets a site's schedule in every shard. Returns false if a shard did not confirm it.

@@ -60,7 +60,7 @@ impl Default for SlaSettings {
 
 impl SlaSettings {
     /// # Errors
-    /// What is wrong with the settings. `is_team` tells whether the site has a team.
+    /// Describes the invalid setting. `is_team` returns whether the site has a team.
     pub fn validate(&self, is_team: impl Fn(TeamId) -> bool) -> Result<(), String> {
         if let Some((field, _)) = self.targets().find(|(_, seconds)| !(1..=TARGET_SECONDS_MAX).contains(seconds)) {
             return Err(format!("{field} must be 1 to {TARGET_SECONDS_MAX} (30 days), or null"));
@@ -117,7 +117,8 @@ mod tests {
         text.parse::<Timestamp>().unwrap().as_millisecond() as u64
     }
 
-    /// When the first response to a message is due in Berlin, Monday to Friday from 9 to 18, with a holiday on 25 December.
+    /// When the first response to a message is due in Berlin, Monday to Friday from 9 to 18, with a holiday on 25
+    /// December.
     fn due(json: &str, asked: &str) -> u64 {
         let week = (0..5).map(|day| (Weekday(day), Stretch { from: 9 * 60, to: 18 * 60 })).collect();
         let hours =

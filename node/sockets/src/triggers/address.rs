@@ -1,22 +1,22 @@
-//! Gives the addresses of pages one form, so that a pattern fits however an address is written: browsers say `%E9%9E%8B` and `xn--`, people
-//! write `鞋` and `Müller.example`.
+//! Normalizes page URLs, so that a pattern matches however a URL is written: browsers send `%E9%9E%8B` and `xn--`,
+//! while people write `鞋` and `Müller.example`.
 
 use chat::host_names::with_unicode_names;
 use chat::percent;
 use std::borrow::Cow;
 
-/// The form that people read. Also takes a pattern, in which `*` stands for any text.
+/// Returns the human-readable form of a URL. It also accepts a pattern, in which `*` matches any text.
 pub fn readable(address: &str) -> String {
     let address = with_usual_host(address);
     let address = with_unicode_names(&address);
     percent::text(&address).into_owned()
 }
 
-/// Writes scheme and host in lower case, leaves out the usual port, and ends the host with a slash, as browsers do.
+/// Lowercases the scheme and host, removes the default port, and ends the host with a slash, as browsers do.
 pub fn with_usual_host(address: &str) -> Cow<'_, str> {
     let Some((scheme, rest)) = address.split_once("://") else { return Cow::Borrowed(address) };
     let scheme = scheme.to_lowercase();
-    // Other texts may hold an address, too.
+    // Other text can contain a URL without being one.
     if !matches!(&*scheme, "http" | "https") {
         return Cow::Borrowed(address);
     }
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_one_form_however_it_is_written() {
+    fn url_spellings_normalize_to_one_form() {
         for (written, read) in [
             ("https://shop.example/%E9%9E%8B?a=%20b", "https://shop.example/鞋?a= b"),
             ("https://shop.example/鞋*", "https://shop.example/鞋*"),

@@ -1,7 +1,8 @@
-//! Shows proactive messages (triggers) to visitors: tells each page which triggers wait on it, and sends the message when one fires.
+//! Shows proactive messages (triggers) to visitors: sends each page its pending triggers, and sends the message when
+//! one fires.
 //! The rules are stored at the site's desk. The visitor's session decides how often a trigger may be shown (ADR 0026).
-//! Invariant: a page learns only of triggers whose conditions hold as far as a node can check them. All conditions are checked again before
-//! the message is sent.
+//! Invariant: a page learns only of triggers whose conditions hold as far as a node can check them. All conditions are
+//! checked again before the message is sent.
 
 pub mod address;
 mod rule;
@@ -25,11 +26,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// How often the triggers are read again, and so the longest delay until a change takes effect.
+/// How often the triggers are refreshed, which is also the longest delay until a change takes effect.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
-/// After this many reads without a visitor, a site's triggers are dropped.
+/// A site's triggers are evicted after this many refreshes without a visitor.
 const UNUSED_REFRESHES_MAX: u32 = 40;
-/// Sites whose triggers a node keeps. Those of further sites are read at each visit.
+/// The maximum number of sites whose triggers a node caches. For other sites, they are read at each visit.
 const SITES_MAX: usize = 10_000;
 
 /// The triggers of a site, and which of its agents are online.
@@ -41,7 +42,7 @@ pub struct SiteTriggers {
 }
 
 struct CacheEntry {
-    of_site: Arc<SiteTriggers>,
+    site_triggers: Arc<SiteTriggers>,
     unused: AtomicU32,
 }
 
@@ -54,38 +55,38 @@ pub struct Triggers {
 impl Triggers {
     fn get(&self, site: SiteId) -> Option<Arc<SiteTriggers>> {
         let sites = self.sites.read();
-        let kept = sites.get(&site)?;
-        kept.unused.store(0, Ordering::Relaxed);
-        Some(kept.of_site.clone())
+        let entry = sites.get(&site)?;
+        entry.unused.store(0, Ordering::Relaxed);
+        Some(entry.site_triggers.clone())
     }
 
     /// The triggers of a site, read from its desk if necessary. Empty when the desk cannot be read.
     async fn ensure(&self, node: &Arc<ClusterNode>, site: SiteId) -> Arc<SiteTriggers> {
-        if let Some(kept) = self.get(site) {
-            return kept;
+        if let Some(entry) = self.get(site) {
+            return entry;
         }
-        let Some(of_site) = fetch(node, site).await else { return Arc::default() };
-        self.put(site, of_site)
+        let Some(site_triggers) = fetch(node, site).await else { return Arc::default() };
+        self.put(site, site_triggers)
     }
 
-    fn put(&self, site: SiteId, of_site: SiteTriggers) -> Arc<SiteTriggers> {
-        let of_site = Arc::new(of_site);
+    fn put(&self, site: SiteId, site_triggers: SiteTriggers) -> Arc<SiteTriggers> {
+        let site_triggers = Arc::new(site_triggers);
         let mut sites = self.sites.write();
         let has_room = sites.len() < SITES_MAX;
         match sites.get_mut(&site) {
-            Some(kept) => kept.of_site = of_site.clone(),
+            Some(entry) => entry.site_triggers = site_triggers.clone(),
             None if has_room => {
-                drop(sites.insert(site, CacheEntry { of_site: of_site.clone(), unused: AtomicU32::new(0) }))
+                drop(sites.insert(site, CacheEntry { site_triggers: site_triggers.clone(), unused: AtomicU32::new(0) }))
             }
             None => {}
         }
-        of_site
+        site_triggers
     }
 
-    /// The sites whose triggers were used lately. Those of other sites are dropped.
+    /// Returns the sites whose triggers were used recently, and evicts the others.
     fn used(&self) -> Vec<SiteId> {
         let mut sites = self.sites.write();
-        sites.retain(|_, kept| kept.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_REFRESHES_MAX);
+        sites.retain(|_, entry| entry.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_REFRESHES_MAX);
         sites.keys().copied().collect()
     }
 }
@@ -99,31 +100,31 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|rule: Rule| (name, rule));
     let mut rules: Vec<(String, Rule)> = items.into_iter().filter_map(read).filter(|(_, rule)| rule.enabled).collect();
     rules.sort_by(|(one, a), (other, b)| (Reverse(a.priority), one).cmp(&(Reverse(b.priority), other)));
-    let asks_for_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
-    let staff = if asks_for_staff { staff_of(node, site).await? } else { Staff::default() };
+    let needs_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
+    let staff = if needs_staff { staff_of(node, site).await? } else { Staff::default() };
     Some(SiteTriggers { rules, staff })
 }
 
 async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
     let desk: DeskView =
         ask_leader(node, node.router.shard_of(Target::Desk(site)), &DeskRequest { site, only_seat: None }).await?;
-    let there = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
+    let online_seats = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
     Some(Staff {
         is_open: desk.closed_until_ms.is_none(),
-        anybody: there().next().is_some(),
-        teams: there().flat_map(|seat| seat.rules.teams.iter().copied()).collect(),
+        anybody: online_seats().next().is_some(),
+        teams: online_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect(),
     })
 }
 
-/// Reads the triggers of the used sites again and again, until the node stops.
+/// Refreshes the triggers of recently used sites, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         for site in hub.triggers.used() {
-            if let Some(of_site) = fetch(&node, site).await {
-                hub.triggers.put(site, of_site);
+            if let Some(site_triggers) = fetch(&node, site).await {
+                hub.triggers.put(site, site_triggers);
             }
         }
     }

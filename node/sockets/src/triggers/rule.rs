@@ -1,5 +1,6 @@
 //! A trigger: its conditions, its message, and how often it is shown.
-//! Invariant: conditions that only the visitor's page can check (time, scrolling) are left to the page. All others are checked here.
+//! Invariant: conditions that only the visitor's page can check (time, scrolling) are left to the page. All others are
+//! checked here.
 
 use super::address::readable;
 use crate::connection::Visited;
@@ -11,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
 const DAY_MS: u64 = 86_400_000;
-/// Longest message before its variables are filled in, in bytes.
+/// The maximum size of a message before its variables are filled in, in bytes.
 const TEXT_BYTES_MAX: usize = 4 << 10;
-/// Longest pattern or value, in bytes.
+/// The maximum size of a pattern or value, in bytes.
 const PART_BYTES_MAX: usize = 256;
-/// Patterns, languages, countries, attributes or parameters of one trigger.
+/// The maximum number of patterns, languages, countries, attributes or parameters in one trigger.
 const PARTS_MAX: usize = 32;
-/// Longest time that a page may have to wait, in seconds.
+/// The longest time that a page may have to wait, in seconds.
 const WAIT_S_MAX: u32 = 86_400;
 const DAYS_MAX: u32 = 3_650;
 
@@ -115,21 +116,21 @@ fn yes() -> bool {
     true
 }
 
-/// What the node of a visitor's socket knows about the visitor.
+/// The visitor data that is available on the socket's node.
 pub struct Page<'a> {
     pub visit: &'a Visited,
     pub country: Option<&'a str>,
     pub identified: bool,
 }
 
-/// What the visitor's session knows about them.
+/// The visitor data that is stored in the session.
 pub struct Known<'a> {
     /// The language that the page reports.
     pub language: Option<&'a str>,
     pub attributes: &'a BTreeMap<String, String>,
 }
 
-/// What the site's desk knows.
+/// The site's availability, according to its desk.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Staff {
     pub is_open: bool,
@@ -172,26 +173,30 @@ impl Rule {
         }
     }
 
-    /// Whether the trigger may be shown on this page, by everything that is known without the session.
+    /// Whether the trigger may be shown on this page, checking only the conditions that do not need the session.
     pub fn fits(&self, page: &Page<'_>, staff: &Staff) -> bool {
         let When { page: pages, referrer, campaign, visits_min, visits_max, country, .. } = &self.when;
-        let Page { visit, country: here, identified } = page;
-        let Some(now) = visit.trail.last() else { return false };
-        let said: BTreeMap<String, String> = visit.campaign().into_iter().collect();
+        let Page { visit, country: visitor_country, identified } = page;
+        let Some(current_page) = visit.trail.last() else { return false };
+        let parameters: BTreeMap<String, String> = visit.campaign().into_iter().collect();
         let visits = visit.visits.unwrap_or(1);
         self.enabled
-            && matches_url(&now.url, pages)
+            && matches_url(&current_page.url, pages)
             && matches_url(visit.referrer.as_deref().unwrap_or_default(), referrer)
-            && campaign.iter().all(|(name, value)| said.get(name).is_some_and(|said| matches_pattern(said, value)))
+            && campaign
+                .iter()
+                .all(|(name, value)| parameters.get(name).is_some_and(|actual| matches_pattern(actual, value)))
             && visits_min.is_none_or(|min| visits >= min)
             && visits_max.is_none_or(|max| visits <= max)
-            && (country.is_empty() || here.is_some_and(|here| country.iter().any(|one| one.eq_ignore_ascii_case(here))))
+            && (country.is_empty()
+                || visitor_country
+                    .is_some_and(|visitor_country| country.iter().any(|one| one.eq_ignore_ascii_case(visitor_country))))
             && self.when.identified.is_none_or(|wanted| wanted == *identified)
             && self.when.open.is_none_or(|wanted| wanted == staff.is_open)
             && self.when.online.is_none_or(|wanted| wanted == staff.has(self.team))
     }
 
-    /// Whether it may be shown to this visitor, by what the session knows.
+    /// Whether the trigger may be shown to this visitor, checking the conditions that need the session.
     pub fn matches_visitor(&self, known: &Known<'_>) -> bool {
         let When { language, attributes, .. } = &self.when;
         let speaks = |wanted: &String| known.language.is_some_and(|spoken| is_language(spoken, wanted));
@@ -220,13 +225,15 @@ impl Staff {
     }
 }
 
-/// Whether the language `spoken` is `wanted` or one of its variants: `de` matches `de` and `de-CH`. Case does not matter.
+/// Whether the language `spoken` is `wanted` or one of its variants: `de` matches `de` and `de-CH`. Case does not
+/// matter.
 fn is_language(spoken: &str, wanted: &str) -> bool {
     let (spoken, wanted) = (spoken.to_ascii_lowercase(), wanted.to_ascii_lowercase());
     spoken.strip_prefix(&wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 
-/// Whether there are no patterns, or the URL matches one: in full, without its fragment, or without its query too. A trailing slash is optional.
+/// Whether there are no patterns, or the URL matches one: in full, without its fragment, or without its query too. A
+/// trailing slash is optional.
 fn matches_url(url: &str, patterns: &[String]) -> bool {
     // The URL is cut before it is decoded, because its path can contain an encoded `?`.
     let before = |marks: &[char]| readable(url.split(marks).next().unwrap_or_default());
@@ -270,8 +277,8 @@ mod tests {
     }
 
     #[test]
-    fn a_star_stands_for_anything() {
-        for (text, pattern, like) in [
+    fn star_matches_any_text() {
+        for (text, pattern, expected) in [
             ("https://a.example/shoes", "https://a.example/shoes", true),
             ("https://a.example/shoes/1", "https://a.example/shoes", false),
             ("https://a.example/shoes/1", "https://a.example/shoes*", true),
@@ -286,7 +293,7 @@ mod tests {
             ("", "*", true),
             ("x", "**", true),
         ] {
-            assert_eq!(matches_pattern(text, pattern), like, "{text} {pattern}");
+            assert_eq!(matches_pattern(text, pattern), expected, "{text} {pattern}");
         }
     }
 
@@ -313,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn every_condition_must_hold_and_what_is_left_out_need_not() {
+    fn all_given_conditions_must_match() {
         let seen = visit(
             &["https://a.example/?utm_source=mail", "https://a.example/shoes"],
             Some("https://s.example/"),
@@ -353,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_fits_as_people_write_it_and_as_browsers_do() {
+    fn urls_match_in_readable_and_encoded_form() {
         let seen = visit(&["https://shop.example/%E9%9E%8B/1"], Some("https://xn--mller-kva.example/"), None);
         let page = Page { visit: &seen, country: None, identified: false };
         for (when, fits) in [
@@ -370,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_session_knows_must_hold_too() {
+    fn language_and_attribute_conditions_must_match() {
         let attributes: BTreeMap<String, String> = [("plan".to_owned(), "pro".to_owned())].into();
         let known = Known { language: Some("de-CH"), attributes: &attributes };
         for (when, fits) in [
@@ -389,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_is_read_as_it_is_written_and_faults_are_named() {
+    fn rules_round_trip_and_invalid_ones_are_rejected() {
         let full = rule(r#"{"text":"Hi {{visitor.name}}","speaks_as":"Ada","again":{"days":7},"priority":3}"#);
         assert_eq!((full.again(), full.fault()), (Again::After { ms: 7 * DAY_MS }, None));
         assert_eq!(rule(&serde_json::to_string(&full).unwrap()), full);

@@ -1,4 +1,4 @@
-//! Tells a visitor's page which triggers wait on it, and sends a trigger's message when its conditions are met on the page.
+//! Sends a visitor's page its pending triggers, and sends a trigger's message when its conditions are met on the page.
 //! Invariant: each socket has one check at a time, however often its page changes.
 
 use super::{Known, Page, Rule, SiteTriggers};
@@ -17,12 +17,12 @@ use proto::model::action::{Again, Prompt};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 
-/// What the page of a socket knows about triggers.
+/// The trigger state of a socket's page.
 #[derive(Default)]
 pub struct PageTriggers {
-    /// Changes of the page since the running check began; 0: no check is running.
-    looks: u32,
-    /// The page was told of triggers.
+    /// The number of page changes since the running check began, or 0 if no check is running.
+    page_changes: u32,
+    /// The last list that was sent to the page was not empty.
     has_any: bool,
 }
 
@@ -34,7 +34,7 @@ struct CurrentVisit {
     visit: Box<Visited>,
 }
 
-fn here(socket: &Socket) -> Option<CurrentVisit> {
+fn current_visit(socket: &Socket) -> Option<CurrentVisit> {
     socket.with(|state| match (state.who, &state.visit) {
         (Some(Who::Visitor { session, site, is_identified, .. }), Some(visit)) => {
             Some(CurrentVisit { session, site, identified: is_identified, visit: visit.clone() })
@@ -43,11 +43,11 @@ fn here(socket: &Socket) -> Option<CurrentVisit> {
     })
 }
 
-/// Tells a changed page which triggers wait on it. If it changes during the check, the check is repeated.
+/// Sends a changed page its pending triggers. If the page changes again during the check, the check is repeated.
 pub fn look(socket: &Arc<Socket>) {
     let is_first = socket.with(|state| {
-        state.triggers.looks += 1;
-        state.triggers.looks == 1
+        state.triggers.page_changes += 1;
+        state.triggers.page_changes == 1
     });
     if !is_first {
         return;
@@ -55,11 +55,11 @@ pub fn look(socket: &Arc<Socket>) {
     let socket = socket.clone();
     socket.hub.clone().spawn(async move {
         loop {
-            let seen = socket.with(|state| state.triggers.looks);
+            let seen = socket.with(|state| state.triggers.page_changes);
             send_triggers(&socket).await;
             let is_done = socket.with(|state| {
-                let is_done = state.closed || state.triggers.looks == seen;
-                state.triggers.looks = if is_done { 0 } else { 1 };
+                let is_done = state.closed || state.triggers.page_changes == seen;
+                state.triggers.page_changes = if is_done { 0 } else { 1 };
                 is_done
             });
             if is_done {
@@ -70,13 +70,13 @@ pub fn look(socket: &Arc<Socket>) {
 }
 
 async fn send_triggers(socket: &Arc<Socket>) {
-    let (Some(here), Some(node)) = (here(socket), socket.hub.node()) else { return };
-    let of_site = socket.hub.triggers.ensure(&node, here.site).await;
-    let triggers = waiting(socket, &node, &here, &of_site).await;
-    // A page that knows of no triggers need not be told again that there are none.
-    let is_news = socket.with(|state| std::mem::replace(&mut state.triggers.has_any, !triggers.is_empty()));
-    if is_news || !triggers.is_empty() {
-        let body = Reply::Triggers(Triggers { session: here.session, triggers });
+    let (Some(current), Some(node)) = (current_visit(socket), socket.hub.node()) else { return };
+    let site_triggers = socket.hub.triggers.ensure(&node, current.site).await;
+    let triggers = waiting(socket, &node, &current, &site_triggers).await;
+    // Do not send an empty list to a page that has no triggers.
+    let had_any = socket.with(|state| std::mem::replace(&mut state.triggers.has_any, !triggers.is_empty()));
+    if had_any || !triggers.is_empty() {
+        let body = Reply::Triggers(Triggers { session: current.session, triggers });
         socket.write(&ServerFrame { id: None, body });
     }
 }
@@ -84,30 +84,30 @@ async fn send_triggers(socket: &Arc<Socket>) {
 async fn waiting(
     socket: &Socket,
     node: &Arc<ClusterNode>,
-    here: &CurrentVisit,
-    of_site: &SiteTriggers,
+    current: &CurrentVisit,
+    site_triggers: &SiteTriggers,
 ) -> Vec<TriggerWaits> {
     if shedding::is_shed(Work::Triggers) {
         return Vec::new();
     }
     let fitting: Vec<&(String, Rule)> =
-        of_site.rules.iter().filter(|(_, rule)| fits(socket, here, of_site, rule)).collect();
+        site_triggers.rules.iter().filter(|(_, rule)| fits(socket, current, site_triggers, rule)).collect();
     // The session is asked only if a trigger could be shown.
     if fitting.is_empty() {
         return Vec::new();
     }
-    let Some(view) = view_of(node, here.session).await else { return Vec::new() };
+    let Some(view) = view_of(node, current.session).await else { return Vec::new() };
     let now_ms = now_ms();
     if !may_show_triggers(&view, now_ms) {
         return Vec::new();
     }
-    let waits = fitting.into_iter().filter(|(name, rule)| is_for(rule, name, here, &view, now_ms));
+    let waits = fitting.into_iter().filter(|(name, rule)| is_eligible(rule, name, current, &view, now_ms));
     waits.map(|(name, rule)| rule.waits(name)).take(TRIGGERS_WAITING_MAX).collect()
 }
 
-fn fits(socket: &Socket, here: &CurrentVisit, of_site: &SiteTriggers, rule: &Rule) -> bool {
+fn fits(socket: &Socket, current: &CurrentVisit, site_triggers: &SiteTriggers, rule: &Rule) -> bool {
     let country = socket.place.country.as_deref();
-    rule.fits(&Page { visit: &here.visit, country, identified: here.identified }, &of_site.staff)
+    rule.fits(&Page { visit: &current.visit, country, identified: current.identified }, &site_triggers.staff)
 }
 
 async fn view_of(node: &Arc<ClusterNode>, session: SessionId) -> Option<SessionView> {
@@ -122,10 +122,10 @@ fn may_show_triggers(view: &SessionView, now_ms: u64) -> bool {
 }
 
 /// Whether the trigger is for this visitor, and may be shown (again) to them.
-fn is_for(rule: &Rule, name: &str, here: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
+fn is_eligible(rule: &Rule, name: &str, current: &CurrentVisit, view: &SessionView, now_ms: u64) -> bool {
     let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
     let known = Known { language, attributes: &view.attributes.visitor };
-    let visit = here.visit.visits.unwrap_or(0);
+    let visit = current.visit.visits.unwrap_or(0);
     let is_trigger_suppressed =
         view.prompts.iter().filter(|prompt| prompt.trigger == name).any(|prompt| match rule.again() {
             Again::Never => true,
@@ -137,26 +137,26 @@ fn is_for(rule: &Rule, name: &str, here: &CurrentVisit, view: &SessionView, now_
 
 /// Why a trigger's message was not sent.
 pub enum NotFired {
-    /// The page has not said yet on this socket where the visitor is.
+    /// The page has not reported the visitor's location on this socket yet.
     Early,
-    /// No trigger of that name is for this page and this visitor.
+    /// No trigger with that name applies to this page and visitor.
     NoMatch,
     /// The session's leader refused it or could not be reached.
     Answered(ShardReply),
 }
 
-/// Sends the message of a trigger whose conditions are met on the page. `Ok`: it was sent, now or before.
+/// Sends the message of a trigger whose conditions are met on the page. Also succeeds if it was sent before.
 /// # Errors
 /// See [`NotFired`].
 pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
-    // Not an error to retry: a late greeting is worth less than the load that it causes.
+    // This error is not retryable, because a late greeting is not worth the load that it causes.
     shedding::admit(Work::Triggers).map_err(|_| NotFired::NoMatch)?;
     let unknown = || NotFired::Answered(ShardReply::Unknown);
-    let (here, node) = (here(socket).ok_or(NotFired::Early)?, socket.hub.node().ok_or_else(unknown)?);
-    let of_site = socket.hub.triggers.ensure(&node, here.site).await;
-    let found = of_site.rules.iter().find(|(known, _)| known == name);
-    let (_, rule) = found.filter(|(_, rule)| fits(socket, &here, &of_site, rule)).ok_or(NotFired::NoMatch)?;
-    let view = view_of(&node, here.session).await.ok_or_else(unknown)?;
+    let (current, node) = (current_visit(socket).ok_or(NotFired::Early)?, socket.hub.node().ok_or_else(unknown)?);
+    let site_triggers = socket.hub.triggers.ensure(&node, current.site).await;
+    let found = site_triggers.rules.iter().find(|(known, _)| known == name);
+    let (_, rule) = found.filter(|(_, rule)| fits(socket, &current, &site_triggers, rule)).ok_or(NotFired::NoMatch)?;
+    let view = view_of(&node, current.session).await.ok_or_else(unknown)?;
     let language = view.facts.iter().find(|fact| fact.name == "language").map(|fact| fact.value.as_str());
     // The session itself checks whether the message was shown before, because two sockets may ask at the same time.
     if !rule.matches_visitor(&Known { language, attributes: &view.attributes.visitor }) {
@@ -165,13 +165,13 @@ pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
     let prompt = Prompt {
         trigger: name.to_owned(),
         name: rule.speaks_as.clone(),
-        text: render_text(&node, here.site, rule, &view),
+        text: render_text(&node, current.site, rule, &view),
         again: rule.again(),
-        visit: here.visit.visits.unwrap_or(0),
+        visit: current.visit.visits.unwrap_or(0),
         team: rule.team,
     };
-    let command = Command::Prompt { session: here.session, site: here.site, prompt: Box::new(prompt) };
-    let shard = node.router.shard_of(Target::Session(here.session));
+    let command = Command::Prompt { session: current.session, site: current.site, prompt: Box::new(prompt) };
+    let shard = node.router.shard_of(Target::Session(current.session));
     match node.router.call(shard, ShardCall::Propose(command)).await {
         ShardReply::Done => Ok(()),
         other => Err(NotFired::Answered(other)),

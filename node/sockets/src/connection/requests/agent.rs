@@ -1,5 +1,6 @@
-//! Handles requests about a site's desk: what agents do about offers and the queue, and what a page says about its visitor.
-//! Invariant: agents act only at the desk of their own site, and only in their own name.
+//! Handles requests about a site's desk: agents' actions on offers and the queue, and the data that a page reports
+//! about its visitor.
+//! Invariant: agents act only at the desk of their own site, and only on their own behalf.
 
 use super::{ask_shard, ask_target, forbidden};
 use crate::calls::conversation_actions::{self, Actor, Recipient};
@@ -19,10 +20,10 @@ pub fn dispatch(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
         Verb::Accept(of) => Command::Accept { site, agent, session: of.session, offer: of.offer },
         Verb::Decline(of) => Command::Decline { site, agent, session: of.session, offer: of.offer },
         Verb::Take(of) => return take(socket, (agent, site), id, (of.session, of.conversation)),
-        Verb::Seat(said) => Command::AgentState { agent, state: said.state },
+        Verb::Seat(seat) => Command::AgentState { agent, state: seat.state },
         Verb::Dismiss(of) => Command::Dismiss { agent, session: of.session, seq: of.seq },
-        Verb::Queue(asked) => {
-            let limit = asked.limit.unwrap_or(QUEUE_LIMIT_DEFAULT) as u32;
+        Verb::Queue(request) => {
+            let limit = request.limit.unwrap_or(QUEUE_LIMIT_DEFAULT) as u32;
             return call_desk(socket, id, Target::Desk(site), ShardCall::Queue { site, limit });
         }
         _ => return socket.error(Some(id), forbidden()),
@@ -42,9 +43,9 @@ fn take(socket: &Arc<Socket>, (agent, site): (AgentId, SiteId), id: u64, of: (Se
 
 fn call_desk(socket: &Arc<Socket>, id: u64, target: Target, call: ShardCall) {
     ask_target(socket, id, target, |router, shard| {
-        let asked = router.call(shard, call);
+        let pending = router.call(shard, call);
         async move {
-            match asked.await {
+            match pending.await {
                 ShardReply::Done => Ok(Reply::Ok),
                 ShardReply::Queue { waiting, total } => {
                     let waiting = waiting.into_iter().map(client_waiting).collect();
@@ -62,7 +63,7 @@ fn client_waiting(one: proto::peer::Waiting) -> Waiting {
     Waiting { session, conversation, team, priority, since: since_ms }
 }
 
-/// Closes a conversation: an agent their own, a supervisor any of their site.
+/// Closes a conversation. Agents can close their own, and supervisors any in their site.
 pub fn close(
     socket: &Arc<Socket>,
     (agent, site): (AgentId, SiteId),
@@ -83,16 +84,16 @@ pub fn close(
     });
 }
 
-/// Gives the conversation to another agent, to a team or back to the queue.
-pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, ask: Transfer) {
+/// Transfers the conversation to another agent, to a team or back to the queue.
+pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, request: Transfer) {
     let Who::Agent { agent, site } = who else { return socket.error(Some(id), forbidden()) };
-    let Transfer { session, to, seen } = ask;
+    let Transfer { session, to, seen } = request;
     let to = match to {
         TransferTo::Agent(to) => Recipient::Agent(to),
         TransferTo::Team(team) => Recipient::Team(team),
         TransferTo::Queue => Recipient::Queue,
     };
-    // Without `seen`, the conversation that the socket knows of now is meant.
+    // Without `seen`, the request refers to the conversation that the socket currently knows.
     let seen = seen.unwrap_or_else(|| socket.with(|state| state.known(session)));
     let hub = socket.hub.clone();
     let actor = Actor { site, agent: Some(agent), may_all: watch::may(&hub, agent), may_overfill: false };
@@ -102,16 +103,16 @@ pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, ask: Transfer) {
     });
 }
 
-/// Stores what a page says about its visitor.
-pub fn about(socket: &Arc<Socket>, who: Who, id: u64, ask: About<'_>) {
+/// Stores the data that a page reports about its visitor.
+pub fn about(socket: &Arc<Socket>, who: Who, id: u64, request: About<'_>) {
     let Who::Visitor { .. } = who else { return socket.error(Some(id), forbidden()) };
-    let mut facts = ask.facts;
-    // The country found from the IP address replaces what the page says.
+    let mut facts = request.facts;
+    // The country from the IP address overrides the one that the page reports.
     if let Some(country) = socket.place.country.as_deref().filter(|_| facts.len() < FACTS_MAX) {
         facts.insert("country".into(), country.to_owned().into());
     }
     let facts = facts.into_iter().map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
-    let about = proto::model::desk::About { team: ask.team, facts, channel: ask.channel };
-    let command = Command::About { session: ask.session, about };
-    ask_shard(socket, who, id, ask.session, ShardCall::Propose(command), |_| Reply::Ok);
+    let about = proto::model::desk::About { team: request.team, facts, channel: request.channel };
+    let command = Command::About { session: request.session, about };
+    ask_shard(socket, who, id, request.session, ShardCall::Propose(command), |_| Reply::Ok);
 }

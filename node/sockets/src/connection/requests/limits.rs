@@ -10,7 +10,7 @@ use proto::model::action::Act;
 
 /// Counts a frame.
 /// # Errors
-/// A limit is exceeded, and the frame must not be carried out.
+/// A limit is exceeded, so the frame must not be processed.
 pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), Limited> {
     let limits = &socket.hub.rate_limits;
     if let Verb::Typing(typing) = verb

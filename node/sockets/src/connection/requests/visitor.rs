@@ -1,4 +1,4 @@
-//! Handles requests of a visitor's page: which page the visitor is on, and that a trigger has fired there.
+//! Handles requests from a visitor's page: page views and fired triggers.
 //! Invariant: a visitor's request concerns only their own session.
 
 use super::{admit, answer_admitted, forbidden, may_access};
@@ -11,17 +11,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Remembers which page the visitor is on, for as long as the socket is open.
-pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, ask: Visit<'_>) {
+pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, request: Visit<'_>) {
     let Who::Visitor { site, is_identified, .. } = who else { return socket.error(Some(id), forbidden()) };
-    if !may_access(who, ask.session) {
+    if !may_access(who, request.session) {
         return socket.error(Some(id), forbidden());
     }
-    // Agents read titles and addresses: a visitor must not use them to send blocked words.
+    // Agents see page titles and URLs, so a visitor must not be able to send blocked words in them.
     let is_blocked =
         |text: &str| !moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, text);
-    let is_shown = !ask.trail.iter().any(|page| is_blocked(&page.title) || is_blocked(&page.url));
+    let is_shown = !request.trail.iter().any(|page| is_blocked(&page.title) || is_blocked(&page.url));
     if is_shown {
-        let visit = Box::new(Visited::of(ask));
+        let visit = Box::new(Visited::of(request));
         socket.with(|state| state.visit = Some(visit));
     }
     socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
@@ -30,16 +30,16 @@ pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, ask: Visit<'_>) {
     }
 }
 
-pub fn trigger(socket: &Arc<Socket>, who: Who, id: u64, ask: Trigger<'_>) {
-    if !matches!(who, Who::Visitor { .. }) || !may_access(who, ask.session) {
+pub fn trigger(socket: &Arc<Socket>, who: Who, id: u64, request: Trigger<'_>) {
+    if !matches!(who, Who::Visitor { .. }) || !may_access(who, request.session) {
         return socket.error(Some(id), forbidden());
     }
     if !admit(socket, id) {
         return;
     }
-    let (name, speaker) = (ask.trigger.into_owned(), socket.clone());
+    let (name, task_socket) = (request.trigger.into_owned(), socket.clone());
     answer_admitted(socket, id, async move {
-        match triggers::speak(&speaker, &name).await {
+        match triggers::speak(&task_socket, &name).await {
             Ok(()) => Ok(Reply::Ok),
             Err(NotFired::Early) => {
                 let wait = Duration::from_millis(100);
