@@ -1,4 +1,4 @@
-//! Accepts the connections of clients over HTTP and HTTPS, and obtains and renews the certificates.
+//! Accepts client connections over HTTP and HTTPS, and obtains and renews the certificates.
 
 pub mod clients;
 pub mod https;

@@ -1,4 +1,5 @@
-//! The HTTP server for clients: visitors, agents and their pages. Connections that become WebSockets go on in `upgraded`.
+//! The HTTP server for clients: visitors, agents and their pages. `upgraded` takes over connections that become
+//! WebSockets.
 
 mod paced;
 pub(crate) mod upgraded;
@@ -28,7 +29,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use upgraded::Connection;
 
-/// How long the last answer may take to reach a client whose connection ends.
+/// How long the last response may take to reach a client whose connection is closing.
 pub const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection that is ready for HTTP, with the client's address.
@@ -43,7 +44,7 @@ pub struct Listener {
     pub scheme: Scheme,
 }
 
-/// Starts the server. `connections`: the most that each thread accepts, on all listeners together.
+/// Starts the server. `connections` is the limit per thread, across all listeners.
 /// # Errors
 /// A listener cannot be used.
 pub fn start(
@@ -99,9 +100,11 @@ pub fn http1<C: Connection>(
     pace.and_then(http)
 }
 
-/// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.
+/// Configures a new connection so that it closes soon after the client vanishes, even if the network does not report
+/// it.
 pub fn configure(client: &TcpStream) {
-    // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
+    // With Nagle's algorithm, a frame would wait until the client's kernel acknowledges the previous one, which it
+    // delays by 40 ms or more.
     let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, UNTAKEN_MAX));
     if let Err(error) = set {
         tracing::debug!(%error, "a client connection was already closed");

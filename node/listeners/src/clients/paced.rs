@@ -1,4 +1,5 @@
-//! Limits how fast a thread reads large HTTP/1 requests, so that the chat messages of its other connections do not wait behind them.
+//! Limits how fast a thread reads large HTTP/1 requests, so that the chat messages of its other connections do not wait
+//! behind them.
 //! This is below the HTTP layer, which also reads the bodies of refused requests.
 //! Invariant: a small request never waits here, and large ones take turns.
 
@@ -69,7 +70,7 @@ impl<C: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Paced<C> {
     }
 }
 
-/// Waits in a task of its own, so that a connection that stops reading does not block the queue.
+/// Waits in a separate task, so that a connection that stops reading does not block the queue.
 fn request_turn() -> AbortOnDropHandle<()> {
     AbortOnDropHandle::new(actix_web::rt::spawn(async {
         let queue = NEXT_TURN.with(Rc::clone);

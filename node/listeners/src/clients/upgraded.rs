@@ -1,4 +1,4 @@
-//! Serves a connection whose request asks for a WebSocket, without actix-http's dispatcher: that one keeps two buffers of 8 KiB for as long as the
+//! Serves WebSocket upgrade requests without actix-http's dispatcher, which keeps two 8 KiB buffers for as long as the
 //! connection is open. The routes and their middleware are the same as for other requests.
 //! Invariant: an idle connection has no buffer, except the one that TLS keeps.
 
@@ -22,9 +22,9 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// Bytes that are read at a time. All connections of a thread share the buffer.
+/// The size of one read. All connections of a thread share the buffer.
 const READ_BYTES: usize = 32 << 10;
-/// While this many bytes wait for the client, the route is not asked for more.
+/// While this many bytes are queued for the client, the route's body is not polled.
 const WAITING_BYTES_MAX: usize = 32 << 10;
 /// How long a client may take to close its side after the last byte.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -44,9 +44,9 @@ impl Connection for TcpStream {
     }
 }
 
-/// Calls the route of the request, and carries bytes between it and the client until one of them ends.
+/// Calls the request's route, and forwards bytes between it and the client until either side closes.
 /// # Errors
-/// Never: a client that goes away is no fault.
+/// Never fails: a client that disconnects is not an error.
 pub async fn serve<S, C>(routes: Rc<S>, request: Request, framed: Framed<C, Codec>) -> Result<(), Infallible>
 where
     C: Connection,
@@ -67,8 +67,8 @@ where
         Ok(response) => response.into(),
         Err(error) => error.into(),
     };
-    // An error means that the client has gone. The route learns of it because its body is dropped.
-    if answer(&client, response, codec, write_buf).await.is_ok() {
+    // An error means that the client has disconnected. The route notices because its body is dropped.
+    if send_response(&client, response, codec, write_buf).await.is_ok() {
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, close(&client)).await;
     }
     Ok(())
@@ -79,7 +79,7 @@ fn ends_of(client: &RefCell<impl Connection>) -> io::Result<Ends> {
     Ok((client.tcp().local_addr()?, client.tcp().peer_addr()?))
 }
 
-async fn answer(
+async fn send_response(
     client: &RefCell<impl Connection>,
     response: Response<BoxBody>,
     mut codec: Codec,
@@ -97,7 +97,7 @@ async fn answer(
         let head = Bytes::copy_from_slice(&std::mem::take(&mut head));
         return send(client, head, |task| body.as_mut().poll_next(task)).await;
     }
-    // A refusal, which is short.
+    // The upgrade was refused, so the body is short.
     if size != BodySize::None {
         while let Some(Ok(bytes)) = poll_fn(|task| body.as_mut().poll_next(task)).await {
             codec.encode(Message::Chunk(Some(bytes)), &mut head)?;
@@ -107,7 +107,7 @@ async fn answer(
     send(client, head.freeze(), |_| Poll::Ready(None::<Result<Bytes, Infallible>>)).await
 }
 
-/// Sends `first`, and then all that `next` gives.
+/// Sends `first`, and then everything that `next` yields.
 async fn send<E>(
     client: &RefCell<impl Connection>,
     first: Bytes,
@@ -116,7 +116,7 @@ async fn send<E>(
     let (mut waiting, mut has_ended) = (first, false);
     poll_fn(move |task| {
         loop {
-            // The route is asked also while the client does not read: its timers run only then.
+            // Poll the route even while the client is not reading, because its timers run only when it is polled.
             while !has_ended && waiting.len() < WAITING_BYTES_MAX {
                 match next(task) {
                     Poll::Ready(Some(Ok(bytes))) if waiting.is_empty() => waiting = bytes,
@@ -141,14 +141,15 @@ async fn send<E>(
     .await
 }
 
-/// Ends the connection. Bytes that were not read yet would make the kernel reset it, and the client might lose the last frame.
+/// Closes the connection and drains it. Unread bytes would make the kernel reset it, and the client might lose the last
+/// frame.
 async fn close(client: &RefCell<impl Connection>) -> io::Result<()> {
     poll_fn(|task| Pin::new(&mut *client.borrow_mut()).poll_shutdown(task)).await?;
     while poll_fn(|task| read(client, task)).await?.is_some() {}
     Ok(())
 }
 
-/// `None`: the client has closed its side.
+/// Returns `None` if the client has closed its side.
 fn read(client: &RefCell<impl Connection>, task: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
     READ.with_borrow_mut(|buffer| {
         let mut buffer = ReadBuf::new(buffer);
@@ -159,10 +160,10 @@ fn read(client: &RefCell<impl Connection>, task: &mut Context<'_>) -> Poll<io::R
     })
 }
 
-/// What the client sends, as the body of its request.
+/// The bytes from the client, exposed as the body of its request.
 struct Input<C> {
     client: Rc<RefCell<C>>,
-    /// What came together with the request.
+    /// The bytes that arrived together with the request.
     early: Bytes,
     /// The last read filled the buffer.
     may_have_more: bool,
@@ -176,7 +177,8 @@ impl<C: Connection> Stream for Input<C> {
             return Poll::Ready(Some(Ok(std::mem::take(&mut self.early))));
         }
         if std::mem::take(&mut self.may_have_more) {
-            // The reader takes all that there is before it handles any of it. So a client that sends without a pause gets a turn at a time.
+            // The reader consumes all available input before it handles any of it. Yield, so that a client that sends
+            // continuously is handled one buffer at a time.
             task.waker().wake_by_ref();
             return Poll::Pending;
         }

@@ -1,4 +1,5 @@
-//! Turns a certificate chain and its key in PEM format into a TLS configuration. Invariant: an error names its cause and what to do.
+//! Turns a certificate chain and its key in PEM format into a TLS configuration.
+//! Invariant: an error names its cause and what to do.
 
 use super::family::Family;
 use node_base::util::saved_text;

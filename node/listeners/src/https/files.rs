@@ -32,7 +32,8 @@ impl Files {
         self.read().and_then(|contents| parse(self.family, &contents)).map_err(|error| self.explain(&error))
     }
 
-    /// Serves the files' certificate whenever they contain a new one. It compares contents, so it also follows symbolic links that are replaced.
+    /// Serves the files' certificate whenever they contain a new one. It compares contents, so it also follows symbolic
+    /// links that are replaced.
     pub async fn watch(self) {
         let (mut loaded, mut last_error) = (None, None);
         loop {

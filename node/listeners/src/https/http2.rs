@@ -1,5 +1,6 @@
 //! Serves an HTTP/2 connection with hyper, and translates its requests for the routes that HTTP/1 uses.
-//! Invariant: a request counts toward its connection's limit until its handler has ended, even if the client resets the stream.
+//! Invariant: a request counts toward its connection's limit until its handler has ended, even if the client resets the
+//! stream.
 
 use super::server::TlsStream;
 use actix_http::body::{BodySize, BoxBody, MessageBody};
@@ -29,7 +30,7 @@ use std::task::{Context, Poll};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::timeout;
 
-/// Most requests of one connection at a time.
+/// The maximum number of concurrent requests on one connection.
 const STREAMS_MAX: u32 = 100;
 const HEADER_BYTES_MAX: u32 = 16 << 10;
 /// Bytes of request bodies that a client may send before a route has read them: for one stream, and for the connection.
@@ -65,7 +66,7 @@ where
         }
     };
     tokio::select! {
-        // An error means that the client has gone or has broken the protocol.
+        // An error means that the client has disconnected or violated the protocol.
         _ = connection.as_mut() => return,
         () = idle => {}
         () = stops.notified() => {}
@@ -74,7 +75,8 @@ where
     let _ = timeout(UNTAKEN_MAX, connection).await;
 }
 
-/// Runs hyper's tasks on the thread of their connection, because the routes cannot leave it. The tasks end with the connection.
+/// Runs hyper's tasks on the thread of their connection, because the routes cannot leave it. The tasks end with the
+/// connection.
 #[derive(Clone)]
 pub struct ThisThread;
 
@@ -84,7 +86,8 @@ impl<F: Future + 'static> hyper::rt::Executor<F> for ThisThread {
     }
 }
 
-/// Calls the route in a task of its own: hyper drops this future when the stream is reset, and that must not interrupt a handler halfway.
+/// Calls the route in a separate task: hyper drops this future when the stream is reset, and that must not interrupt a
+/// handler halfway.
 async fn respond<R>(
     routes: Rc<R>,
     streams: Arc<Semaphore>,
@@ -111,7 +114,7 @@ where
     head.await.map_err(io::Error::other)?.map_err(io::Error::other)
 }
 
-/// actix uses an older version of the `http` crate than hyper. `None`: that version rejects the request.
+/// actix uses an older version of the `http` crate than hyper. Returns `None` if that version rejects the request.
 fn translate_request(request: http::Request<Incoming>, peer: SocketAddr) -> Option<Request> {
     let (from, body) = request.into_parts();
     let body = body.into_data_stream().map_err(|error| PayloadError::Incomplete(Some(io::Error::other(error))));
@@ -146,7 +149,8 @@ fn translate_response(from: &Response<()>, size: BodySize, body: Parts) -> http:
     Ok(response)
 }
 
-/// Passes a body to hyper. Returns `None` if the body fails, the stream is reset, or the client reads nothing for `UNTAKEN_MAX`.
+/// Passes a body to hyper. Returns `None` if the body fails, the stream is reset, or the client reads nothing for
+/// `UNTAKEN_MAX`.
 async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>) -> Option<()> {
     loop {
         let next = tokio::select! {
@@ -161,7 +165,8 @@ async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>) -> Op
     }
 }
 
-/// A response body. `None` marks its end; without that mark the stream is reset, so that the client sees that it is incomplete.
+/// A response body. `None` marks its end; without that mark the stream is reset, so that the client sees that it is
+/// incomplete.
 struct Parts(mpsc::Receiver<Option<Bytes>>);
 
 impl Body for Parts {

@@ -3,7 +3,7 @@
 
 mod settings;
 
-/// Where the certificate comes from.
+// Certificate sources and status.
 mod acme;
 mod certificate;
 mod family;
@@ -11,7 +11,7 @@ mod files;
 mod served;
 mod status;
 
-/// The way of a connection.
+// Connection handling.
 pub mod http2;
 mod proxy_protocol;
 mod redirect;
@@ -88,7 +88,7 @@ impl Https {
         Ok(Some(Https { listener, redirect, files, acme, proxy_protocol: settings.proxy_protocol }))
     }
 
-    /// Adds the listeners to the server, and starts to follow the certificate's source. Call it inside the actix system.
+    /// Adds the listeners to the server, and starts watching the certificate's source. Call it inside the actix system.
     pub(crate) fn start(self, mut builder: ServerBuilder, routes: Listener) -> io::Result<ServerBuilder> {
         for files in self.files {
             actix_web::rt::spawn(files.watch());
@@ -107,7 +107,7 @@ impl Https {
     }
 }
 
-/// What follows the host in a URL for this HTTPS port.
+/// Returns the port suffix of a URL for this HTTPS port.
 fn port_suffix(port: u16) -> String {
     if port == HTTPS_PORT { String::new() } else { format!(":{port}") }
 }

@@ -9,10 +9,10 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
 const HEADER_BYTES_MAX: usize = 2 << 10;
-/// The pause before looking again at a header that arrives in parts.
+/// The delay before peeking again at a header that arrives in parts.
 const PART_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Returns `None` for the balancer's own connections, such as health checks. The caller limits the time.
+/// Returns `None` for the load balancer's own connections, such as health checks. The caller applies the timeout.
 /// # Errors
 /// The connection does not start with a valid header.
 pub async fn read_header(client: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn both_versions_give_the_client_and_leave_the_handshake() {
+    async fn both_versions_return_the_client_and_keep_the_handshake() {
         for header in [b"PROXY TCP4 192.0.2.7 10.0.0.1 80 443\r\n", V2] {
             assert_eq!(read_after(header).await.unwrap().as_deref(), Some("192.0.2.7:80"));
         }

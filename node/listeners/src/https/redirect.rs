@@ -1,4 +1,5 @@
-//! Redirects plain HTTP requests to HTTPS, and answers HTTP-01 challenges. Invariant: this listener serves none of the routes for clients.
+//! Redirects plain HTTP requests to HTTPS, and answers HTTP-01 challenges.
+//! Invariant: this listener serves none of the routes for clients.
 
 use super::acme::challenge;
 use super::port_suffix;

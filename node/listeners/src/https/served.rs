@@ -1,4 +1,5 @@
-//! Holds the certificates that this node presents to new connections. Invariant: a certificate is only ever replaced by another one.
+//! Holds the certificates that this node presents to new connections.
+//! Invariant: a certificate is only ever replaced by another one.
 
 use super::certificate::Certificate;
 use super::family::Family;

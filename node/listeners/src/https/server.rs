@@ -24,7 +24,8 @@ use tokio::time::timeout;
 use tokio_rustls::LazyConfigAcceptor;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Most handshakes that one thread works on at a time, so that a wave of reconnects leaves time for open connections.
+/// The maximum number of concurrent handshakes per thread, so that a wave of reconnects leaves time for open
+/// connections.
 const HANDSHAKES_MAX: usize = 256;
 /// After this time a handshake only waits for its client, and no longer counts toward `HANDSHAKES_MAX`.
 const HANDSHAKE_COUNTS_FOR: Duration = Duration::from_millis(250);
@@ -90,9 +91,9 @@ where
     };
     match client.get_ref().1.alpn_protocol() {
         Some(ALPN_HTTP2) => Box::pin(http2::serve(worker.routes.clone(), client, peer, worker.stops.clone())).await,
-        // The handshake was the whole answer.
+        // The handshake itself answered the challenge.
         Some(challenge::ALPN) => {}
-        // An error means that the client has gone, or was already answered with a status of 400 or above.
+        // An error means that the client has disconnected, or already got a response with a status of 400 or above.
         _ => drop(worker.http1.call((client, Protocol::Http1, Some(peer))).await),
     }
     Ok(())

@@ -1,4 +1,5 @@
-//! The flags of `everdesk start` for HTTPS. Invariant: HTTPS is off unless a flag names the source of its certificate.
+//! The flags of `everdesk start` for HTTPS.
+//! Invariant: HTTPS is off unless a flag names the source of its certificate.
 
 use super::HTTPS_PORT;
 use super::family::Family;
@@ -7,7 +8,7 @@ use node_base::util::addresses::listen_address;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
-/// Most domains of one certificate, as at Let's Encrypt.
+/// The maximum number of domains in one certificate, the same as at Let's Encrypt.
 const DOMAINS_MAX: usize = 100;
 const DOMAIN_BYTES_MAX: usize = 253;
 
@@ -53,7 +54,7 @@ pub struct HttpsSettings {
 }
 
 impl HttpsSettings {
-    /// Checks that the flags fit together.
+    /// Checks that the flags are consistent.
     /// # Errors
     /// Names the flag to add or remove.
     pub fn validate(&self) -> Result<(), String> {

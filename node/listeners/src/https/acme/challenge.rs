@@ -1,5 +1,5 @@
 //! Answers the CA's challenges on any node: HTTP-01, and TLS-ALPN-01 (RFC 8737).
-//! Invariant: anybody can ask for a challenge, so such requests reach the meta leader only at a limited rate.
+//! Invariant: anyone can request a challenge, so such requests reach the meta leader only at a limited rate.
 
 use super::state::{Challenge, Stored};
 use crate::https::certificate::server_config;
@@ -16,7 +16,8 @@ use std::time::{Duration, Instant};
 
 pub const HTTP_PATH: &str = "/.well-known/acme-challenge/";
 pub const ALPN: &[u8] = b"acme-tls/1";
-/// The shortest time between two reads from the meta leader. Requests in between wait this long for replication instead.
+/// The shortest time between two reads from the meta leader. Requests in between wait this long for replication
+/// instead.
 const CATCH_UP_INTERVAL: Duration = Duration::from_millis(250);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -1,4 +1,5 @@
-//! Sends the requests of `instant-acme` to the certificate authority. Invariant: every response has a limit on its time and size.
+//! Sends the requests of `instant-acme` to the certificate authority.
+//! Invariant: every response has a timeout and a size limit.
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;

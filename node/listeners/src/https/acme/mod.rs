@@ -1,5 +1,6 @@
 //! Gets the certificate for `--domain` with ACME (RFC 8555): the meta leader orders it, and every node serves it.
-//! Invariant: each step of an order is stored in the meta group before the CA learns of it, so the next leader resumes that order.
+//! Invariant: each step of an order is stored in the meta group before the CA learns of it, so the next leader resumes
+//! that order.
 
 pub mod challenge;
 mod client;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Longest time for one attempt to get a certificate.
+/// The timeout for one attempt to get a certificate.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The pause after a write to the meta group has failed.
 const META_RETRY: Duration = Duration::from_secs(5);
@@ -74,7 +75,8 @@ impl Acme {
         }
     }
 
-    /// Stores this node's flags. The node that started last wins, so a rolling restart with new domains orders one certificate.
+    /// Stores this node's flags. The node that started last wins, so a rolling restart with new domains orders one
+    /// certificate.
     async fn announce(&self, node: &ClusterNode) -> anyhow::Result<()> {
         let mut stored = Stored::latest(node).await?;
         if stored.state.restart(&self.wanted) {

@@ -1,4 +1,5 @@
-//! One attempt of the meta leader to get a certificate: it opens or resumes an order, proves the domains, and stores the result.
+//! One attempt of the meta leader to get a certificate: it opens or resumes an order, proves the domains, and stores
+//! the result.
 //! Invariant: an order is kept until the CA has ended it, so a timeout or a new leader causes no second certificate.
 
 use super::client::CaClient;

@@ -10,10 +10,11 @@ use instant_acme::{Account, CertificateIdentifier};
 /// The limits for the time between two requests for the window. The CA chooses within them.
 const CHECK_MS_MIN: u64 = 60_000;
 const CHECK_MS_MAX: u64 = 6 * 3_600_000;
-/// A certificate is kept for at least this long, or a third of its life, so that a wrong clock or window causes no flood of orders.
+/// A certificate is kept for at least this long, or a third of its life, so that a wrong clock or window causes no
+/// flood of orders.
 const KEEP_MS_MIN: u64 = 3_600_000;
 
-/// When the current certificate is renewed. Only the meta leader knows this; the next one asks the CA again.
+/// The renewal schedule of the current certificate. Only the meta leader keeps it; the next leader asks the CA again.
 #[derive(Default)]
 pub struct Schedule {
     /// The `at_ms` of the certificate that the times are for.

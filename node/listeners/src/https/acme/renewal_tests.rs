@@ -27,7 +27,7 @@ impl MockCa {
         builder.from_parts("/account".into(), key, "/directory".into()).await.unwrap()
     }
 
-    fn answer(&self, path: &str, body: &[u8]) -> (u16, Value) {
+    fn respond(&self, path: &str, body: &[u8]) -> (u16, Value) {
         match path {
             "/directory" => {
                 (200, json!({"newNonce": "/nonce", "newAccount": "/new", "newOrder": "/order", "renewalInfo": "/ari"}))
@@ -54,7 +54,7 @@ impl HttpClient for MockCa {
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
         let (ca, (head, body)) = (self.clone(), request.into_parts());
         Box::pin(async move {
-            let (status, body) = ca.answer(head.uri.path(), &body.collect().await.unwrap().to_bytes());
+            let (status, body) = ca.respond(head.uri.path(), &body.collect().await.unwrap().to_bytes());
             let response = http::Response::builder().status(status).header("replay-nonce", "n");
             let response = response.header("location", "/order/1").header("retry-after", "120");
             Ok(response.body(Full::new(Bytes::from(body.to_string())))?.into())

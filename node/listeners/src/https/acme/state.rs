@@ -38,7 +38,7 @@ pub struct State {
     pub uses_http: bool,
 }
 
-/// What the operator's flags ask for.
+/// The configuration that the operator's flags request.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wanted {
     pub directory: String,
@@ -63,7 +63,7 @@ pub struct Challenge {
 
 #[derive(Serialize, Deserialize)]
 pub struct Issued {
-    /// What it was ordered for.
+    /// The configuration that it was ordered for.
     pub wanted: Wanted,
     /// PEM.
     pub chain: String,
