@@ -24,7 +24,7 @@ pub(super) async fn send(app: &App, target: &Target, alert: &Alert) -> Result<()
     result
 }
 
-/// The key in a Standard Webhooks secret.
+/// Decodes the key in a Standard Webhooks secret.
 pub(super) fn webhook_key(secret: &str) -> Option<Vec<u8>> {
     Base64::decode_vec(secret.strip_prefix("whsec_")?).ok().filter(|key| (24..=64).contains(&key.len()))
 }

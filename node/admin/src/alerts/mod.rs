@@ -71,7 +71,7 @@ pub async fn watch(app: Data<App>) {
     }
 }
 
-/// A node that does not respond keeps its last report until it is dead, because silence is no recovery.
+/// A node that does not respond keeps its last report until it is dead, because silence does not mean recovery.
 async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 3] {
     reports.extend(ask_responsive(app, &AlertReportRequest, RESPONSE_TIMEOUT).await);
     let is_dead: BTreeMap<NodeId, bool> = app

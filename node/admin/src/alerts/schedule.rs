@@ -28,7 +28,7 @@ impl Schedule {
         self.delivered.insert(alert.topic, alert.problems.clone());
     }
 
-    /// Another node sends the alerts now, so the target's last alert is no longer known.
+    /// Called when another node takes over the alerts, because the target's last alert is then unknown.
     pub fn forget_deliveries(&mut self) {
         self.delivered.clear();
     }

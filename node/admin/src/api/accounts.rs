@@ -1,4 +1,5 @@
-//! The routes for sites and agents' accounts. Invariant: a list is given page by page, in the order of ids.
+//! The routes for sites and agent accounts.
+//! Invariant: lists are paginated and ordered by ID.
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};

@@ -1,4 +1,4 @@
-//! The routes for agents' accounts, as a part of `table`.
+//! The part of the route table for agent accounts.
 
 use super::accounts;
 use actix_web::web;

@@ -1,4 +1,5 @@
-//! The routes for backups: start one, and see how far it is. Invariant: a node makes one backup at a time.
+//! The routes that start a backup and report its progress.
+//! Invariant: a node runs one backup at a time.
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
@@ -29,7 +30,7 @@ pub struct Begun {
     pub id: String,
 }
 
-/// Starts a backup and answers at once.
+/// Starts a backup and responds without waiting for it.
 pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, Problem> {
     let NewBackup { to, full, rate_mib_s } = body.into_inner();
     if rate_mib_s == Some(0) {
@@ -40,14 +41,14 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
     let Some(job) = app.backups.begin(id, to) else {
         return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
     };
-    let order = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
-    let (node, maker, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
+    let options = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
+    let (node, recorder, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
     app.cluster.spawn(async move {
-        let made = backup::create(node, place, order, running.clone()).await;
-        *running.state.lock() = match made {
+        let result = backup::create(node, place, options, running.clone()).await;
+        *running.state.lock() = match result {
             Ok(manifest) => {
                 tracing::info!(id = running.id, bytes = manifest.bytes(), "backup created");
-                backup::remember(&maker, &running.to);
+                backup::remember(&recorder, &running.to);
                 JobState::Done(Box::new(manifest))
             }
             Err(error) => {
@@ -60,7 +61,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
     Ok(HttpResponse::Accepted().json(Begun { id: job.id.clone() }))
 }
 
-/// The text of an error, with its causes: those tell the operator what to fix.
+/// Formats an error with its causes, which show the operator what to fix.
 fn error_chain(error: &BackupError) -> String {
     error.to_string()
 }

@@ -1,4 +1,4 @@
-//! The part of the table of routes that is about nodes, shards and how machines join.
+//! The part of the route table for nodes, shards and onboarding.
 
 use super::{figures, history, nodes, setup_links, shards, tokens};
 use actix_web::web;
@@ -75,7 +75,7 @@ pub fn shard_routes() -> Vec<Route> {
     ]
 }
 
-/// Who asks, how machines join, and how the first owner does.
+/// The routes for the caller's role, join tokens and the first owner's setup link.
 pub fn onboarding_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/me", Monitor, "me show", "Get the caller's role", || web::get().to(tokens::me))

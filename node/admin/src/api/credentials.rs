@@ -1,5 +1,5 @@
-//! Replaces the two credentials that were made when the cluster was founded: the admin password and the founder's token.
-//! Invariant: after the answer, the old credential is valid at no node. The new one is shown once.
+//! Rotates the two credentials that are created with the cluster: the admin password and the founder token.
+//! Invariant: once the response is sent, no node accepts the old credential. The new one is shown only once.
 
 use actix_web::web::{Data, Json, Path};
 use node_base::http::problem::Problem;

@@ -1,5 +1,5 @@
-//! Causes faults on purpose, and reports how the cluster handled them.
-//! Invariant: this needs `--allow-drills`. A node runs one drill at a time, and every fault ends by itself after a limited time.
+//! Injects faults, and reports how the cluster handled them.
+//! Invariant: drills require `--allow-drills`. A node runs one drill at a time, and every fault expires.
 
 use super::Shared;
 use super::nodes::known;
@@ -25,7 +25,7 @@ use utoipa::ToSchema;
 
 const FOR_MS: std::ops::RangeInclusive<u64> = 100..=20_000;
 const DELAY_MS: std::ops::RangeInclusive<u64> = 1..=2_000;
-/// Most reports that a node keeps.
+/// The maximum number of reports that a node keeps.
 const REPORTS_MAX: usize = 20;
 /// Pause between two test reads of a shard.
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
@@ -125,7 +125,7 @@ fn not_allowed() -> Problem {
     Problem::new(StatusCode::FORBIDDEN, detail).of_kind("drills-not-allowed")
 }
 
-/// Causes a fault on this node.
+/// Injects a fault on this node.
 /// # Errors
 /// 403 unless the node was started with `--allow-drills`.
 pub fn cause(allow_drills: bool, node: &Arc<ClusterNode>, fault: &Fault) -> Result<(), Problem> {
@@ -181,7 +181,7 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
     }
 }
 
-/// Causes the fault, watches the shards until a second after its end, and reports.
+/// Injects the fault, watches the shards until one second after it ends, and returns the report.
 pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) -> Answer<DrillReport> {
     if !shared.allow_drills {
         return Err(not_allowed());
@@ -208,14 +208,14 @@ pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) ->
 }
 
 async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
-    let told = || app.cluster.router.notified_leader(shard);
-    let before = told();
+    let current_leader = || app.cluster.router.notified_leader(shard);
+    let before = current_leader();
     let session = probe_session(app, shard);
     let (mut answered, mut unanswered, mut gap, mut last) = (0, 0, Duration::ZERO, Instant::now());
     while Instant::now() < until {
         let probe = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
         match call_shard(app, shard, probe).await {
-            // The leader proved to a quorum that it leads, then found nothing: that is an answer.
+            // The leader confirmed its leadership with a quorum, so "not found" counts as a successful read.
             ShardReply::Refused(Refused::UnknownSession) | ShardReply::History { .. } => {
                 answered += 1;
                 gap = gap.max(last.elapsed());
@@ -225,7 +225,7 @@ async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
         }
         tokio::time::sleep(PROBE_INTERVAL).await;
     }
-    let after = told();
+    let after = current_leader();
     ShardSeen {
         shard,
         leader_before: before.map(|(node, _)| node),
@@ -238,7 +238,7 @@ async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
     }
 }
 
-/// An id that belongs to the shard, and to no real session.
+/// Returns an ID that maps to the shard but belongs to no real session.
 fn probe_session(app: &App, shard: ShardId) -> SessionId {
     let ids = (0..u128::MAX).map(SessionId);
     ids.into_iter().find(|id| app.cluster.router.shard_of(Target::Session(*id)) == shard).unwrap_or_default()

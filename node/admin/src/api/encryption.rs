@@ -1,4 +1,4 @@
-//! The admin routes for encryption at rest, and each node's part in them.
+//! The admin routes for encryption at rest.
 //! Invariant: no node changes to a master key before every node has loaded it.
 
 use actix_web::web::{self, Data, Json};
@@ -100,7 +100,7 @@ async fn on_every_node(app: &App, request: Request) -> Result<Vec<Report>, Probl
 async fn ask_members(app: &App, request: Request) -> Vec<Report> {
     let extra = if matches!(request, Request::Status) { Duration::ZERO } else { COMMAND_TIMEOUT };
     let question = &request;
-    let asked = members(&app.cluster).into_iter().map(|node| async move {
+    let responses = members(&app.cluster).into_iter().map(|node| async move {
         if node != app.cluster.me && !app.cluster.is_reachable(node) {
             let error = format!("{node} is not responding: start it, or remove it from the cluster");
             return Report::empty(node, EncryptionState::Unknown, Some(error));
@@ -108,5 +108,5 @@ async fn ask_members(app: &App, request: Request) -> Vec<Report> {
         let report = ask_within(app, node, question, RESPONSE_TIMEOUT + extra).await;
         report.unwrap_or_else(|problem| Report::empty(node, EncryptionState::Unknown, Some(problem.detail)))
     });
-    futures_util::future::join_all(asked).await
+    futures_util::future::join_all(responses).await
 }

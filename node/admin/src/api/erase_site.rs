@@ -1,5 +1,5 @@
-//! The route that erases a site: closes it, then erases what it holds. Its name stays taken, so that no link or snippet of the old site ever leads to
-//! another one.
+//! The route that closes a site and erases its data. The site's name stays reserved, so that its old links and snippets
+//! never lead to another site.
 //! Invariant: every step is idempotent, so an interrupted erasure can be resumed.
 
 use actix_web::web::{Data, Json, Query};
@@ -22,9 +22,9 @@ use proto::model::email::EmailRules;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Sessions that one request erases.
+/// The maximum number of sessions that one request erases.
 const SESSIONS_PER_REQUEST: usize = 500;
-/// Sessions that are erased at the same time.
+/// The number of sessions that are erased concurrently.
 const ERASE_CONCURRENCY: usize = 16;
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -47,7 +47,7 @@ pub struct SiteErased {
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
-    let asked = SessionsRequest {
+    let request = SessionsRequest {
         site: Some(site),
         state: None,
         agent: None,
@@ -55,7 +55,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
         after,
         limit: SESSIONS_PER_REQUEST,
     };
-    let found = find_in_shard(&app, asked).await;
+    let found = find_in_shard(&app, request).await;
     if let Some(shard) = found.missing.first() {
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
@@ -70,7 +70,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
     Ok(Json(SiteErased { erased, next: found.next }))
 }
 
-/// Removes the people and systems of a site, and their secrets.
+/// Removes a site's agents and integrations, and their secrets.
 async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
     let (agents, commands) = read_meta(app, |state| {
         let agents: Vec<(AgentId, bool)> =

@@ -1,4 +1,5 @@
-//! Lets the fuzz targets reach the parsers of the admin API. Invariant: the bytes are read as the types that the routes use.
+//! Exposes the parsers of the admin API to the fuzz targets.
+//! Invariant: the input is parsed into the same types that the routes use.
 
 use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery};
 use super::backups::NewBackup;
@@ -24,7 +25,7 @@ use node_sockets::reads::inbox::InboxRequest;
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};
 use serde::de::DeserializeOwned;
 
-/// Reads a text as a query string, as parts of a path and as a password in a header, in the same way as the routes.
+/// Parses text as a query string, as path segments and as a password header, in the same way as the routes.
 pub fn text(text: &str) {
     let _ = Query::<SessionsQuery>::from_query(text);
     let _ = Query::<SitesQuery>::from_query(text);
@@ -40,7 +41,7 @@ pub fn text(text: &str) {
     }
 }
 
-/// An id that can be read is written as the same text, so each id has one spelling.
+/// Checks that each ID has one spelling: an ID that parses must format back to the same text.
 fn ids(text: &str) {
     fn one<T: std::str::FromStr + std::fmt::Display>(text: &str) {
         if let Ok(Some(id)) = id_of::<T>("after", Some(text)) {
@@ -56,7 +57,7 @@ fn ids(text: &str) {
     one::<VisitorId>(text);
 }
 
-/// Reads bytes as the body of every route, and as questions and answers between nodes.
+/// Parses bytes as the body of every route, and as requests and responses between nodes.
 pub fn json(bytes: &[u8]) {
     fn read<T: DeserializeOwned>(bytes: &[u8]) {
         let _ = serde_json::from_slice::<T>(bytes);

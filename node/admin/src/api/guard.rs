@@ -1,5 +1,5 @@
 //! Checks the credential and role of every request to the admin API before its route runs.
-//! Invariant: without a valid token nobody learns which paths exist.
+//! Invariant: a caller without a valid token cannot find out which paths exist.
 
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -22,7 +22,7 @@ use proto::log::command::{Role, TokenHash};
 use proto::model::audit::OPERATORS;
 use std::time::Instant;
 
-/// The caller, as found by the token or password.
+/// The caller that a token or password identifies.
 #[derive(Debug, Clone)]
 pub struct Bearer {
     /// The name that is recorded in the audit log.
@@ -83,7 +83,7 @@ async fn caller(app: &Data<App>, request: &HttpRequest) -> Result<Bearer, Proble
     Ok(bearer)
 }
 
-/// Checks a token that stands for the admin password and a code.
+/// Checks a session token, which was issued in exchange for the admin password and a code.
 fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
     let token = secrets::credential(request.headers(), "Bearer").filter(|token| operator::is_session(app, token))?;
     let stored =
@@ -92,15 +92,15 @@ fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
     Some(Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential })
 }
 
-/// Whose token it is: this node's own, the founder's, or one that an admin created.
+/// Authenticates a bearer token: this node's own, the founder token, or one that an admin created.
 fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
     let hash = secrets::hash_token(secrets::credential(request.headers(), "Bearer")?);
     let found = app.cluster.with_meta(|state| {
         let founder = state.cluster.as_ref().map(|row| row.admin_token);
-        let made = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));
-        (founder, made, state.is_revoked_founder_token(&hash))
+        let api_token = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));
+        (founder, api_token, state.is_revoked_founder_token(&hash))
     });
-    let (founder, made, is_revoked_founder_token) = found.unwrap_or_default();
+    let (founder, api_token, is_revoked_founder_token) = found.unwrap_or_default();
     if is_revoked_founder_token {
         return None;
     }
@@ -109,9 +109,9 @@ fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
         let who = if is_founders { "founder".to_owned() } else { format!("node:{}", app.cluster.me) };
         return Some(Bearer { who, role: Role::Admin, hash, credential: Credential::Operator(hash) });
     }
-    let (name, role, expires_ms) = made?;
-    let is_good = expires_ms.is_none_or(|expires_ms| cluster::shard::now_ms() < expires_ms);
-    is_good.then(|| Bearer { who: format!("token:{name}"), role, hash, credential: Credential::Operator(hash) })
+    let (name, role, expires_ms) = api_token?;
+    let is_unexpired = expires_ms.is_none_or(|expires_ms| cluster::shard::now_ms() < expires_ms);
+    is_unexpired.then(|| Bearer { who: format!("token:{name}"), role, hash, credential: Credential::Operator(hash) })
 }
 
 /// Checks `Authorization: Basic` with the user `admin` and the admin password, for browsers and curl.
@@ -119,11 +119,15 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
     let encoded = secrets::credential(request.headers(), "Basic")?;
     let stored =
         app.cluster.with_meta(|state| state.cluster.as_ref().map(|row| row.admin_password.clone())).flatten()?;
-    let kept = secrets::hash_token(&stored);
-    // The stored hash is part of it, so a new password makes the remembered one useless.
-    let hash = secrets::hash_token(&format!("{}{encoded}", hex::encode(kept)));
-    let bearer =
-        Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential: Credential::Password(kept) };
+    let password_hash = secrets::hash_token(&stored);
+    // This includes the stored hash, so changing the password invalidates the cached credential.
+    let hash = secrets::hash_token(&format!("{}{encoded}", hex::encode(password_hash)));
+    let bearer = Bearer {
+        who: "password:admin".into(),
+        role: Role::Admin,
+        hash,
+        credential: Credential::Password(password_hash),
+    };
     if app.password_seen.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {
         return Some(bearer);
     }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// Longest wait for what another node remembers.
+/// The timeout for another node's history.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A period in which one node led a shard.
@@ -55,35 +55,37 @@ pub struct LeaderChanges {
 
 pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
     let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
-    let told = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
-    let memory = |node| NodeMemory { node, since_ms: started(&told, node) };
-    Ok(Json(LeaderChanges { changes: merged(&told), nodes: nodes.into_iter().map(memory).collect() }))
+    let histories = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
+    let memory = |node| NodeMemory { node, since_ms: started(&histories, node) };
+    Ok(Json(LeaderChanges { changes: merged(&histories), nodes: nodes.into_iter().map(memory).collect() }))
 }
 
-fn started(told: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
-    told.iter().find(|(by, _)| *by == node).map(|(_, remembered)| remembered.since_ms)
+fn started(histories: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
+    histories.iter().find(|(by, _)| *by == node).map(|(_, history)| history.since_ms)
 }
 
-/// Puts together what the nodes remember.
-fn merged(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
+/// Merges the histories of all nodes.
+fn merged(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
     let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, SeenLeader)>> = BTreeMap::new();
-    for (by, remembered) in told {
-        for seen in &remembered.seen {
+    for (by, history) in histories {
+        for seen in &history.seen {
             all.entry((seen.shard, seen.epoch)).or_default().push((*by, *seen));
         }
     }
     let mut changes: Vec<LeaderChange> = Vec::new();
-    for ((shard, epoch), said) in all {
-        let Some(&(_, first)) = said.iter().min_by_key(|(_, seen)| seen.from_ms) else { continue };
-        let own = said.iter().find(|(by, seen)| *by == seen.node).map(|(_, seen)| *seen);
+    for ((shard, epoch), observations) in all {
+        let Some(&(_, first)) = observations.iter().min_by_key(|(_, seen)| seen.from_ms) else { continue };
+        let own = observations.iter().find(|(by, seen)| *by == seen.node).map(|(_, seen)| *seen);
         let from_ms = own.unwrap_or(first).from_ms;
         let until_ms = match own {
             Some(own) => own.until_ms,
-            None => said.iter().filter_map(|(_, seen)| estimate_end(seen, started(told, first.node))).min(),
+            None => {
+                observations.iter().filter_map(|(_, seen)| estimate_end(seen, started(histories, first.node))).min()
+            }
         };
         let before = changes.last_mut().filter(|before| before.shard == shard);
         let gap_ms = before.map(|before| {
-            // The clocks of nodes differ a little, and a leader that was cut off learns late that another one leads.
+            // Node clocks differ slightly, and a partitioned leader finds out late that it was replaced.
             let ended_ms = before.until_ms.map_or(from_ms, |until_ms| until_ms.min(from_ms));
             before.until_ms = Some(ended_ms);
             from_ms - ended_ms
@@ -95,9 +97,11 @@ fn merged(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
     changes
 }
 
-/// When a leader stopped that does not remember it itself, because its process ended. `started_ms`: when its process of today started.
+/// Estimates when a leadership ended if the leader's process exited and lost its own record.
+/// `started_ms` is when that node's current process started.
 fn estimate_end(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
-    // A link may break and come back while the leader goes on. It ended with the link if the link stayed away, or if the process is a new one.
+    // A link can break and recover while the leader keeps running. The link failure marks the end only if the link
+    // never recovered or the process was restarted.
     let was_restarted = started_ms.is_some_and(|at_ms| seen.until_ms.is_none_or(|until_ms| at_ms < until_ms));
     seen.lost_ms.filter(|_| !seen.is_back || was_restarted).or(seen.until_ms)
 }
@@ -121,43 +125,44 @@ mod tests {
         SeenLeader { shard: SHARD, node: NodeId(node), epoch, from_ms, until_ms, lost_ms: None, is_back: false }
     }
 
-    fn told(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, NodeLeaderHistory) {
+    fn history_of(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, NodeLeaderHistory) {
         (NodeId(node), NodeLeaderHistory { since_ms, seen: seen.to_vec() })
     }
 
-    /// Node, from, until and gap of each change.
-    fn lines(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<(u32, u64, Option<u64>, Option<u64>)> {
+    /// Returns the node, start, end and gap of each change.
+    fn lines(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<(u32, u64, Option<u64>, Option<u64>)> {
         let line = |change: LeaderChange| (change.node.0, change.from_ms, change.until_ms, change.gap_ms);
-        merged(told).into_iter().map(line).collect()
+        merged(histories).into_iter().map(line).collect()
     }
 
     #[test]
-    fn a_killed_leader_ended_when_its_links_broke() {
+    fn killed_leader_ends_when_its_links_break() {
         let lost = SeenLeader { lost_ms: Some(500), ..seen(1, 4, 103, Some(570)) };
-        let others = [told(2, 10, &[lost, seen(2, 5, 569, None)]), told(3, 10, &[lost, seen(2, 5, 572, None)])];
-        let wanted = vec![(1, 103, Some(500), None), (2, 569, None, Some(69))];
-        assert_eq!(lines(&others), wanted, "while it is down");
+        let others =
+            [history_of(2, 10, &[lost, seen(2, 5, 569, None)]), history_of(3, 10, &[lost, seen(2, 5, 572, None)])];
+        let expected = vec![(1, 103, Some(500), None), (2, 569, None, Some(69))];
+        assert_eq!(lines(&others), expected, "while it is down");
         let mut back = others.to_vec();
-        back.push(told(1, 2_000, &[seen(2, 5, 2_100, None)]));
-        assert_eq!(lines(&back), wanted, "after it was started again");
+        back.push(history_of(1, 2_000, &[seen(2, 5, 2_100, None)]));
+        assert_eq!(lines(&back), expected, "after it was started again");
     }
 
     #[test]
-    fn a_leader_that_hands_over_leaves_no_gap_though_a_link_broke_before() {
+    fn leadership_transfer_has_no_gap_despite_earlier_link_failure() {
         let flapped = SeenLeader { lost_ms: Some(200), is_back: true, ..seen(1, 4, 100, Some(900)) };
-        let other = told(2, 10, &[flapped, seen(2, 5, 900, None)]);
-        let wanted = vec![(1, 100, Some(900), None), (2, 900, None, Some(0))];
-        assert_eq!(lines(std::slice::from_ref(&other)), wanted, "it is down now");
-        assert_eq!(lines(&[other.clone(), told(1, 5_000, &[])]), wanted, "it was started again later");
-        let own = told(1, 10, &[seen(1, 4, 90, Some(890))]);
+        let other = history_of(2, 10, &[flapped, seen(2, 5, 900, None)]);
+        let expected = vec![(1, 100, Some(900), None), (2, 900, None, Some(0))];
+        assert_eq!(lines(std::slice::from_ref(&other)), expected, "it is down now");
+        assert_eq!(lines(&[other.clone(), history_of(1, 5_000, &[])]), expected, "it was started again later");
+        let own = history_of(1, 10, &[seen(1, 4, 90, Some(890))]);
         assert_eq!(lines(&[other, own]), [(1, 90, Some(890), None), (2, 900, None, Some(10))]);
     }
 
     #[test]
-    fn a_leader_that_comes_back_alone_leaves_the_time_of_its_restart() {
+    fn reelected_leader_has_a_gap_for_its_restart() {
         let restarted = SeenLeader { lost_ms: Some(1_000), is_back: true, ..seen(1, 4, 100, Some(6_000)) };
-        let follower = told(2, 10, &[restarted, seen(1, 5, 6_000, None)]);
-        let leader = told(1, 5_000, &[seen(1, 5, 5_990, None)]);
+        let follower = history_of(2, 10, &[restarted, seen(1, 5, 6_000, None)]);
+        let leader = history_of(1, 5_000, &[seen(1, 5, 5_990, None)]);
         assert_eq!(lines(&[leader, follower]), [(1, 100, Some(1_000), None), (1, 5_990, None, Some(4_990))]);
     }
 }

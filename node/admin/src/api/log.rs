@@ -1,5 +1,5 @@
-//! The routes for what a node logs. Invariant: a filter is used until it is set again, until the setting `log_filter` changes, or until the node
-//! stops.
+//! The routes for a node's log filter.
+//! Invariant: a filter applies until it is set again, the `log_filter` setting changes, or the node stops.
 
 use super::nodes::known;
 use actix_web::web::{Data, Json, Path};

@@ -1,5 +1,6 @@
-//! Shows how one message passed through the cluster, from what all nodes remember of it.
-//! Invariant: the event and the cursors are read from the leader's durable state. The steps are there only while a node remembers them.
+//! Traces one message through the cluster, using the steps that each node has recorded.
+//! Invariant: the event and the cursors come from the leader's durable state. The steps are available only while they
+//! are still in a node's memory.
 
 use actix_web::web::{Data, Json, Path};
 use node_base::http::problem::Problem;
@@ -76,7 +77,7 @@ pub struct MessageTrace {
     pub steps: Vec<StepView>,
 }
 
-/// The steps that this node remembers.
+/// Returns the steps that this node has recorded.
 pub fn steps(hub: &Hub, node: NodeId, session: SessionId, seq: u64) -> Vec<StepView> {
     let view = |(at_ms, step)| {
         let blank =
@@ -119,9 +120,9 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
         EventBody::Gone | EventBody::Erased { .. } => ("erased", None),
         EventBody::Act { from, act, .. } => (proto::client::acts::kind(act), Some(party_text(*from))),
     };
-    let told: Vec<(NodeId, Vec<StepView>)> = ask_all(&app, &TraceRequest { session, seq }).await;
-    let mut steps: Vec<StepView> = told.into_iter().flat_map(|(_, steps)| steps).collect();
-    // The author's own cursor says nothing about who received the message.
+    let responses: Vec<(NodeId, Vec<StepView>)> = ask_all(&app, &TraceRequest { session, seq }).await;
+    let mut steps: Vec<StepView> = responses.into_iter().flat_map(|(_, steps)| steps).collect();
+    // The author's own cursor does not show who received the message.
     steps.retain(|step| !(matches!(step.step, StepName::Received | StepName::Read) && step.party == from));
     steps.sort_by_key(|step| (step.at_ms, step.step));
     Ok(Json(MessageTrace {
@@ -137,7 +138,7 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
     }))
 }
 
-/// Requests the steps of a message that a node remembers.
+/// Requests the steps that a node has recorded for a message.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct TraceRequest {
     pub session: SessionId,

@@ -1,5 +1,5 @@
-//! The admin API of a node: one table of routes, and what each of them does.
-//! Invariant: nothing about the cluster's data is told without a token, and a route runs only if the token's role allows it.
+//! The admin API of a node: the route table and its handlers.
+//! Invariant: cluster data is never returned without a token, and a route runs only if the token's role allows it.
 
 mod agent_routes;
 mod cluster_routes;
@@ -46,7 +46,7 @@ use node_services::http::route::{Route, role_name};
 use std::sync::LazyLock;
 use utoipa::openapi::OpenApi;
 
-/// What the routes of one node share.
+/// The state that the admin routes of one node share.
 pub struct Shared {
     allow_drills: bool,
     profiling: tokio::sync::Mutex<()>,
@@ -66,12 +66,12 @@ pub fn configure(config: &mut ServiceConfig) {
     static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
     static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(document);
     register::<OperatorGuard, _>(config, &TABLE, |resource| resource);
-    // The metrics are here, too, for any token, so that they need not be open at the clients' listener.
+    // Metrics are also served here, for any token, so that they need not be public on the client listener.
     register_authenticated::<OperatorGuard>(config, "/metrics", web::get().to(node_services::health::figures));
-    // Health checks are here, too, because a full node accepts no more connections for clients and is still alive.
+    // Health checks are also served here, because a node at its client connection limit is still alive.
     register_public(config, web::resource("/health/live").get(node_services::health::live));
     register_public(config, web::resource("/health/ready").get(node_services::health::ready));
-    // Pages and documentation contain no data of the cluster. A page asks for a token after it has loaded.
+    // Pages and documentation contain no cluster data. A page asks for a token after it has loaded.
     node_api::gateway::configure_for_operators(config);
     register_public(config, web::resource("/openapi.json").get(|| async { Json(&*DOCUMENT) }));
     let not_found = web::to(|| async { Problem::not_found("no such path").error_response() });

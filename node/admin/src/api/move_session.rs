@@ -1,4 +1,5 @@
-//! Gives a conversation to another agent. Invariant: only an agent who is online gets it.
+//! Transfers a conversation to another agent.
+//! Invariant: the receiving agent must be online.
 
 use actix_web::web::{Data, Json, Path};
 use node_api::names::agent_of;
@@ -22,7 +23,7 @@ pub struct MoveSession {
     pub agent: String,
 }
 
-/// Succeeds also when the agent already has the conversation.
+/// Also succeeds if the agent already has the conversation.
 pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
     let session = known(&session)?;
     let view = of(&app, session).await?;

@@ -1,4 +1,4 @@
-//! The requests with which the cluster status is collected from each node.
+//! The peer requests that collect the cluster status from each node.
 
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::Warning;

@@ -1,4 +1,5 @@
-//! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
+//! The routes for nodes and for the cluster as a whole.
+//! Invariant: unknown values are null, never guessed.
 
 use super::redundancy::serving_nodes;
 use super::replicas::gather;
@@ -26,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// Longest wait for the warnings of another node.
+/// The timeout for another node's warnings.
 const WARNINGS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The desired state of a node.
@@ -150,23 +151,30 @@ pub async fn survey(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Ve
 
 pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
-    let of_earlier = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
+    let legacy_warnings = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
     let node = app.cluster.clone();
     let surveyed = app.on_raft(Box::pin(async move { survey(&node).await }));
     let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
     let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
-    let (surveyed, told, of_earlier, encoders, https) = tokio::join!(surveyed, warnings, of_earlier, encoders, https);
+    let (surveyed, reported, legacy_warnings, encoders, https) =
+        tokio::join!(surveyed, warnings, legacy_warnings, encoders, https);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
-    let (nodes, shards, of_links) =
+    let (nodes, shards, link_warnings) =
         surveyed.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
-    let of_earlier = of_earlier.into_iter().filter(|(node, _)| told.iter().all(|(known, _)| known != node));
+    let legacy_warnings =
+        legacy_warnings.into_iter().filter(|(node, _)| reported.iter().all(|(known, _)| known != node));
     let mut texts: Vec<String> =
-        of_earlier.flat_map(|(node, told)| told.into_iter().map(move |text| format!("{node}: {text}"))).collect();
-    let of_nodes = told.into_iter().flat_map(|(node, told)| told.into_iter().map(move |what| (Some(node), what)));
+        legacy_warnings.flat_map(|(node, list)| list.into_iter().map(move |text| format!("{node}: {text}"))).collect();
+    let node_warnings =
+        reported.into_iter().flat_map(|(node, list)| list.into_iter().map(move |what| (Some(node), what)));
     let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
-    let of_cluster = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
-    let causes = of_nodes.chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).chain(of_links).collect();
+    let cluster_warnings = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
+    let causes = node_warnings
+        .chain(cluster_warnings)
+        .map(|(node, what)| WarningView::new(node, what))
+        .chain(link_warnings)
+        .collect();
     texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
     let mut health = assess(&nodes, &shards, causes, texts);
     if let Some(advice) = node_sockets::rate_limits::advice(&app.cluster) {
@@ -180,13 +188,13 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
 
 /// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.
 fn broken_links(unreachable_nodes: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
-    let is_heard = |to: &NodeId| unreachable_nodes.iter().any(|(node, silent)| node != to && !silent.contains(to));
+    let is_reachable = |to: &NodeId| unreachable_nodes.iter().any(|(node, silent)| node != to && !silent.contains(to));
     let pairs = unreachable_nodes.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
-    // Both ends of a cut link say so. One warning is enough.
-    let is_told = |node: &NodeId, to: &NodeId| {
+    // Both ends report a broken link, but one warning is enough.
+    let is_duplicate = |node: &NodeId, to: &NodeId| {
         node > to && unreachable_nodes.iter().any(|(one, silent)| one == to && silent.contains(node))
     };
-    pairs.filter(|(node, to)| is_heard(to) && !is_told(node, to)).collect()
+    pairs.filter(|(node, to)| is_reachable(to) && !is_duplicate(node, to)).collect()
 }
 
 pub async fn list(app: Data<App>) -> Answer<Nodes> {
@@ -199,7 +207,7 @@ pub async fn one(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
     found.map(Json).ok_or_else(|| Problem::not_found("this node was removed"))
 }
 
-/// Reads the name of a node that is in the cluster, or was.
+/// Parses the ID of a current or former node of the cluster.
 /// # Errors
 /// 404: there is no such node.
 pub fn known(app: &App, node: &str) -> Result<NodeId, Problem> {
@@ -231,7 +239,8 @@ pub struct NodeStateView {
     pub next: Option<String>,
 }
 
-/// What an operator must do when this node leaves. Its files leave with the machine, and the founder's token among them is valid at every node.
+/// Returns what the operator must do when this node leaves. Its files stay on the machine, and may include the founder
+/// token, which every node accepts.
 fn next_step(app: &App, node: NodeId, state: NodeState) -> Option<String> {
     let has_token = app.cluster.with_meta(|state| state.founder_token_at()).flatten() == Some(node);
     (has_token && state == NodeState::Leaving).then(|| {
@@ -239,13 +248,14 @@ fn next_step(app: &App, node: NodeId, state: NodeState) -> Option<String> {
     })
 }
 
-/// The same for a node that was already removed, until somebody has replaced the token.
+/// Warns that a removed node has the founder token, until the token is rotated.
 fn founder_token_warning(app: &App) -> Option<Warning> {
     let at = app.cluster.with_meta(|state| state.founder_token_at()).flatten()?;
     (app.cluster.desired_state_of(at) == Some(NodeState::Removed)).then_some(Warning::FounderToken { at })
 }
 
-/// Refuses to take the last serving node out of service. The meta group checks this too, but it counts nodes that are down or catching up.
+/// Refuses to take the last serving node out of service. The meta group checks this too, but it counts nodes that are
+/// down or catching up.
 async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
     let cluster = app.cluster.clone();
     let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await.unwrap_or_default();
@@ -312,16 +322,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cut_link_is_told_once_and_a_node_that_is_down_is_none() {
+    fn broken_link_is_reported_once_and_a_down_node_is_not() {
         let found = |unreachable_nodes: &[(u32, &[u32])]| {
             let nodes = |ids: &[u32]| ids.iter().copied().map(NodeId).collect();
             let unreachable_nodes: Vec<_> =
                 unreachable_nodes.iter().map(|(node, silent)| (NodeId(*node), nodes(silent))).collect();
             broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (node.0, to.0)).collect::<Vec<_>>()
         };
-        assert_eq!(found(&[(1, &[]), (2, &[3]), (3, &[2])]), [(2, 3)], "both ends say so");
-        assert_eq!(found(&[(1, &[3]), (2, &[])]), [(1, 3)], "the other end cannot be asked");
+        assert_eq!(found(&[(1, &[]), (2, &[3]), (3, &[2])]), [(2, 3)], "both ends report it");
+        assert_eq!(found(&[(1, &[3]), (2, &[])]), [(1, 3)], "the other end does not respond");
         assert_eq!(found(&[(1, &[3]), (2, &[3])]), [], "it is down");
-        assert_eq!(found(&[(1, &[2, 3])]), [], "who hears nobody knows nothing of the others");
+        assert_eq!(found(&[(1, &[2, 3])]), [], "an isolated node cannot judge the other nodes");
     }
 }

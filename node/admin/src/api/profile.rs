@@ -1,5 +1,5 @@
-//! Takes CPU and heap profiles of the node that is asked.
-//! Invariant: there is one profile at a time, for a limited time. Otherwise no profiler runs.
+//! Captures CPU and heap profiles of the node that receives the request.
+//! Invariant: only one profile is captured at a time, for a limited duration. Otherwise no profiler runs.
 
 use super::Shared;
 use actix_web::HttpResponse;
@@ -13,7 +13,7 @@ use std::fmt::Write;
 use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
-/// Samples per second of the CPU profile. The odd number avoids the rhythm of tasks that run every few milliseconds.
+/// Samples per second of the CPU profile. A prime rate avoids sampling in lockstep with periodic tasks.
 const SAMPLE_RATE_HZ: i32 = 97;
 const SECONDS_MAX: u64 = 60;
 const SECONDS_DEFAULT: u64 = 10;
@@ -46,8 +46,8 @@ pub struct HeapQuery {
     seconds: Option<u64>,
 }
 
-fn seconds(asked: Option<u64>) -> Result<Duration, Problem> {
-    match asked.unwrap_or(SECONDS_DEFAULT) {
+fn seconds(requested: Option<u64>) -> Result<Duration, Problem> {
+    match requested.unwrap_or(SECONDS_DEFAULT) {
         seconds @ 1..=SECONDS_MAX => Ok(Duration::from_secs(seconds)),
         _ => Err(Problem::bad_request("seconds must be 1 to 60")),
     }
@@ -70,8 +70,8 @@ pub async fn cpu(shared: Data<Shared>, query: Query<CpuQuery>) -> Result<HttpRes
     tokio::time::sleep(seconds).await;
     let is_folded = query.format == Some(Form::Folded);
     // Looking up the function names takes seconds.
-    let made = web::block(move || if is_folded { folded(&guard).map(String::into_bytes) } else { pprof_of(&guard) });
-    let bytes = made.await.map_err(|_| Problem::fault("cannot capture the profile"))?.map_err(no_profile)?;
+    let encoded = web::block(move || if is_folded { folded(&guard).map(String::into_bytes) } else { pprof_of(&guard) });
+    let bytes = encoded.await.map_err(|_| Problem::fault("cannot capture the profile"))?.map_err(no_profile)?;
     let kind = if is_folded { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     Ok(HttpResponse::Ok().content_type(kind).body(bytes))
 }
@@ -80,7 +80,7 @@ fn no_profile(error: pprof::Error) -> Problem {
     Problem::fault(format!("cannot capture the profile: {error}"))
 }
 
-/// Writes plain addresses. The reader's tool finds the names in the program.
+/// Writes raw addresses. The pprof tool resolves the function names from the binary.
 fn pprof_of(guard: &ProfilerGuard<'_>) -> pprof::Result<Vec<u8>> {
     let mut profile = StackProfile::default();
     for mapping in mappings::MAPPINGS.as_deref().unwrap_or_default() {
@@ -123,7 +123,7 @@ pub async fn heap(shared: Data<Shared>, query: Query<HeapQuery>) -> Result<HttpR
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }
 
-/// Ends heap profiling when it is dropped, also when the client goes away.
+/// Stops heap profiling on drop, even if the client disconnects.
 struct Active(std::sync::Arc<tokio::sync::Mutex<jemalloc_pprof::JemallocProfCtl>>);
 
 impl Drop for Active {

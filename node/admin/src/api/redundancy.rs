@@ -1,4 +1,5 @@
-//! Finds what keeps a cluster from surviving the loss of a node or a zone: replicas that are behind, too few voters, or voters in one zone.
+//! Finds what keeps a cluster from surviving the loss of a node or a zone: replicas that are behind, too few voters, or
+//! voters in one zone.
 
 use super::nodes::NodeView;
 use super::shards::{ReplicaView, ShardView};
@@ -30,7 +31,8 @@ pub fn serving_nodes(nodes: &[NodeView]) -> Vec<NodeId> {
     nodes.iter().filter(|one| one.is_serving()).map(|one| one.node).collect()
 }
 
-/// The replicas on running nodes that are being copied or have not caught up, by node. Shards without a leader are reported elsewhere.
+/// The replicas on running nodes that are being copied or have not caught up, by node. Shards without a leader are
+/// reported elsewhere.
 pub fn lagging(nodes: &[NodeView], shards: &[ShardView]) -> Vec<(NodeId, Warning)> {
     let mut warnings = Vec::new();
     let mut behind: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();

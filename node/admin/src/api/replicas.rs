@@ -1,5 +1,5 @@
 //! Collects the state of every replica from the nodes that hold it and from the leaders.
-//! Invariant: a replica counts as caught up only if both its leader and its own node have just said so.
+//! Invariant: a replica counts as caught up only if both its leader and its own node have just reported that.
 
 use super::nodes::NodeView;
 use super::shards::{ReplicaView, ShardView};
@@ -14,12 +14,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Longest wait for the figures of another node. A node that hangs must not hold up those of the others.
+/// The timeout for another node's replica status, so that a hung node does not delay the results of the others.
 const REPLICA_STATUS_TIMEOUT: Duration = Duration::from_millis(600);
 /// Leaders of older builds report lag only in entries. With more than this, a replica is behind.
 const LAG_ENTRIES_MAX: u64 = 500;
 
-/// What one node says about its replica.
+/// A node's report about one of its replicas.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Held {
     shard: ShardId,
@@ -123,9 +123,10 @@ fn view_of(status: ShardStatus) -> ShardView {
     ShardView { shard, leader, epoch, applied, state_hash: state_hash.map(hash_text), serving, replicas, voter_sets }
 }
 
-/// Takes the members and their progress from the shard's leader. This node's own list is out of date while its replica is behind.
+/// Takes the members and their progress from the shard's leader. This node's own list is out of date while its replica
+/// is behind.
 fn apply_leader(shard: &mut ShardView, leader: &Held) {
-    // This node may have been cut off. Then it learns here that another node leads the shard now.
+    // This node may have been partitioned. If so, it learns here that another node leads the shard.
     shard.serving &= leader.epoch == shard.epoch;
     (shard.leader, shard.epoch) = (leader.leader, leader.epoch);
     if let Some(progress) = &leader.progress {
@@ -148,7 +149,7 @@ fn apply_leader(shard: &mut ShardView, leader: &Held) {
     shard.voter_sets = vec![voters.map(|(replica, ..)| u64::from(replica.0)).collect()];
 }
 
-/// Completes this node's view of a shard with the answers of the nodes that hold it.
+/// Completes this node's view of a shard with the responses of the nodes that hold it.
 fn merge(shard: &mut ShardView, answers: &[(NodeId, &Held)]) {
     let leaders = answers.iter().map(|(_, held)| *held).filter(|held| held.serving && held.is_led);
     if let Some(leader) = leaders.max_by_key(|held| held.epoch).filter(|held| held.epoch >= shard.epoch) {
@@ -171,12 +172,12 @@ fn is_starting(replicas: &[Held]) -> bool {
     replicas.is_empty() || replicas.iter().any(|held| held.progress.as_ref().is_some_and(|own| own.is_starting))
 }
 
-/// Reads every node and shard, with what each node says about its own replicas. Call it on the cluster's runtime.
+/// Reads every node and shard, including each node's report on its own replicas. Call it on the cluster's runtime.
 pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
     let mut status = cluster.status();
     let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
     let answers = ask_reachable(cluster, &ReplicasRequest, REPLICA_STATUS_TIMEOUT).await;
-    // A node that hangs has held up the answers, and by now it is known to be silent.
+    // If a hung node delayed the responses, it is known to be unreachable by this point.
     status.nodes.iter_mut().for_each(|one| one.up = cluster.is_reachable(one.node));
     let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
     for shard in &mut shards {
@@ -211,7 +212,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_lag_that_an_older_leader_reports_decides_who_has_caught_up() {
+    fn lag_decides_caught_up_when_the_leader_is_an_older_build() {
         let held = |serving: bool| -> Held {
             let lags = json!([["r1", 0, true], ["r2", 3, true], ["r3", 4_511, true]]);
             let held =

@@ -1,4 +1,5 @@
-//! The table of all routes. The guard, the OpenAPI document, the commands, the test of every role and the table in docs/reference/routes.md are made from it.
+//! The route table of the admin API. The guard, the OpenAPI document, the CLI commands, the role tests and the table in
+//! docs/reference/routes.md are all derived from it.
 //! Invariant: a route that is not in the table does not exist.
 
 use super::{
@@ -20,7 +21,7 @@ use node_sockets::site::desk::{DeskView, Seat, Team, TeamView};
 use node_sockets::site::routing::Rules;
 use proto::log::command::Role::{Admin, Monitor, Operator, Viewer};
 
-/// Every route. Of two paths that match, the one with fixed words must come first.
+/// Returns every route. If two paths can match the same request, the one with literal segments must come first.
 pub fn table() -> Vec<Route> {
     let mut table = cluster_routes::node_routes();
     table.extend(cluster_routes::shard_routes());

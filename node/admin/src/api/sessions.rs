@@ -1,5 +1,6 @@
 //! The routes to find, read and close sessions.
-//! Invariant: one call for a list reads a limited number of sessions. A single session is read with everything that was acknowledged before.
+//! Invariant: a list call reads a limited number of sessions. Reading a single session reflects every write that was
+//! acknowledged before.
 
 use actix_web::web::{Data, Json, Path, Query};
 use node_api::names::agent_filter;
@@ -46,7 +47,7 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
             Some(found.ok_or_else(|| Problem::not_found("no such site"))?)
         }
     };
-    let asked = SessionsRequest {
+    let request = SessionsRequest {
         site,
         state: query.state,
         agent: agent_filter(&app, site, query.agent.as_deref())?,
@@ -54,14 +55,14 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
         after: id_of("after", query.after.as_deref())?,
         limit,
     };
-    Ok(Json(find_in_shard(&app, asked).await))
+    Ok(Json(find_in_shard(&app, request).await))
 }
 
 pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     Ok(Json(of(&app, known(&session)?).await?))
 }
 
-/// Closes the open conversation in the name of the system. Succeeds also when none is open.
+/// Closes the open conversation as the system. Also succeeds if no conversation is open.
 pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = known(&session)?;
     let view = of(&app, session).await?;
@@ -69,7 +70,7 @@ pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView>
         .await
 }
 
-/// Carries out a command of a session, and returns the session afterwards.
+/// Applies a command to a session, and returns the updated session.
 /// # Errors
 /// The rules forbid it, or the shard has no leader.
 pub async fn change(app: &App, session: SessionId, command: Command) -> Answer<SessionView> {

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// How often a stream without changes sends a sign of life, so that a dead reader is noticed.
+/// How often an idle stream sends a keepalive, so that a dead client is detected.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -100,36 +100,33 @@ pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, P
 /// Sends all settings at once, and again after each change, as server-sent events.
 pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(node_sockets::calls::meta::unexpected)?;
-    let place = app.streams.operators.clone().try_acquire_owned();
-    let place = place.map_err(|_| {
+    let slot = app.streams.operators.clone().try_acquire_owned();
+    let slot = slot.map_err(|_| {
         Problem::unavailable("too many clients are watching the settings: close a stream, or try again later")
     })?;
     let changes = app.cluster.watch_meta();
     let changes =
         changes.ok_or_else(|| Problem::unavailable("this node is still joining the cluster: try again in a moment"))?;
-    let first = (app, changes, None::<Settings>, place);
+    let first = (app, changes, None::<Settings>, slot);
     let events =
-        futures_util::stream::unfold((first, permit), |((app, mut changes, told, place), mut permit)| async move {
+        futures_util::stream::unfold((first, permit), |((app, mut changes, last_sent, slot), mut permit)| async move {
             loop {
                 changes.mark_unchanged();
                 if !permit.is_still_valid(&app).await {
                     return None;
                 }
                 let now = all(&app).ok()?;
-                if told.as_ref() != Some(&now) {
+                if last_sent.as_ref() != Some(&now) {
                     let data = serde_json::to_string(&now).ok()?;
                     let event = Bytes::from(format!("event: settings\ndata: {data}\n\n"));
-                    return Some((
-                        Ok::<_, std::convert::Infallible>(event),
-                        ((app, changes, Some(now), place), permit),
-                    ));
+                    return Some((Ok::<_, std::convert::Infallible>(event), ((app, changes, Some(now), slot), permit)));
                 }
                 match tokio::time::timeout(KEEPALIVE_INTERVAL, changes.changed()).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_)) => return None,
                     Err(_) => {
-                        let still_there = Bytes::from_static(b": still there\n\n");
-                        return Some((Ok(still_there), ((app, changes, told, place), permit)));
+                        let keepalive = Bytes::from_static(b": still there\n\n");
+                        return Some((Ok(keepalive), ((app, changes, last_sent, slot), permit)));
                     }
                 }
             }
@@ -142,7 +139,7 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
 
 /// Applies the setting `log_filter` to this node, now and after each change.
 pub async fn watch_log_filter(app: Data<App>) {
-    let mut told = None;
+    let mut applied = None;
     loop {
         // A node that has just joined has no replica of the meta group yet.
         let Some(mut changes) = app.cluster.watch_meta() else {
@@ -152,11 +149,11 @@ pub async fn watch_log_filter(app: Data<App>) {
         loop {
             changes.mark_unchanged();
             let set = app.cluster.with_meta(|state| state.setting(LOG_FILTER).map(str::to_owned)).flatten();
-            if set != told {
+            if set != applied {
                 if let Err(error) = node_base::telemetry::set_filter(set.as_deref()) {
                     tracing::warn!(error, "invalid log_filter setting; keeping the current filter");
                 }
-                told = set;
+                applied = set;
             }
             if changes.changed().await.is_err() {
                 break;

@@ -1,4 +1,4 @@
-//! Creates a new link for the first owner, when the link of the first start has expired.
+//! Creates a new setup link for the first owner, for when the link from the first start has expired.
 
 use actix_web::web::{Data, Json};
 use node_base::http::problem::Problem;

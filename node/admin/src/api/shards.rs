@@ -1,4 +1,5 @@
-//! The routes for shards and their leaders. Invariant: a figure of one replica comes with the name of its node.
+//! The routes for shards and their leaders.
+//! Invariant: per-replica values are always returned with the replica's node.
 
 use super::replicas::gather;
 use actix_web::web::{Data, Json, Path};
@@ -102,7 +103,8 @@ pub struct LeaderView {
     pub leader: NodeId,
 }
 
-/// Answers once the new leader is known. The cluster spreads leaders by itself, so some seconds later another node may lead again.
+/// Responds once the new leader is known. The cluster balances leaders automatically, so leadership may move again a
+/// few seconds later.
 pub async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBody>) -> Answer<LeaderView> {
     let shard = known(&app, &shard)?;
     let to = body.to;

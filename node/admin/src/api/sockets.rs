@@ -1,4 +1,5 @@
-//! Lists the client sockets of a node. Invariant: a page has a limited size.
+//! Lists the client sockets of a node.
+//! Invariant: a page has a limited size.
 
 use super::nodes::known;
 use actix_web::web::{Data, Json, Path, Query};

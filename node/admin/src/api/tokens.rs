@@ -1,5 +1,5 @@
-//! Creates, lists and revokes tokens for joining and for the admin API. Invariant: a token is shown once. Only its hash is stored, by the meta
-//! group.
+//! Creates join tokens, and creates, lists and revokes admin API tokens.
+//! Invariant: a token is shown only once. The meta group stores only its hash.
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};

@@ -1,4 +1,5 @@
-//! The routes for upgrades and certificates. Invariant: a version is activated only when every node supports it.
+//! The routes for upgrades and certificates.
+//! Invariant: a version is activated only when every node supports it.
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
@@ -78,7 +79,7 @@ pub struct Authorities {
     pub authorities: Vec<AuthorityView>,
 }
 
-/// Creates a new authority. Every node then gets a new certificate by itself.
+/// Creates a new certificate authority. Every node then gets a new certificate automatically.
 pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
     let node = app.cluster.clone();
     check_reply(app.on_raft(async move { node.renew_certificates(META_WITHIN).await }).await)?;

@@ -1,5 +1,6 @@
-//! Sums up whether the cluster is healthy: which nodes are down, which shards have no leader, and what still works.
-//! Invariant: this follows from the nodes and shards in the same answer. With three or more nodes, healthy means that any one can be stopped.
+//! Summarizes the cluster's health: which nodes are down, which shards have no leader, and what still works.
+//! Invariant: the verdict is derived from the nodes and shards in the same response. With three or more nodes, healthy
+//! means that any one of them can be stopped.
 
 use super::nodes::NodeView;
 use super::redundancy::{crowded_zones, lagging, required_nodes, serving_nodes, zone_count};
@@ -83,7 +84,7 @@ fn check_redundancy(nodes: &[NodeView], shards: &[ShardView], required: &[NodeId
     (causes, Vec::new())
 }
 
-/// Judges the cluster as seen by the node that was asked. `texts` are the warnings that have no structured form.
+/// Assesses the cluster as the responding node sees it. `texts` are the warnings that have no structured form.
 pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningView>, texts: Vec<String>) -> Verdict {
     let nodes_required = required_nodes(nodes, shards);
     let (mut causes, advice) = check_redundancy(nodes, shards, &nodes_required);
@@ -95,7 +96,7 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
         let up = voters.clone().filter(|replica| !nodes_down.contains(&replica.node)).count();
         2 * up > voters.count()
     };
-    // A shard with a leader that answers has a majority, whatever links this node has.
+    // A shard whose leader responds has a majority, regardless of this node's links.
     let (majority, lost): (Vec<_>, Vec<_>) =
         shards.iter().filter(|shard| shard.leader.is_none()).partition(has_majority);
     let ids = |shards: Vec<&ShardView>| shards.into_iter().map(|shard| shard.shard).collect::<Vec<_>>();
@@ -140,7 +141,7 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     }
 }
 
-/// What does not work while these shards have no majority.
+/// Describes what is unavailable while these shards have no majority.
 fn describe_impact(lost: &[ShardId]) -> &'static str {
     match (lost.contains(&META_SHARD), lost.len()) {
         (true, 1) => ": administration is unavailable",
@@ -149,7 +150,7 @@ fn describe_impact(lost: &[ShardId]) -> &'static str {
     }
 }
 
-/// Every shard works: says whether another node may stop.
+/// Describes a cluster in which every shard works, and advises restoring any nodes that are down.
 fn describe_availability(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
     let up = serving_nodes(nodes).len();
     let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
@@ -205,23 +206,23 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_majority_is_named_with_what_it_stops() {
+    fn lost_quorum_is_reported_with_its_impact() {
         let nodes = [node(1, false), node(2, false), node(3, true)];
-        let told = assess(&nodes, &[shard(0, None), shard(1, None)], Vec::new(), Vec::new());
-        assert_eq!(told.state, Health::Failing);
-        assert_eq!(told.shards_without_majority, [ShardId(0), ShardId(1)]);
+        let verdict = assess(&nodes, &[shard(0, None), shard(1, None)], Vec::new(), Vec::new());
+        assert_eq!(verdict.state, Health::Failing);
+        assert_eq!(verdict.shards_without_majority, [ShardId(0), ShardId(1)]);
         for part in ["n1 and n2 are down", "g0 and g1 have lost quorum", "administration", "Restart n1 or n2"] {
-            assert!(told.summary.contains(part), "{}", told.summary);
+            assert!(verdict.summary.contains(part), "{}", verdict.summary);
         }
     }
 
     #[test]
-    fn one_of_three_down_is_degraded_and_an_election_is_no_lost_majority() {
+    fn one_node_down_is_degraded_and_an_election_is_not_lost_quorum() {
         let nodes = [node(1, true), node(2, false), node(3, true)];
-        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, Some(3))], Vec::new(), Vec::new());
-        assert_eq!((told.state, told.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
-        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new(), Vec::new());
-        assert_eq!((told.shards_electing.as_slice(), told.shards_without_majority.len()), (&[ShardId(1)][..], 0));
+        let verdict = assess(&nodes, &[shard(0, Some(1)), shard(1, Some(3))], Vec::new(), Vec::new());
+        assert_eq!((verdict.state, verdict.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
+        let verdict = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new(), Vec::new());
+        assert_eq!((verdict.shards_electing.as_slice(), verdict.shards_without_majority.len()), (&[ShardId(1)][..], 0));
     }
 
     fn assess_up(nodes: u32, shard: ShardView) -> Verdict {
@@ -270,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn three_nodes_are_healthy_only_once_the_change_to_three_voters_is_complete() {
+    fn three_nodes_are_healthy_only_once_all_three_are_voters() {
         let with = |voter_sets| assess_up(3, ShardView { voter_sets, ..shard(1, Some(1)) });
         assert_eq!(with(vec![[1].into()]).warnings, ["Do not stop n1"]);
         assert_eq!(with(vec![[1].into(), [1, 2, 3].into()]).state, Health::Degraded);
@@ -294,7 +295,10 @@ mod tests {
     fn warnings_are_part_of_the_verdict() {
         let nodes = [node(1, true)];
         assert_eq!(assess(&nodes, &[shard(0, Some(1))], Vec::new(), Vec::new()).state, Health::Healthy);
-        let told = assess(&nodes, &[shard(0, Some(1))], Vec::new(), vec!["n1: the clock is wrong".into()]);
-        assert!(told.state == Health::Degraded && told.summary.ends_with("n1: the clock is wrong."), "{told:?}");
+        let verdict = assess(&nodes, &[shard(0, Some(1))], Vec::new(), vec!["n1: the clock is wrong".into()]);
+        assert!(
+            verdict.state == Health::Degraded && verdict.summary.ends_with("n1: the clock is wrong."),
+            "{verdict:?}"
+        );
     }
 }

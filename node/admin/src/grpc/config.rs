@@ -25,7 +25,8 @@ const REVISIONS_SINCE: u16 = 4;
 /// The only site setting that can have no value.
 const NULLABLE: &str = "archive_files_after_hours";
 
-/// Waits until this node has every acknowledged change, so that a client that changes nodes never sees an older revision.
+/// Waits until this node has every acknowledged change, so that a client that changes nodes never sees an older
+/// revision.
 pub async fn catch_up(app: &App) -> Result<(), Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await != Some(true) {

@@ -29,7 +29,7 @@ use tonic::{Code, Status};
 pub const GET: &str = "/everdesk.config.v1.ConfigService/Get";
 pub const PUT: &str = "/everdesk.config.v1.ConfigService/Put";
 pub const WATCH: &str = "/everdesk.config.v1.ConfigService/Watch";
-/// Most calls that run at a time, and most that wait.
+/// The maximum number of running calls, and also of queued calls.
 const CALLS_MAX: usize = 64;
 
 /// The client of a connection.
@@ -39,7 +39,7 @@ pub struct Peer {
     pub is_authorized: Arc<AtomicBool>,
 }
 
-/// Whose settings a caller may read, and the means to check that again.
+/// The site whose settings a caller may read, and the permit for rechecking that access.
 pub type Grant = (SiteId, Permit);
 
 struct Call {
@@ -73,10 +73,10 @@ impl Guard {
         let (sender, mut calls) = mpsc::channel(CALLS_MAX);
         let (guard, running) = (Guard(sender), Arc::new(Semaphore::new(CALLS_MAX)));
         actix_web::rt::spawn(async move {
-            while let (Ok(place), Some((call, reply))) = (running.clone().acquire_owned().await, calls.recv().await) {
+            while let (Ok(permit), Some((call, reply))) = (running.clone().acquire_owned().await, calls.recv().await) {
                 let response = if call.scope == Scope::Site { &site } else { &cluster }.call(call.into_request());
-                // A task of its own, so that a cancelled call still finishes its audit entry.
-                actix_web::rt::spawn(async move { drop((reply.send(grant(response.await).await), place)) });
+                // This runs in its own task, so that a canceled call still finishes its audit entry.
+                actix_web::rt::spawn(async move { drop((reply.send(grant(response.await).await), permit)) });
             }
         });
         Ok(guard)

@@ -1,4 +1,5 @@
-//! Serves the configuration service over gRPC, on a thread of its own. Invariant: without TLS, it listens only on a loopback address.
+//! Serves the configuration service over gRPC, on a dedicated thread.
+//! Invariant: without TLS, it listens only on a loopback address.
 
 mod config;
 mod guard;
@@ -28,7 +29,7 @@ use tonic::Status;
 use tonic::codegen::Service as _;
 
 const CONNECTIONS_MAX: usize = 128;
-/// Most calls of one connection at a time.
+/// The maximum number of concurrent calls on one connection.
 const STREAMS_MAX: u32 = 16;
 /// All settings together take less than a tenth of this.
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
@@ -64,7 +65,7 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
     );
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
-        let place = connections.clone().acquire_owned().await?;
+        let permit = connections.clone().acquire_owned().await?;
         let Ok((client, address)) = listener.accept().await else {
             sleep(ACCEPT_RETRY).await;
             continue;
@@ -93,9 +94,9 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
             server.serve_connection(client, route).await.map_err(io::Error::other)
         };
         actix_web::rt::spawn(async move {
-            let (mut connection, _place) = (Box::pin(connection), place);
+            let (mut connection, _permit) = (Box::pin(connection), permit);
             if timeout(AUTHORIZED_WITHIN, &mut connection).await.is_err() && is_authorized.load(Ordering::Relaxed) {
-                // An error means that the client has gone.
+                // An error means that the client has disconnected.
                 let _ = connection.await;
             }
         });

@@ -1,4 +1,5 @@
-//! The methods of the configuration service. Invariant: a watch ends when its token does, or when its node loses the majority.
+//! The methods of the configuration service.
+//! Invariant: a watch ends when its token becomes invalid, or when its node loses contact with the majority.
 
 use super::config;
 use super::guard::{GET, Grant, Guard, PUT, WATCH, status_of};
@@ -12,21 +13,21 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::{Request, Response, Status};
 
-/// Most watches of each scope on one node.
+/// The maximum number of watches per scope on one node.
 const WATCHES_MAX: usize = 32;
-/// How often a quiet watch checks that its node is up to date.
+/// How often an idle watch checks that its node is up to date.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 
 pub struct Service {
     app: Data<App>,
     guard: Guard,
-    /// For operators and for sites, so that sites cannot take the operators' places.
+    /// Separate limits for operators and for sites, so that sites cannot use up the operators' slots.
     watches: [Arc<Semaphore>; 2],
 }
 
 impl Service {
     pub fn new(app: Data<App>, guard: Guard) -> Service {
-        Service { app, guard, watches: [WATCHES_MAX; 2].map(|places| Arc::new(Semaphore::new(places))) }
+        Service { app, guard, watches: [WATCHES_MAX; 2].map(|slots| Arc::new(Semaphore::new(slots))) }
     }
 
     async fn current(&self, (site, _): Grant) -> Result<Response<Config>, Status> {
@@ -54,8 +55,8 @@ impl ConfigService for Service {
 
     async fn watch(&self, request: Request<WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let grant = self.guard.pass(&request, WATCH, request.get_ref().scope, Bytes::new()).await?;
-        let place = self.watches[usize::from(request.get_ref().scope() == Scope::Site)].clone().try_acquire_owned();
-        let _place = place.map_err(|_| {
+        let slot = self.watches[usize::from(request.get_ref().scope() == Scope::Site)].clone().try_acquire_owned();
+        let _slot = slot.map_err(|_| {
             Status::resource_exhausted("this node has too many watches: close one, or use another node")
         })?;
         config::catch_up(&self.app).await.map_err(status_of)?;
@@ -64,7 +65,7 @@ impl ConfigService for Service {
             .cluster
             .watch_meta()
             .ok_or_else(|| Status::unavailable("this node is still joining the cluster"))?;
-        let watch = Watch { app: self.app.clone(), grant, changes, revision: String::new(), _place };
+        let watch = Watch { app: self.app.clone(), grant, changes, revision: String::new(), _slot };
         Ok(Response::new(Box::pin(try_unfold(watch, Watch::next))))
     }
 }
@@ -75,7 +76,7 @@ struct Watch {
     changes: watch::Receiver<u64>,
     /// The last revision that was sent.
     revision: String,
-    _place: OwnedSemaphorePermit,
+    _slot: OwnedSemaphorePermit,
 }
 
 impl Watch {
