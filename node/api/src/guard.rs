@@ -1,4 +1,5 @@
-//! Finds out who sends a request, before every route of a site's API. Invariant: a handler runs only for a caller who may use its route.
+//! Authenticates and authorizes every request to a site's API.
+//! Invariant: a handler runs only for a caller who may use its route.
 
 use crate::integrations::mail_replies;
 use actix_web::body::BoxBody;
@@ -56,7 +57,7 @@ impl Guard for SiteGuard {
         if route.writes_conversation() {
             let (limit, key) = match caller.who {
                 Who::Agent { agent, .. } => {
-                    // Pages ask for suggestions without the agent, who may be away.
+                    // The console requests suggestions automatically, so they do not show that the agent is active.
                     if !route.path.ends_with("/suggestions") {
                         app.hub.notices.acts(agent);
                     }
@@ -83,11 +84,11 @@ impl Guard for SiteGuard {
 
 fn denial(access: Access, who: &Who) -> String {
     match (who, access.role, access.scope.name()) {
-        (Who::Agent { role, .. }, Some(least), _) if *role >= least => {
+        (Who::Agent { role, .. }, Some(min_role), _) if *role >= min_role => {
             format!("this route is not available to the role {}", role_name(*role))
         }
-        (Who::Agent { role, .. }, Some(least), _) => {
-            format!("this route requires the role {}; your role is {}", role_name(least), role_name(*role))
+        (Who::Agent { role, .. }, Some(min_role), _) => {
+            format!("this route requires the role {}; your role is {}", role_name(min_role), role_name(*role))
         }
         (Who::Key { .. }, _, Some(scope)) => {
             format!("this route requires the scope {scope}, which the API key does not have")
@@ -97,7 +98,7 @@ fn denial(access: Access, who: &Who) -> String {
     }
 }
 
-/// Whose credential the request has.
+/// Identifies the caller from the request's credential.
 async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &ServiceRequest) -> Result<Caller, Problem> {
     if route.is_some_and(|route| route.path == mail_replies::PATH)
         && let Some(key) = key_in_url(request)
@@ -108,8 +109,8 @@ async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &Servic
     caller_of(app, token).await
 }
 
-/// The key in `Authorization: Basic`. Providers of e-mail send it so, because they only take a URL: `https://everdesk:KEY@chat.example.com/...`.
-/// Only their route allows it.
+/// Returns the API key in `Authorization: Basic`. Email providers send it this way, because they accept only a URL:
+/// `https://everdesk:KEY@chat.example.com/...`. Only the inbound email route allows it.
 fn key_in_url(request: &ServiceRequest) -> Option<String> {
     let encoded = secrets::credential(request.headers(), "Basic")?;
     let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;

@@ -1,4 +1,4 @@
-//! The API of a site, for its people and for other systems: one table of routes, and what each of them does.
+//! The HTTP API of a site, for its agents, visitors and integrations: the route table and its handlers.
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
 // The route table and its access check.
@@ -75,7 +75,7 @@ pub fn document() -> OpenApi {
     document
 }
 
-/// Built when somebody asks for it first.
+/// Built on first use.
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
 
 /// Registers the routes of the table and the OpenAPI document on the clients' listener.

@@ -1,5 +1,5 @@
-//! Finds agents and teams by their id or by the name that people know them by, in paths, queries and bodies.
-//! Invariant: an id means itself, and a name that several have is refused.
+//! Resolves agents and teams by ID or name in paths, queries and bodies.
+//! Invariant: an ID always takes precedence over a name, and an ambiguous name is rejected.
 
 use super::tenant::Tenant;
 use crate::routing::desk::desk_of;
@@ -18,12 +18,12 @@ use serde_json::Value;
 use std::fmt::Display;
 use std::pin::Pin;
 
-/// Most agents that a body can call by their logins. Each login is looked for among all agents.
-const LOGINS_MAX: usize = 100;
+/// Maximum number of usernames in a body. Each one requires a search of all agents.
+const USERNAMES_MAX: usize = 100;
 
-/// The agent whom a path names by id or login. Without a site, agents of all sites are looked for.
+/// Resolves an agent's ID or username. Without a site, searches all sites.
 /// # Errors
-/// 404: nobody has that login, or agents of several sites have it.
+/// 404: no agent has that username, or agents of several sites have it.
 pub fn agent_of(app: &App, site: Option<SiteId>, text: &str) -> Result<AgentId, Problem> {
     match text.parse() {
         Ok(agent) => Ok(agent),
@@ -31,9 +31,9 @@ pub fn agent_of(app: &App, site: Option<SiteId>, text: &str) -> Result<AgentId, 
     }
 }
 
-/// The team that a path names by id or name.
+/// Resolves a team's ID or name.
 /// # Errors
-/// 404: the site has no such team, or several of that name. 503: the desk cannot be read now.
+/// 404: the site has no such team, or several with that name. 503: the desk is unavailable.
 pub async fn team_of(app: &App, site: SiteId, text: &str) -> Result<TeamId, Problem> {
     match text.parse() {
         Ok(team) => Ok(team),
@@ -41,14 +41,14 @@ pub async fn team_of(app: &App, site: SiteId, text: &str) -> Result<TeamId, Prob
     }
 }
 
-/// Like [`agent_of`], for a filter of a query.
+/// Like [`agent_of`], for a query filter.
 /// # Errors
-/// 400: nobody has that login.
+/// 400: no agent has that username.
 pub fn agent_filter(app: &App, site: Option<SiteId>, text: Option<&str>) -> Result<Option<AgentId>, Problem> {
     text.map(|text| agent_of(app, site, text)).transpose().map_err(in_query)
 }
 
-/// Like [`team_of`], for a filter of a query.
+/// Like [`team_of`], for a query filter.
 /// # Errors
 /// 400: the site has no such team.
 pub async fn team_filter(app: &App, site: SiteId, text: Option<&str>) -> Result<Option<TeamId>, Problem> {
@@ -70,17 +70,17 @@ fn agent_named(state: &MetaState, site: Option<SiteId>, name: &str) -> Result<Ag
     let sites = state.sites.keys().filter(|known| site.is_none_or(|site| site == **known));
     let found: Vec<AgentId> =
         sites.filter_map(|site| state.agent_by_name(*site, name)).map(|(agent, _)| agent).collect();
-    only(&found, "agent", name)
+    single_match(&found, "agent", name)
 }
 
 fn team_named(teams: &[TeamView], name: &str) -> Result<TeamId, Problem> {
     let folded = name.trim().to_lowercase();
     let found: Vec<TeamId> =
         teams.iter().filter(|team| team.rules.name.trim().to_lowercase() == folded).map(|team| team.team).collect();
-    only(&found, "team", name)
+    single_match(&found, "team", name)
 }
 
-fn only<T: Copy + Display>(found: &[T], kind: &str, name: &str) -> Result<T, Problem> {
+fn single_match<T: Copy + Display>(found: &[T], kind: &str, name: &str) -> Result<T, Problem> {
     match found {
         [one] => Ok(*one),
         [] => Err(Problem::not_found(format!("no {kind} is named {name:?}"))),
@@ -91,7 +91,7 @@ fn only<T: Copy + Display>(found: &[T], kind: &str, name: &str) -> Result<T, Pro
     }
 }
 
-/// A JSON body in which `agent`, `mentions`, `team` and `teams` can hold names in place of ids.
+/// A JSON body in which `agent`, `mentions`, `team` and `teams` can contain names instead of IDs.
 #[derive(Debug)]
 pub struct Named<T>(pub T);
 
@@ -112,15 +112,15 @@ impl<T: DeserializeOwned + 'static> FromRequest for Named<T> {
     }
 }
 
-/// Replaces the names in a body by ids.
+/// Replaces the names in a body with IDs.
 async fn to_ids(app: &App, site: SiteId, body: &mut Value) -> Result<(), Problem> {
-    let (mut names_team, mut logins) = (false, 0);
-    each(body, "", &mut |kind: Kind, text: &mut String| {
+    let (mut names_team, mut usernames) = (false, 0);
+    for_each_name(body, "", &mut |kind: Kind, text: &mut String| {
         names_team |= kind == Kind::Team && text.parse::<TeamId>().is_err();
-        logins += usize::from(kind == Kind::Agent && text.parse::<AgentId>().is_err());
+        usernames += usize::from(kind == Kind::Agent && text.parse::<AgentId>().is_err());
         Ok(())
     })?;
-    if logins > LOGINS_MAX {
+    if usernames > USERNAMES_MAX {
         return Err(Problem::refused("a request body can contain at most 100 usernames: use agent IDs instead"));
     }
     let teams = if names_team { desk_of(app, site).await?.teams } else { Vec::new() };
@@ -133,7 +133,7 @@ async fn to_ids(app: &App, site: SiteId, body: &mut Value) -> Result<(), Problem
         *text = id;
         Ok(())
     };
-    each(body, "", &mut to_id).map_err(in_body)
+    for_each_name(body, "", &mut to_id).map_err(in_body)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -142,17 +142,19 @@ enum Kind {
     Team,
 }
 
-/// Calls `change` for each text of a body that stands for an agent or a team.
-fn each(
+/// Calls `change` for each string in a body that refers to an agent or a team.
+fn for_each_name(
     body: &mut Value,
     field: &str,
     change: &mut impl FnMut(Kind, &mut String) -> Result<(), Problem>,
 ) -> Result<(), Problem> {
     match (body, field) {
-        // People choose the names in these: an attribute may be called team.
+        // These objects have user-defined keys. For example, an attribute can be named `team`.
         (Value::Object(_), "attributes" | "campaign" | "facts" | "greeting" | "topics") => Ok(()),
-        (Value::Object(fields), _) => fields.iter_mut().try_for_each(|(field, value)| each(value, field, change)),
-        (Value::Array(items), _) => items.iter_mut().try_for_each(|item| each(item, field, change)),
+        (Value::Object(fields), _) => {
+            fields.iter_mut().try_for_each(|(field, value)| for_each_name(value, field, change))
+        }
+        (Value::Array(items), _) => items.iter_mut().try_for_each(|item| for_each_name(item, field, change)),
         (Value::String(text), "agent" | "mentions") => change(Kind::Agent, text),
         (Value::String(text), "team" | "teams") => change(Kind::Team, text),
         _ => Ok(()),
@@ -178,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_team_is_found_by_its_name_in_any_case_if_no_other_has_it() {
+    fn team_lookup_ignores_case_and_rejects_ambiguous_names() {
         let teams = [team(1, "Sales"), team(2, "Kundendienst Süd"), team(3, "care"), team(4, "Care")];
         assert_eq!(team_named(&teams, "sales").unwrap(), TeamId(1));
         assert_eq!(team_named(&teams, "kundendienst süd").unwrap(), TeamId(2));
@@ -198,7 +200,7 @@ mod tests {
             *text = "id".to_owned();
             Ok(())
         };
-        each(&mut body, "", &mut change).unwrap();
+        for_each_name(&mut body, "", &mut change).unwrap();
         let (agent, team) = (|name: &str| (Kind::Agent, name.to_owned()), |name: &str| (Kind::Team, name.to_owned()));
         assert_eq!(seen, [agent("olga"), agent("ann"), agent("a4"), team("sales"), team("care")]);
         assert_eq!(body["note"], json!({"text": "agent", "mentions": ["id", "id"]}));

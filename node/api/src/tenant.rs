@@ -1,5 +1,5 @@
-//! Finds the site that a request is about. Operators name it in the path; for everybody else it is the site of the credential.
-//! Invariant: no path can lead a credential to another site.
+//! Finds the site that a request is for. Operators name it in the path. All other callers get their credential's site.
+//! Invariant: no path gives a credential access to another site.
 
 use crate::routing::desk::site_of;
 use actix_web::dev::Payload;

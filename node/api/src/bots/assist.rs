@@ -1,4 +1,5 @@
-//! Helps agents write: suggested replies from the knowledge base, and drafts, rewrites, summaries and translations from an LLM.
+//! Helps agents write: suggested replies from the knowledge base, and drafts, rewrites, summaries and translations from
+//! an LLM.
 //! Invariant: nothing is stored or sent to the visitor, and only a summary reads private notes.
 
 use super::run;
@@ -28,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// The newest events that are read.
+/// How many of the newest events are read.
 const EVENTS_MAX: u32 = 100;
 /// How long a request waits for a site's first model on this node.
 const MODEL_WAIT: Duration = Duration::from_secs(2);

@@ -1,4 +1,5 @@
-//! The routes for LLM connectors. Invariant: a key is never returned, and never sent to a host other than the one that it was entered for.
+//! The routes for LLM connectors.
+//! Invariant: an API key is never returned, and is sent only to the host that it was entered for.
 
 use super::{NamePath, change_connector, current_base, merged, run};
 use crate::tenant::Tenant;
@@ -83,9 +84,12 @@ pub async fn set(
     path: Path<NamePath>,
     Json(mut fields): Json<Map<String, Value>>,
 ) -> Answer<ConnectorView> {
-    let known = find(&app, &bots, site, checked_name(&path.name)?).await;
-    let old =
-        known.unwrap_or_else(|| Llm { name: path.name.clone(), settings: LlmSettings::default(), key: String::new() });
+    let existing = find(&app, &bots, site, checked_name(&path.name)?).await;
+    let old = existing.unwrap_or_else(|| Llm {
+        name: path.name.clone(),
+        settings: LlmSettings::default(),
+        key: String::new(),
+    });
     let new_key = match fields.remove("key") {
         None | Some(Value::Null) => None,
         Some(Value::String(key)) => Some(key.trim().to_owned()),
@@ -116,7 +120,7 @@ pub async fn set(
     Ok(Json(view(&bots, site, llm)))
 }
 
-/// Succeeds also when there is no such connector. Bots that use it skip their LLM step.
+/// Succeeds even if there is no such connector. Bots that use it skip their LLM step.
 pub async fn remove(
     app: Data<App>,
     bots: Data<Bots>,

@@ -1,4 +1,4 @@
-//! The routes with which an agent takes a conversation over from its bot, and a custom bot answers.
+//! The routes that let an agent take over a conversation from its bot, and let a custom bot answer.
 
 use crate::names::Named;
 use crate::tenant::Tenant;
@@ -21,7 +21,7 @@ fn no_bot() -> Problem {
     Problem::conflict("no bot has this conversation any more")
 }
 
-/// Succeeds also when the caller already has the conversation.
+/// Succeeds even if the caller already has the conversation.
 pub async fn take_over(
     app: Data<App>,
     caller: ReqData<Caller>,

@@ -1,4 +1,5 @@
-//! The routes that list, read and change the entries of the knowledge base. Invariant: names that differ only in letter case are the same entry.
+//! The routes that list, read and change the entries of the knowledge base.
+//! Invariant: names that differ only in letter case are the same entry.
 
 use super::{NamePath, current_base, reports};
 use crate::names::Named;
@@ -117,7 +118,7 @@ pub async fn list(
     Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next }))
 }
 
-/// The name in a path, as the knowledge base spells it.
+/// Returns the name from a path with the spelling that the knowledge base stores.
 fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Problem> {
     let name = knowledge::check_name(name).map_err(Problem::refused)?;
     Ok(chat::text::find_name(base.entries.keys().map(String::as_str), name).unwrap_or(name).to_owned())
@@ -142,13 +143,13 @@ pub async fn set(
     let name = stored_name(&base, &path.name)?;
     let items = to_items(&base, [(&name, &entry)].into_iter())?;
     store(&app, &bots, site, items).await?;
-    let (own, questions) = (name.clone(), entry.questions.clone());
-    let similar = background::run(move || base.near_duplicates(&own, &questions)).await.ok_or_else(failed)?;
+    let (own_name, questions) = (name.clone(), entry.questions.clone());
+    let similar = background::run(move || base.near_duplicates(&own_name, &questions)).await.ok_or_else(failed)?;
     let similar = similar.into_iter().map(|(entry, question)| SimilarPhrasing { entry, question }).collect();
     Ok(Json(SavedEntry { entry: EntryView { name, entry }, similar }))
 }
 
-/// Succeeds also when there is no such entry.
+/// Succeeds even if there is no such entry.
 pub async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
@@ -160,7 +161,7 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// The resources for new and changed entries, if all of them fit into the knowledge base.
+/// Builds the resources for new and changed entries. Fails unless all of them fit in the knowledge base.
 pub(super) fn to_items<'a>(
     base: &KnowledgeBase,
     entries: impl Iterator<Item = (&'a String, &'a Entry)>,

@@ -1,4 +1,5 @@
-//! The routes for bots, the knowledge base, LLM connectors and agent assist. `crate::bots` does the work.
+//! The routes for bots, the knowledge base, LLM connectors and agent assist. The bots themselves run in
+//! `node_services::bots`.
 
 pub mod assist;
 pub mod connectors;
@@ -28,13 +29,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
-/// The part of a path that names a bot, an entry or a connector.
+/// The path parameter that identifies a bot, an entry or a connector.
 #[derive(Debug, Deserialize)]
 pub struct NamePath {
     pub name: String,
 }
 
-/// Runs work of the bots on the cluster's runtime. `None` from it means that the site's desk did not answer.
+/// Runs `work` on the cluster's runtime. `work` returns `None` if the site's desk did not respond.
 async fn run<T, F>(
     app: &App,
     bots: &Data<Bots>,
@@ -49,7 +50,7 @@ where
     done.ok_or_else(|| Problem::unavailable("the site's shard has no leader right now: try again in a moment"))
 }
 
-/// The site's knowledge base, with every change that was acknowledged before.
+/// Returns the site's knowledge base, including every acknowledged change.
 pub(crate) async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
     run(app, bots, site, |bots, site| async move { bots.refresh(&site).await }).await
 }
@@ -64,7 +65,8 @@ pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Pro
     Ok(())
 }
 
-/// Applies the fields of a request to stored settings. The `read_only` fields are ignored, so that a response can be sent back.
+/// Applies the fields of a request to stored settings. The `read_only` fields are ignored, so that a response can be
+/// sent back.
 pub(super) fn merged<T: Serialize + DeserializeOwned>(
     stored: &T,
     mut fields: Map<String, Value>,
@@ -87,7 +89,7 @@ pub(super) async fn read_file(request: &HttpRequest, body: Payload, bytes_max: u
     read_body(request, body, bytes_max, |_| Ok(())).await?.ok_or_else(too_large)
 }
 
-/// Runs an import's or an evaluation's computation on a background thread. A node runs one at a time, which bounds their memory.
+/// Runs an import or evaluation on a background thread. A node runs one at a time to limit memory use.
 pub(super) async fn batch_work<T: Send + 'static>(
     bots: &Bots,
     work: impl FnOnce() -> T + Send + 'static,

@@ -73,7 +73,7 @@ pub async fn of_bots(
 /// The answers and handoffs of the last 30 days, by the hash of the entry's name.
 pub(crate) async fn of_entries(app: &Data<App>, site: SiteId) -> BTreeMap<u128, (u64, u64)> {
     let from = QueryTime::At(cluster::shard::now_ms().saturating_sub(ENTRY_PERIOD_MS));
-    // The counts are an aid, so the list is shown without them if there are too many rows.
+    // The counts are optional, so the list is shown without them if there are too many rows.
     let (sums, _) =
         totals(app, site, ReportKind::Entry, ReportQuery::of_period(Some(from), None, None)).await.unwrap_or_default();
     sums.into_iter().map(|(id, figures)| (id, (figures.from_system, figures.requeued))).collect()

@@ -23,12 +23,12 @@ use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The newest questions that a request reads, and how many of them at the same time.
+/// How many of the newest questions a request reads, and how many it reads concurrently.
 const QUESTIONS_MAX: usize = 300;
 const READS_MAX: usize = 16;
-/// The events after a question in which agents' replies are looked for.
+/// How many events after a question are searched for agents' replies.
 const EVENTS_MAX: u64 = 100;
-/// Longer questions and replies are cut.
+/// Longer questions and replies are truncated.
 const QUESTION_BYTES_MAX: usize = 1_000;
 const REPLY_BYTES_MAX: usize = 4 << 10;
 
@@ -58,7 +58,7 @@ pub struct ReviewQuestion {
     pub at: u64,
 }
 
-/// Reads a question and its reply. `Ok(None)`: one of them no longer exists.
+/// Reads a question and its reply. Returns `Ok(None)` if either no longer exists.
 async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQuestion>, Problem> {
     let Review { id, session, question_seq, closed_seq } = review.clone();
     let limit = (closed_seq + 1).saturating_sub(question_seq).clamp(1, EVENTS_MAX) as u32;
@@ -95,7 +95,7 @@ pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Ans
         match found {
             Ok(Some(question)) => questions.push(question),
             Ok(None) => gone.push((id, None)),
-            // Its shard or the archive is unavailable, so it is shown another time.
+            // The question's shard or the archive is unavailable, so a later request returns it.
             Err(_) => {}
         }
     }

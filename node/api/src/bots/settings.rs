@@ -1,4 +1,5 @@
-//! The routes that create, test and remove bots, and give them model files. Invariant: settings that nodes could not use are not stored.
+//! The routes that create, test and remove bots, and upload their model files.
+//! Invariant: settings that nodes could not use are never stored.
 
 use super::{NamePath, batch_work, change_connector, current_base, merged, read_file, run};
 use crate::names::Named;
@@ -46,7 +47,7 @@ pub struct BotList {
     pub bots: Vec<BotView>,
 }
 
-/// The site's bots, with every change that was acknowledged before.
+/// Returns the site's bots, including every acknowledged change.
 pub(super) async fn all(app: &App, bots: &Bots, site: SiteId) -> Vec<Arc<Bot>> {
     catch_up(app).await;
     bots.bots_of(&bots.site(site))
@@ -57,7 +58,7 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Bo
     found.ok_or_else(|| Problem::not_found("no such bot"))
 }
 
-async fn views(app: &App, bots: &Data<Bots>, site: SiteId, shown: Vec<Arc<Bot>>) -> Result<Vec<BotView>, Problem> {
+async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot>>) -> Result<Vec<BotView>, Problem> {
     run(app, bots, site, |bots, site| async move {
         bots.refresh(&site).await?;
         bots.wait_for_training(&site, TRAINING_WAIT).await;
@@ -65,7 +66,7 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, shown: Vec<Arc<Bot>>)
             let (name, settings) = (bot.name.clone(), bot.settings().clone());
             BotView { name, id: bot.id, settings, model: bots.model_status(&site, &bot) }
         };
-        Some(shown.into_iter().map(view).collect())
+        Some(selected.into_iter().map(view).collect())
     })
     .await
 }
@@ -88,9 +89,9 @@ pub async fn set(
     path: Path<NamePath>,
     Named(fields): Named<Map<String, Value>>,
 ) -> Answer<BotView> {
-    let known = find(&app, &bots, site, checked_name(&path.name)?).await.ok();
-    let (name, stored) =
-        known.map_or_else(|| (path.name.clone(), StoredBot::default()), |bot| (bot.name.clone(), bot.stored.clone()));
+    let existing = find(&app, &bots, site, checked_name(&path.name)?).await.ok();
+    let (name, stored) = existing
+        .map_or_else(|| (path.name.clone(), StoredBot::default()), |bot| (bot.name.clone(), bot.stored.clone()));
     let settings: BotSettings = merged(&stored.settings, fields, &["name", "id", "model"])?;
     if settings.llm != stored.settings.llm && settings.llm.as_ref().is_some_and(|llm| bots.llm(site, llm).is_none()) {
         return Err(Problem::refused("llm: no such connector"));
@@ -102,7 +103,7 @@ pub async fn set(
     store(&app, &bots, site, &name, StoredBot { settings, ..stored }).await
 }
 
-/// Succeeds also when there is no such bot. Its conversations are handed off.
+/// Succeeds even if there is no such bot. Its conversations are handed off.
 pub async fn remove(
     app: Data<App>,
     bots: Data<Bots>,

@@ -21,10 +21,10 @@ use serde::{Deserialize, Serialize};
 use unicode_segmentation::UnicodeSegmentation;
 use utoipa::{IntoParams, ToSchema};
 
-/// Longest text, in bytes.
+/// Maximum text length, in bytes.
 const TEXT_BYTES_MAX: usize = 8 << 10;
 
-/// Longest shortcut, in bytes.
+/// Maximum shortcut length, in bytes.
 const SHORTCUT_BYTES_MAX: usize = 64;
 
 /// The stored form.
@@ -81,7 +81,7 @@ pub struct OwnerQuery {
     mine: Option<bool>,
 }
 
-/// The part of a path that names a shortcut.
+/// The path parameter that identifies a shortcut.
 #[derive(Debug, Deserialize)]
 pub struct ShortcutPath {
     shortcut: String,
@@ -94,7 +94,7 @@ fn agent_of(caller: &Caller) -> Option<AgentId> {
     }
 }
 
-/// The one rule for shortcuts. Letters can have combining marks, which Hindi, Thai and decomposed accents need.
+/// Validates a shortcut. Letters can have combining marks, which Hindi, Thai and decomposed accents need.
 fn checked_shortcut(shortcut: &str) -> Result<&str, Problem> {
     let is_allowed = |letter: &str| letter.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
     // A few letters form one grapheme with whatever follows them, even a slash.
@@ -127,10 +127,13 @@ fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -
 async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, StoredReply)>, Problem> {
     let all: Vec<(String, StoredReply)> = resources::all(app, caller.site, ItemKind::Canned).await?;
     let me = agent_of(caller);
-    let may = |kept: &StoredReply| kept.agent.is_none() || kept.agent == me;
-    let mut visible_replies: Vec<(String, StoredReply)> =
-        all.into_iter().filter(|(_, kept)| may(kept)).map(|(name, kept)| (resources::own_name(&name), kept)).collect();
-    visible_replies.sort_by_key(|(shortcut, kept)| (shortcut.clone(), kept.agent.is_none(), kept.team.is_none()));
+    let is_visible = |reply: &StoredReply| reply.agent.is_none() || reply.agent == me;
+    let mut visible_replies: Vec<(String, StoredReply)> = all
+        .into_iter()
+        .filter(|(_, reply)| is_visible(reply))
+        .map(|(name, reply)| (resources::own_name(&name), reply))
+        .collect();
+    visible_replies.sort_by_key(|(shortcut, reply)| (shortcut.clone(), reply.agent.is_none(), reply.team.is_none()));
     Ok(visible_replies)
 }
 
@@ -147,29 +150,29 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedRepli
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<ShortcutPath>,
+    path: Path<ShortcutPath>,
     Named(body): Named<CannedBody>,
 ) -> Answer<CannedView> {
     let CannedBody { text, team, mine } = body;
-    let name = name_for(&caller, &of.shortcut, team, mine)?;
+    let name = name_for(&caller, &path.shortcut, team, mine)?;
     if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
         return Err(Problem::refused("text must be 1 to 8192 bytes"));
     }
     let agent = agent_of(&caller).filter(|_| mine);
-    let kept = StoredReply { text, team, agent };
-    let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&kept)).await?;
-    Ok(Json(CannedView { shortcut: resources::own_name(&stored), text: kept.text, team, mine }))
+    let reply = StoredReply { text, team, agent };
+    let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&reply)).await?;
+    Ok(Json(CannedView { shortcut: resources::own_name(&stored), text: reply.text, team, mine }))
 }
 
-/// Succeeds also when there is no such reply.
+/// Succeeds even if there is no such reply.
 pub async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<ShortcutPath>,
+    path: Path<ShortcutPath>,
     query: Query<OwnerQuery>,
 ) -> Result<HttpResponse, Problem> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
-    let name = name_for(&caller, &of.shortcut, team, query.mine.unwrap_or(false))?;
+    let name = name_for(&caller, &path.shortcut, team, query.mine.unwrap_or(false))?;
     resources::put::<StoredReply>(&app, caller.site, ItemKind::Canned, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -180,7 +183,7 @@ pub struct Filled {
     pub text: String,
 }
 
-/// The part of a path that names a session and a shortcut.
+/// The path parameters that identify a session and a shortcut.
 #[derive(Debug, Deserialize)]
 pub struct SessionCannedPath {
     session: String,
@@ -195,20 +198,20 @@ pub struct TeamQuery {
     team: Option<String>,
 }
 
-/// The teams of the agent who asks.
+/// Returns the caller's teams. An API key has none.
 async fn teams_of(app: &App, caller: &Caller) -> Result<Vec<TeamId>, Problem> {
     let Some(me) = agent_of(caller) else { return Ok(Vec::new()) };
     let seats = desk_of(app, caller.site).await?.seats;
     Ok(seats.into_iter().find(|seat| seat.agent == me).map(|seat| seat.rules.teams).unwrap_or_default())
 }
 
-/// The first reply that is for the caller, for one of these teams or for everybody.
+/// Returns the first reply that is personal, belongs to one of these teams, or is shared with everyone.
 fn preferred(all: Vec<StoredReply>, teams: &[TeamId]) -> Option<StoredReply> {
-    all.into_iter().find(|kept| kept.team.is_none_or(|team| teams.contains(&team)))
+    all.into_iter().find(|reply| reply.team.is_none_or(|team| teams.contains(&team)))
 }
 
-/// Fills in the canned reply of a shortcut for a session. The caller's own reply is preferred, then that of the named team or of the caller's
-/// teams, then that for everybody.
+/// Fills in a shortcut's canned reply for a session. A personal reply takes precedence, then a reply of the requested
+/// team or the caller's teams, then a shared reply.
 pub async fn filled(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -219,17 +222,17 @@ pub async fn filled(
     let view = own(&app, caller.site, &path.session).await?;
     let all =
         visible_replies(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
-    let all: Vec<StoredReply> = all.map(|(_, kept)| kept).collect();
+    let all: Vec<StoredReply> = all.map(|(_, reply)| reply).collect();
     let teams = match team {
         Some(team) => vec![team],
-        None if all.iter().any(|kept| kept.team.is_some()) => teams_of(&app, &caller).await?,
+        None if all.iter().any(|reply| reply.team.is_some()) => teams_of(&app, &caller).await?,
         None => Vec::new(),
     };
-    let kept = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
-    Ok(Json(Filled { text: fill(&app, &caller, &view, &kept.text)? }))
+    let reply = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
+    Ok(Json(Filled { text: fill(&app, &caller, &view, &reply.text)? }))
 }
 
-/// Replaces the variables of a text by what is known of the session and the caller.
+/// Replaces the variables in a text with values from the session and the caller.
 /// # Errors
 /// This node has no replica of the meta group yet.
 pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
@@ -255,7 +258,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shortcuts_take_letters_of_any_script_with_their_marks() {
+    fn shortcuts_accept_any_script_and_combining_marks() {
         for valid in ["退货", "नमस्ते", "ไม่", "cafe\u{301}", "a.b-c_1"] {
             assert_eq!(checked_shortcut(valid).ok(), Some(valid));
         }
@@ -268,12 +271,12 @@ mod tests {
     }
 
     #[test]
-    fn members_get_the_reply_of_their_team_before_that_for_everybody() {
-        let kept =
+    fn team_reply_takes_precedence_over_shared_reply() {
+        let reply =
             |text: &str, team: Option<u32>| StoredReply { text: text.to_owned(), team: team.map(TeamId), agent: None };
-        let all = || vec![kept("of sales", Some(1)), kept("of care", Some(2)), kept("for all", None)];
+        let all = || vec![reply("of sales", Some(1)), reply("of care", Some(2)), reply("for all", None)];
         let text = |teams: &[TeamId]| preferred(all(), teams).unwrap().text;
         assert_eq!((text(&[TeamId(2)]), text(&[])), ("of care".to_owned(), "for all".to_owned()));
-        assert!(preferred(vec![kept("of sales", Some(1))], &[TeamId(2)]).is_none());
+        assert!(preferred(vec![reply("of sales", Some(1))], &[TeamId(2)]).is_none());
     }
 }

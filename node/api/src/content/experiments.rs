@@ -92,7 +92,7 @@ pub async fn set(
     let found = find(&app, site, checked_name(&path.name)?).await;
     let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
     let mut settings = merged(&experiment.settings, fields, &["name", "started_ms"])?;
-    // Bots and teams that were deleted since stay valid, so that the experiment can still be turned off.
+    // Deleted bots and teams stay valid here, so that the experiment can still be turned off.
     let old = &experiment.settings.variants;
     let mut bots: Vec<String> = old.iter().filter_map(|variant| variant.bot.clone()).collect();
     read_meta(&app, |state| {
@@ -119,7 +119,7 @@ pub async fn set(
     Ok(Json(view(experiment)))
 }
 
-/// Succeeds also when there is no such experiment.
+/// Succeeds even if there is no such experiment.
 pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     if let Some(Experiment { name, .. }) = find(&app, site, &path.name).await {
         let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name };
@@ -136,12 +136,12 @@ pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
     let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;
     let all = &experiment.settings.variants;
     let figures: Vec<_> =
-        all.iter().map(|of| sums.remove(&experiment.variant_id(of).into()).unwrap_or_default()).collect();
+        all.iter().map(|variant| sums.remove(&experiment.variant_id(variant).into()).unwrap_or_default()).collect();
     let rows = all.iter().zip(&figures).zip(statistics::compare(&figures));
     let variants: Vec<_> = rows
-        .map(|((of, figures), metrics)| VariantReport {
-            name: of.name.clone(),
-            percent: of.percent,
+        .map(|((variant, figures), metrics)| VariantReport {
+            name: variant.name.clone(),
+            percent: variant.percent,
             visitors: figures.opened,
             metrics,
         })

@@ -1,4 +1,4 @@
-//! The routes for the labels that a site recommends, with their colours. Agents may still put other labels on conversations.
+//! The routes for a site's suggested labels and their colors. Agents can also apply other labels.
 
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -14,7 +14,7 @@ use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Longest description of a label, in bytes.
+/// Maximum length of the description of a label, in bytes.
 const ABOUT_BYTES_MAX: usize = 256;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -42,13 +42,13 @@ pub struct Labels {
     pub labels: Vec<LabelView>,
 }
 
-/// The part of a path that names a label.
+/// The path parameter that identifies a label.
 #[derive(Debug, Deserialize)]
 pub struct LabelPath {
     label: String,
 }
 
-fn checked(label: &str) -> Result<String, Problem> {
+fn checked_label(label: &str) -> Result<String, Problem> {
     let is_label = (1..=LABEL_BYTES_MAX).contains(&label.len())
         && !label.chars().any(char::is_control)
         && !label.chars().all(|c| c == '.');
@@ -56,9 +56,9 @@ fn checked(label: &str) -> Result<String, Problem> {
     is_label.then(|| label.to_owned()).ok_or_else(fault)
 }
 
-/// A label as the site spells it.
+/// Returns the label with the spelling that the site defined.
 pub async fn canonical_label(app: &App, site: SiteId, label: String) -> String {
-    // Without an answer of the site's desk, the label counts as it is written.
+    // If the site's desk does not respond, the label is used as written.
     let all: Vec<(String, SiteLabel)> = resources::all(app, site, ItemKind::Label).await.unwrap_or_default();
     text::find_name(all.iter().map(|(name, _)| name.as_str()), &label).map_or(label.clone(), str::to_owned)
 }
@@ -73,10 +73,10 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<LabelPath>,
+    path: Path<LabelPath>,
     body: Json<SiteLabel>,
 ) -> Answer<LabelView> {
-    let (label, body) = (checked(&of.label)?, body.into_inner());
+    let (label, body) = (checked_label(&path.label)?, body.into_inner());
     let is_color = body.color.strip_prefix('#').is_some_and(|digits| {
         digits.len() == 6 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
     });
@@ -90,8 +90,8 @@ pub async fn set(
     Ok(Json(LabelView { label, body }))
 }
 
-/// Succeeds also when there is no such label. Conversations keep it.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<LabelPath>) -> Result<HttpResponse, Problem> {
-    resources::put::<SiteLabel>(&app, site, ItemKind::Label, checked(&of.label)?, None).await?;
+/// Succeeds even if there is no such label. Conversations keep it.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>) -> Result<HttpResponse, Problem> {
+    resources::put::<SiteLabel>(&app, site, ItemKind::Label, checked_label(&path.label)?, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

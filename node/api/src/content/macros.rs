@@ -1,5 +1,6 @@
-//! The routes for macros, which do several things at once. Each action follows the same rules as when an agent does it.
-//! Invariant: a repetition under one `Idempotency-Key` does only what was not done yet.
+//! The routes for macros, which run several actions at once. Each action follows the same rules as when an agent
+//! performs it.
+//! Invariant: a retry with the same `Idempotency-Key` runs only the actions that have not run yet.
 
 use super::canned;
 use crate::conversations::writes::{SessionWriter, WriteKind};
@@ -20,9 +21,9 @@ use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Most actions of a macro.
+/// Maximum number of actions in a macro.
 const ACTIONS_MAX: usize = 16;
-/// Longest text of an action, in bytes.
+/// Maximum length of the text of an action, in bytes.
 const TEXT_BYTES_MAX: usize = 4 << 10;
 
 /// An action: exactly one of these.
@@ -73,13 +74,13 @@ pub struct Macros {
     pub macros: Vec<MacroView>,
 }
 
-/// The part of a path that names a macro.
+/// The path parameter that identifies a macro.
 #[derive(Debug, Deserialize)]
 pub struct MacroPath {
     name: String,
 }
 
-/// The part of a path that names a session and a macro.
+/// The path parameters that identify a session and a macro.
 #[derive(Debug, Deserialize)]
 pub struct SessionMacroPath {
     session: String,
@@ -138,10 +139,10 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Macros> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<MacroPath>,
+    path: Path<MacroPath>,
     Named(body): Named<MacroBody>,
 ) -> Answer<MacroView> {
-    let name = resources::checked_title(&of.name)?.to_owned();
+    let name = resources::checked_title(&path.name)?.to_owned();
     if !(1..=ACTIONS_MAX).contains(&body.actions.len()) {
         return Err(Problem::refused("a macro must have 1 to 16 actions"));
     }
@@ -157,9 +158,9 @@ pub async fn set(
     Ok(Json(MacroView { name, actions: body.actions }))
 }
 
-/// Succeeds also when there is no such macro.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<MacroPath>) -> Result<HttpResponse, Problem> {
-    let name = resources::checked_title(&of.name)?.to_owned();
+/// Succeeds even if there is no such macro.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<MacroPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&path.name)?.to_owned();
     resources::put::<MacroBody>(&app, site, ItemKind::Macro, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -180,51 +181,51 @@ pub async fn run(
     let known = text::find_name(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
     let found = all.iter().find(|(name, _)| known == Some(name));
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
-    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
-    for (at, action) in body.actions.iter().enumerate() {
-        let done = act(&app, &caller, &mut deeds, &format!("m{at}."), action).await;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    for (index, action) in body.actions.iter().enumerate() {
+        let done = run_action(&app, &caller, &mut writer, &format!("m{index}."), action).await;
         done.map_err(|problem| Problem {
-            detail: format!("action {} ({}): {}", at + 1, action.name(), problem.detail),
+            detail: format!("action {} ({}): {}", index + 1, action.name(), problem.detail),
             ..problem
         })?;
     }
     Ok(Json(MacroDone { done: body.actions.len() }))
 }
 
-/// Does one action. `part` distinguishes it from the other actions under the same key.
-async fn act(
+/// Runs one action. `part` distinguishes it from the other actions with the same idempotency key.
+async fn run_action(
     app: &Data<App>,
     caller: &Caller,
-    deeds: &mut SessionWriter<'_>,
+    writer: &mut SessionWriter<'_>,
     part: &str,
     action: &Action,
 ) -> Result<(), Problem> {
     let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
         Action::Say(text) => {
-            let text = canned::fill(app, caller, &deeds.view, text)?;
-            deeds.write_event(part, WriteKind::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
+            let text = canned::fill(app, caller, &writer.view, text)?;
+            writer.write_event(part, WriteKind::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
         }
         Action::Note(text) => {
-            let text = canned::fill(app, caller, &deeds.view, text)?;
-            deeds.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
+            let text = canned::fill(app, caller, &writer.view, text)?;
+            writer.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
         }
-        Action::Label(text) => deeds.write_event(part, label(text, true)).await.map(drop),
-        Action::Unlabel(text) => deeds.write_event(part, label(text, false)).await.map(drop),
+        Action::Label(text) => writer.write_event(part, label(text, true)).await.map(drop),
+        Action::Unlabel(text) => writer.write_event(part, label(text, false)).await.map(drop),
         Action::Snooze(seconds) => {
-            let Some(conversation) = deeds.view.conversation else {
+            let Some(conversation) = writer.view.conversation else {
                 return Err(node_sockets::calls::sessions::closed());
             };
             let until_ms = now_ms() + u64::from(*seconds) * 1_000;
-            deeds.write_event(part, WriteKind::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
+            writer.write_event(part, WriteKind::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
         }
         Action::Transfer(to) => {
             let agent = id_of("agent", to.agent.as_deref())?;
             let team = id_of("team", to.team.as_deref())?;
-            deeds.transfer_to(agent, team, None).await
+            writer.transfer_to(agent, team, None).await
         }
-        // Only as far as the macro's own messages: a later repetition must not close another conversation.
-        Action::Close(reason) => deeds.close(reason.clone(), deeds.seen()).await,
+        // Close only up to the macro's own messages, so that a retry cannot close a later conversation.
+        Action::Close(reason) => writer.close(reason.clone(), writer.seen()).await,
     }
 }
 
@@ -233,16 +234,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_action_is_one_word_and_what_it_needs_and_faults_are_named() {
+    fn actions_are_parsed_and_validated() {
         let read = |text: &str| serde_json::from_str::<Action>(text);
-        let write_event = read(r#"{"say":"Hello {{visitor.name}}"}"#).unwrap();
-        assert_eq!((write_event.validation_error(), write_event.is_last(), write_event.name()), (None, false, "say"));
+        let say = read(r#"{"say":"Hello {{visitor.name}}"}"#).unwrap();
+        assert_eq!((say.validation_error(), say.is_last(), say.name()), (None, false, "say"));
         let to = read(r#"{"transfer":{"team":"t2"}}"#).unwrap();
         assert!(to.validation_error().is_none() && to.is_last());
         for wrong in [r#"{"shout":"x"}"#, r#"{"say":1}"#, r#"{"transfer":{"to":"t2"}}"#, r#""say""#] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
-        for faulty in [
+        for invalid in [
             r#"{"say":" "}"#,
             r#"{"snooze":0}"#,
             r#"{"label":""}"#,
@@ -250,7 +251,7 @@ mod tests {
             r#"{"transfer":{"team":"a1"}}"#,
             r#"{"transfer":{"agent":"ann"}}"#,
         ] {
-            assert!(read(faulty).unwrap().validation_error().is_some(), "{faulty}");
+            assert!(read(invalid).unwrap().validation_error().is_some(), "{invalid}");
         }
         let long = Action::Close("x".repeat(chat::limits::REASON_BYTES_MAX + 1));
         assert!(long.validation_error().is_some());

@@ -1,4 +1,4 @@
-//! The routes for texts and actions that a site prepares: canned replies, labels, macros, triggers and experiments.
+//! The routes for a site's reusable content: canned replies, labels, macros, triggers and experiments.
 
 pub(crate) mod canned;
 pub(crate) mod experiments;

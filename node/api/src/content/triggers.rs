@@ -1,5 +1,6 @@
-//! The routes for triggers, with counts of how often each has written and was answered. Nodes check the conditions, see `crate::triggers`.
-//! Invariant: a trigger that nodes could not read is not stored.
+//! The routes for triggers, with counts of how often each fired and got a reply. `node_sockets::triggers` evaluates the
+//! conditions.
+//! Invariant: a trigger that nodes could not parse is never stored.
 
 use crate::names::Named;
 use crate::tenant::Tenant;
@@ -42,7 +43,7 @@ pub struct TriggersView {
     pub triggers: Vec<CountedTrigger>,
 }
 
-/// The part of a path that names a trigger.
+/// The path parameter that identifies a trigger.
 #[derive(Debug, Deserialize)]
 pub struct TriggerPath {
     name: String,
@@ -62,18 +63,18 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> 
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<TriggerPath>,
+    path: Path<TriggerPath>,
     Named(rule): Named<Rule>,
 ) -> Answer<TriggerView> {
-    let name = resources::checked_title(&of.name)?.to_owned();
-    // Pages name the trigger that fires, and a longer name is refused there.
+    let name = resources::checked_title(&path.name)?.to_owned();
+    // A page sends the name of the trigger that fired, and that request rejects longer names.
     if name.len() > TRIGGER_BYTES_MAX {
         return Err(Problem::refused("a trigger name must be at most 64 bytes"));
     }
     if let Some(fault) = rule.fault() {
         return Err(Problem::refused(fault));
     }
-    // Two people who add the last one at the same time may exceed the limit by one. That does no harm.
+    // Concurrent requests can exceed the limit by one, which is harmless.
     let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
     if all.iter().filter(|(known, _)| !is_same(known, &name)).count() >= TRIGGERS_MAX {
         return Err(Problem::refused("a site can have at most 100 triggers"));
@@ -82,9 +83,9 @@ pub async fn set(
     Ok(Json(TriggerView { name, rule }))
 }
 
-/// Succeeds also when there is no such trigger. Its counts are removed, too.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
-    let name = resources::checked_title(&of.name)?.to_owned();
+/// Also removes the trigger's counts. Succeeds even if there is no such trigger.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&path.name)?.to_owned();
     let name = resources::put::<Rule>(&app, site, ItemKind::Trigger, name, None).await?;
     resources::put::<(u64, u64)>(&app, site, ItemKind::TriggerCount, name, None).await?;
     Ok(HttpResponse::NoContent().finish())

@@ -1,4 +1,5 @@
-//! Manages a site's keyring for end-to-end encryption. Invariant: only owners see and change the devices of others.
+//! Manages a site's keyring for end-to-end encryption.
+//! Invariant: only owners can see and change other agents' devices.
 
 use actix_web::web::{self, Data, Json, Path, ReqData};
 use node_base::http::problem::Problem;

@@ -1,5 +1,6 @@
-//! Lets other systems read the events of a site: page by page, with a wait for new ones, or as server-sent events.
-//! Invariant: a reader that continues from a cursor gets every later event once, and those of a session in order, even when leaders change.
+//! Lets other systems read a site's events by paging, long polling or server-sent events.
+//! Invariant: a reader that resumes from a cursor gets every later event exactly once, and each session's events in
+//! order, even when leaders change.
 
 use crate::tenant::Tenant;
 use actix_web::http::StatusCode;
@@ -22,18 +23,19 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 use utoipa::{IntoParams, ToSchema};
 
-/// Events of one answer, unless the caller asks for another number.
+/// Default number of events per response.
 const LIMIT_DEFAULT: u32 = 100;
-/// Most events of one answer.
+/// Maximum number of events per response.
 const LIMIT_MAX: u32 = 1_000;
-/// Longest wait for an event, in seconds.
+/// Maximum wait for an event, in seconds.
 const WAIT_S_MAX: u64 = 60;
 /// Pause between two reads while there are no new events.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a stream for a site's own people or keys lasts. Readers then open a new one, which checks their credential again.
-const SITE_STREAM: Duration = Duration::from_secs(60);
-/// How often a stream without events sends a sign of life.
-const KEEP_ALIVE_COMMENT: Duration = Duration::from_secs(15);
+/// How long a stream for a site's agents or API keys lasts. The reader then reconnects, which checks its credential
+/// again.
+const SITE_STREAM_DURATION: Duration = Duration::from_secs(60);
+/// How often an idle stream sends a keep-alive comment.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -69,7 +71,7 @@ pub struct EventView {
     pub event: client::Event<'static>,
 }
 
-/// How far a reader is in each shard. `None`: it has read nothing there, and starts with the oldest event that is kept.
+/// A reader's position in each shard. `None` means that it starts at the shard's oldest retained event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Cursor {
     after: Vec<Option<u64>>,
@@ -92,7 +94,7 @@ fn gone(why: &str) -> Problem {
     Problem::gone(format!("{why}: start again without `after`"))
 }
 
-/// What was read after a cursor.
+/// The events that follow a cursor.
 #[derive(Default)]
 struct EventBatch {
     /// Each event, with the cursor after it.
@@ -103,18 +105,18 @@ struct EventBatch {
 
 async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) -> Result<EventBatch, Problem> {
     let shards = app.cluster.router.shards();
-    let asked = shards.iter().zip(cursor.after.clone()).map(|(shard, after)| async move {
+    let requests = shards.iter().zip(cursor.after.clone()).map(|(shard, after)| async move {
         call_shard(app, *shard, ShardCall::Feed { site, after: after.unwrap_or(0), limit }).await
     });
-    let pages = futures_util::future::join_all(asked).await;
+    let pages = futures_util::future::join_all(requests).await;
     if !pages.iter().any(|page| matches!(page, ShardReply::Feed(_))) {
         return Err(Problem::unavailable("no shard has a leader right now: try again in a moment"));
     }
-    let mut found = EventBatch::default();
-    for (at, page) in pages.into_iter().enumerate() {
-        // A shard without a leader is asked again with the next read.
+    let mut batch = EventBatch::default();
+    for (index, page) in pages.into_iter().enumerate() {
+        // A shard without a leader is retried on the next read.
         let ShardReply::Feed(FeedPage { items, next, head, first }) = page else { continue };
-        if let Some(after) = cursor.after[at] {
+        if let Some(after) = cursor.after[index] {
             if after > head {
                 return Err(gone("the cluster was restored from a backup that is older than `after`"));
             }
@@ -122,18 +124,18 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
                 return Err(gone("the events that follow `after` are no longer retained"));
             }
         }
-        let room = (limit as usize).saturating_sub(found.events.len());
-        let is_cut = items.len() > room;
-        found.is_behind |= is_cut || next < head;
+        let room = (limit as usize).saturating_sub(batch.events.len());
+        let is_truncated = items.len() > room;
+        batch.is_behind |= is_truncated || next < head;
         for item in items.into_iter().take(room) {
-            cursor.after[at] = Some(item.number);
-            found.events.push((view(item), cursor.text()));
+            cursor.after[index] = Some(item.number);
+            batch.events.push((view(item), cursor.text()));
         }
-        if !is_cut {
-            cursor.after[at] = Some(next);
+        if !is_truncated {
+            cursor.after[index] = Some(next);
         }
     }
-    Ok(found)
+    Ok(batch)
 }
 
 fn view(FeedItem { session, visitor, event, .. }: FeedItem) -> EventView {
@@ -141,14 +143,14 @@ fn view(FeedItem { session, visitor, event, .. }: FeedItem) -> EventView {
     EventView { id, visitor, event: client_event(session, visitor, &event, true).into_owned() }
 }
 
-async fn begin(app: &Data<App>, site: SiteId, after: Option<&str>) -> Result<Cursor, Problem> {
+async fn start_cursor(app: &Data<App>, site: SiteId, after: Option<&str>) -> Result<Cursor, Problem> {
     let shards = app.cluster.router.shards();
     match after {
         None => Ok(Cursor { after: vec![None; shards.len()] }),
         Some("now") => {
             let mut after = Vec::with_capacity(shards.len());
             for shard in shards {
-                // No event has this number, so the answer only says where the newest one is.
+                // No event has this number, so the reply contains only the position of the newest event.
                 let page = call_shard(app, shard, ShardCall::Feed { site, after: u64::MAX, limit: 1 }).await;
                 let ShardReply::Feed(page) = page else {
                     return Err(Problem::unavailable(format!(
@@ -170,7 +172,7 @@ pub async fn list(
     query: Query<EventsQuery>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let is_of_site = request.extensions().contains::<Caller>();
+    let is_site_caller = request.extensions().contains::<Caller>();
     let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
     let wait_s = query.wait_s.unwrap_or(0);
     if !(1..=LIMIT_MAX).contains(&limit) || wait_s > WAIT_S_MAX {
@@ -179,10 +181,10 @@ pub async fn list(
     let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
     // A browser that reconnects sends its last cursor in this header.
     let after = header("last-event-id").or(query.after.as_deref());
-    let cursor = begin(&app, site, after).await?;
+    let cursor = start_cursor(&app, site, after).await?;
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(node_sockets::calls::meta::unexpected)?;
     if header("accept").is_some_and(|types| types.to_ascii_lowercase().contains("text/event-stream")) {
-        return stream(app, site, cursor, limit, (permit, is_of_site));
+        return stream(app, site, cursor, limit, (permit, is_site_caller));
     }
     let wait = Duration::from_secs(wait_s);
     Ok(HttpResponse::Ok().json(page(&app, site, cursor, limit, wait, permit).await?.into_inner()))
@@ -202,7 +204,7 @@ async fn page(
         if !permit.is_still_valid(app).await {
             return Err(Problem::new(StatusCode::UNAUTHORIZED, "this credential is no longer valid"));
         }
-        // The shards may have returned only events of other sites. Then there is nothing to answer yet, and no reason to wait either.
+        // The shards may have returned only other sites' events. In that case, read on without responding or sleeping.
         if !events.is_empty() || (Instant::now() >= until && !is_behind) {
             let events = events.into_iter().map(|(event, _)| event).collect();
             return Ok(Json(Events { events, next: cursor.text() }));
@@ -218,18 +220,18 @@ struct Stream {
     site: SiteId,
     cursor: Cursor,
     limit: u32,
-    /// The stream ends at this time, so that its reader shows the credential again.
+    /// The stream ends at this time, so that the reader must authenticate again.
     until: Option<Instant>,
     waiting: VecDeque<Bytes>,
-    told: Instant,
+    last_sent: Instant,
     permit: Permit,
-    _place: StreamSlot,
+    _slot: StreamSlot,
 }
 
 /// Counts an open stream until it is dropped.
 enum StreamSlot {
-    OfSite(#[expect(dead_code, reason = "it counts until it is dropped")] StreamPermit),
-    OfOperators(#[expect(dead_code, reason = "it counts until it is dropped")] tokio::sync::OwnedSemaphorePermit),
+    Site(#[expect(dead_code, reason = "it counts until it is dropped")] StreamPermit),
+    Operator(#[expect(dead_code, reason = "it counts until it is dropped")] tokio::sync::OwnedSemaphorePermit),
 }
 
 fn stream(
@@ -237,21 +239,20 @@ fn stream(
     site: SiteId,
     cursor: Cursor,
     limit: u32,
-    (permit, is_of_site): (Permit, bool),
+    (permit, is_site_caller): (Permit, bool),
 ) -> Result<HttpResponse, Problem> {
     // The streams of sites and those of operators have separate limits.
-    let place = match is_of_site {
-        true => app.streams.sites.take(site).map(StreamSlot::OfSite),
-        false => app.streams.operators.clone().try_acquire_owned().ok().map(StreamSlot::OfOperators),
+    let slot = match is_site_caller {
+        true => app.streams.sites.take(site).map(StreamSlot::Site),
+        false => app.streams.operators.clone().try_acquire_owned().ok().map(StreamSlot::Operator),
     };
-    let place =
-        place.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;
-    let until = is_of_site.then(|| Instant::now() + SITE_STREAM);
-    let (waiting, told) = (VecDeque::new(), Instant::now());
-    let first = Stream { app, site, cursor, limit, until, waiting, told, permit, _place: place };
+    let slot = slot.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;
+    let until = is_site_caller.then(|| Instant::now() + SITE_STREAM_DURATION);
+    let (waiting, last_sent) = (VecDeque::new(), Instant::now());
+    let first = Stream { app, site, cursor, limit, until, waiting, last_sent, permit, _slot: slot };
     let events = futures_util::stream::unfold(first, |mut stream| async move {
         let bytes = stream.next().await?;
-        stream.told = Instant::now();
+        stream.last_sent = Instant::now();
         Some((Ok::<_, std::convert::Infallible>(bytes), stream))
     });
     Ok(HttpResponse::Ok()
@@ -261,7 +262,7 @@ fn stream(
 }
 
 impl Stream {
-    /// The next bytes of the stream; `None` when it ends and the reader must open a new one.
+    /// Returns the next bytes of the stream, or `None` when it ends and the reader must reconnect.
     async fn next(&mut self) -> Option<Bytes> {
         loop {
             if !self.permit.is_still_valid(&self.app).await {
@@ -273,14 +274,14 @@ impl Stream {
             if self.until.is_some_and(|until| Instant::now() >= until) {
                 return None;
             }
-            if self.told.elapsed() >= KEEP_ALIVE_COMMENT {
+            if self.last_sent.elapsed() >= KEEP_ALIVE_INTERVAL {
                 return Some(Bytes::from_static(b": still there\n\n"));
             }
             let mut is_behind = false;
             match read(&self.app, self.site, &mut self.cursor, self.limit).await {
-                Ok(found) => {
-                    is_behind = found.is_behind;
-                    for (event, cursor) in found.events {
+                Ok(batch) => {
+                    is_behind = batch.is_behind;
+                    for (event, cursor) in batch.events {
                         let data = serde_json::to_string(&event).ok()?;
                         self.waiting.push_back(Bytes::from(format!("id: {cursor}\ndata: {data}\n\n")));
                     }
@@ -300,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cursor_reads_back_and_one_of_another_cluster_is_none() {
+    fn cursor_round_trips_and_invalid_cursors_are_rejected() {
         let cursor = Cursor { after: vec![Some(0), Some(7), None] };
         assert_eq!(Cursor::read(&cursor.text(), 3), Some(cursor));
         for wrong in ["", "e1", "e1.", "e1.1.2", "e1.1.2.3.4", "e1.1.2.x", "e1.1.2.-3", "e1.1.2.--", "e2.1.2.3", "now"]

@@ -1,5 +1,5 @@
-//! Lists a site's conversations over all shards, in lines that can be shown as they are, and counts them. The leader of each shard searches its
-//! own.
+//! Lists and counts a site's conversations across all shards, as rows that are ready to display. Each shard's leader
+//! searches its own conversations.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
 use crate::conversations::search::ratings;
@@ -26,11 +26,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
-/// Lines of an answer, unless the caller asks for another number.
+/// Default number of rows per response.
 const LINES_DEFAULT: usize = 50;
-/// Sessions whose lines are asked for at once.
+/// Maximum number of sessions whose rows can be requested at once.
 const SESSIONS_MAX: usize = 100;
-/// Longest text to search visitors by, in bytes.
+/// Maximum length of a visitor search, in bytes.
 const WHO_BYTES_MAX: usize = 128;
 
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -93,7 +93,7 @@ pub struct InboxView {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let asked = InboxRequest {
+    let request = InboxRequest {
         site,
         states: states(query.state.as_deref())?,
         agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
@@ -109,14 +109,14 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
         after: id_of("after", query.after.as_deref())?,
         limit: query.limit.unwrap_or(LINES_DEFAULT),
     };
-    if !(1..=LINES_MAX).contains(&asked.limit) {
+    if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxPart> = ask_leaders(&app, &asked).await?;
+    let found: Vec<InboxPart> = ask_leaders(&app, &request).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
-    let has_closed = asked.states.is_empty() || asked.states.contains(&SessionState::Closed);
-    let total = (!has_closed || asked.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
-    let (lines, next) = merge(found, asked.limit);
+    let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
+    let total = (!has_closed || request.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
+    let (lines, next) = merge(found, request.limit);
     Ok(Json(InboxView { lines, next, total, partial }))
 }
 
@@ -133,7 +133,7 @@ pub(crate) fn merge<Line>(found: Vec<InboxPart<Line>>, limit: usize) -> (Vec<Lin
     (lines.into_iter().map(|(_, line)| line).collect(), next)
 }
 
-/// The words of the search text in the parameter `name`.
+/// Splits the search text of the parameter `name` into lowercase words.
 pub(crate) fn words(name: &str, text: Option<&str>) -> Result<Vec<String>, Problem> {
     let text = text.unwrap_or_default();
     if text.len() > WHO_BYTES_MAX {
@@ -142,9 +142,9 @@ pub(crate) fn words(name: &str, text: Option<&str>) -> Result<Vec<String>, Probl
     Ok(text.split_whitespace().map(str::to_lowercase).collect())
 }
 
-/// Reads states that are separated by commas. Without a text, none are asked for.
+/// Parses a comma-separated list of states. Returns an empty list if there is no text.
 /// # Errors
-/// 400: one of them is no state.
+/// 400: the list contains an unknown state.
 pub fn states(text: Option<&str>) -> Result<Vec<SessionState>, Problem> {
     let state = |name: &str| SessionState::deserialize(name.into_deserializer());
     let states = text.map_or(Ok(Vec::new()), |text| text.split(',').map(state).collect());
@@ -169,10 +169,10 @@ pub struct LinesView {
     pub partial: bool,
 }
 
-/// Reads the parameter `sessions`.
+/// Parses the `sessions` parameter.
 pub(crate) fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
-    let wrong = |_| Problem::bad_request("sessions must be a comma-separated list of session IDs");
-    let sessions: Vec<SessionId> = text.split(',').map(str::parse).collect::<Result<_, _>>().map_err(wrong)?;
+    let invalid = |_| Problem::bad_request("sessions must be a comma-separated list of session IDs");
+    let sessions: Vec<SessionId> = text.split(',').map(str::parse).collect::<Result<_, _>>().map_err(invalid)?;
     if sessions.len() > SESSIONS_MAX {
         return Err(Problem::bad_request("sessions must have at most 100 IDs"));
     }
@@ -183,9 +183,9 @@ pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery
     let sessions = session_ids(&query.sessions)?;
     let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { site, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
-    let mut known: BTreeMap<SessionId, InboxLine> =
+    let mut by_session: BTreeMap<SessionId, InboxLine> =
         found.into_iter().flat_map(|found| found.lines).map(|line| (line.session, line)).collect();
-    Ok(Json(LinesView { lines: sessions.iter().filter_map(|session| known.remove(session)).collect(), partial }))
+    Ok(Json(LinesView { lines: sessions.iter().filter_map(|session| by_session.remove(session)).collect(), partial }))
 }
 
 /// How many conversations of a site are open, waiting or snoozed.
@@ -254,9 +254,9 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
     Ok(Json(InboxCounts { partial, ..counts }))
 }
 
-/// Asks all nodes. Nodes that do not answer are left out.
+/// Sends the request to all nodes, and skips those that do not respond.
 /// # Errors
-/// No node answers.
+/// No node responds.
 pub(crate) async fn ask_leaders<R: PeerRequest>(app: &App, request: &R) -> Result<Vec<R::Response>, Problem> {
     let found: Vec<_> = ask_all(app, request).await.into_iter().map(|(_, found)| found).collect();
     if found.is_empty() {
@@ -265,7 +265,7 @@ pub(crate) async fn ask_leaders<R: PeerRequest>(app: &App, request: &R) -> Resul
     Ok(found)
 }
 
-/// Whether a shard is missing in the answers.
+/// Whether any shard is missing from the responses.
 pub(crate) fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool {
     let shards: std::collections::BTreeSet<&ShardId> = shards.collect();
     shards.len() < app.cluster.shards as usize
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_nodes_become_one_without_holes() {
+    fn node_pages_merge_without_gaps() {
         let whole = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 10);
         assert_eq!(times(whole), (vec![1, 2, 5, 7], None));
         let cut = merge(vec![found(&[1, 5], None), found(&[2, 7], None)], 3);

@@ -1,4 +1,5 @@
-//! The routes to list and read a site's conversations. Invariant: a session of another site looks like one that does not exist.
+//! The routes to list and read a site's conversations.
+//! Invariant: a session of another site looks like one that does not exist.
 
 use crate::names::agent_filter;
 use crate::tenant::Tenant;
@@ -64,7 +65,7 @@ pub struct ConversationLine {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
-    let asked = SessionsRequest {
+    let request = SessionsRequest {
         site: Some(site),
         state: query.state,
         agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
@@ -72,7 +73,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
         after: id_of("after", query.after.as_deref())?,
         limit: limit(query.limit)?,
     };
-    let found = find_in_shard(&app, asked).await;
+    let found = find_in_shard(&app, request).await;
     let line = |line: node_sockets::calls::session_list::SessionLine| ConversationLine {
         session: line.session,
         visitor: line.visitor,

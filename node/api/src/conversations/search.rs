@@ -1,6 +1,6 @@
-//! Searches the messages of a site over all shards. The leader of each shard searches its own.
-//! Invariant: only messages of the credential's site are found. Pages hold every hit once, from the newest to the oldest, as long as the hits do
-//! not change.
+//! Searches a site's messages across all shards. Each shard's leader searches its own messages.
+//! Invariant: only messages of the credential's site are found. As long as the hits do not change, paging returns each
+//! hit once, newest first.
 
 use crate::conversations::inbox::states;
 use crate::names::{agent_filter, team_filter};
@@ -25,9 +25,9 @@ use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, ToSchema};
 
-/// Hits of an answer, unless the caller asks for another number.
+/// Default number of hits per response.
 const LIMIT_DEFAULT: u32 = 20;
-/// Most hits of one answer.
+/// Maximum number of hits per response.
 const LIMIT_MAX: u32 = 100;
 
 /// The author of the text.
@@ -169,7 +169,7 @@ pub struct Filters {
     pub channel: Option<ChannelName>,
 }
 
-/// Programs of the first release know one state from a list. Now there may also be several, with commas between them.
+/// The schema accepts one state as an enum, which clients of the first release expect, or a comma-separated list.
 fn state_filter() -> RefOr<Schema> {
     let text = || ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
     let one = text().enum_values(Some(["open", "waiting", "snoozed", "closed"]));
@@ -178,9 +178,9 @@ fn state_filter() -> RefOr<Schema> {
     AnyOfBuilder::new().item(one).item(several).description(Some(about)).into()
 }
 
-/// The lowest and highest rating to search for; `None` when ratings do not matter.
+/// Returns the lowest and highest rating to search for, or `None` if there is no rating filter.
 /// # Errors
-/// 400: they are not ratings, or the first is larger than the second.
+/// 400: a rating is out of range, or the minimum exceeds the maximum.
 pub fn ratings(min: Option<u8>, max: Option<u8>) -> Result<Option<(u8, u8)>, Problem> {
     let (low, high) = (min.unwrap_or(1), max.unwrap_or(SCORE_MAX));
     if low < 1 || high > SCORE_MAX || low > high {
@@ -192,10 +192,10 @@ pub fn ratings(min: Option<u8>, max: Option<u8>) -> Result<Option<(u8, u8)>, Pro
 }
 
 impl Filters {
-    /// The search that is sent to each shard.
+    /// Builds the search request that is sent to each shard.
     /// # Errors
     /// 400: one of the filters is malformed.
-    pub async fn ask(&self, app: &App, site: SiteId) -> Result<SearchRequest, Problem> {
+    pub async fn to_request(&self, app: &App, site: SiteId) -> Result<SearchRequest, Problem> {
         let text = self.q.clone().unwrap_or_default();
         let words = text.clone();
         // The dictionary may have to be read from disk first.
@@ -217,7 +217,7 @@ impl Filters {
             agent: agent_filter(app, Some(site), self.agent.as_deref())?,
             team: team_filter(app, site, self.team.as_deref()).await?,
             label: self.label.clone(),
-            // Shards look for one state, or for all.
+            // A shard can filter by only one state. Several states are filtered after the shards reply.
             standing: match states(self.state.as_deref())?[..] {
                 // Nodes of earlier versions cannot read this state.
                 [SessionState::Bot] if app.cluster.version() < proto::model::bot::BOTS_SINCE => None,
@@ -249,11 +249,11 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     let ms = |time: QueryTime| time.ms(&TimeZone::UTC);
     let (from, to) = (from.map(ms), to.map(ms));
     let filters = Filters { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel };
-    let asked = filters.ask(&app, site).await?;
+    let request = filters.to_request(&app, site).await?;
     let states = states(filters.state.as_deref())?;
-    let asked = SearchRequest { after, limit, ..asked };
+    let request = SearchRequest { after, limit, ..request };
     let pages = app.cluster.router.shards().into_iter().map(|shard| {
-        let (app, call, states) = (app.clone(), ShardCall::Search(Box::new(asked.clone())), &states);
+        let (app, call, states) = (app.clone(), ShardCall::Search(Box::new(request.clone())), &states);
         async move {
             match call_shard(&app, shard, call).await {
                 ShardReply::Found(mut page) => {
@@ -269,13 +269,14 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     });
     let pages: Result<Vec<SearchPage>, Problem> = futures_util::future::join_all(pages).await.into_iter().collect();
     let SearchPage { hits, next, behind } = merge(pages?, limit as usize);
-    Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(text_of), behind }))
+    Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(format_cursor), behind }))
 }
 
 /// Merges the pages of all shards into one.
 fn merge(pages: Vec<SearchPage>, limit: usize) -> SearchPage {
     let behind = pages.iter().map(|page| page.behind).sum();
-    // A shard that stopped may have more hits that are older, so such hits of other shards wait for the next page.
+    // A shard that stopped early may have more hits beyond its cursor, so other shards' hits beyond it are left for the
+    // next page.
     let mut next = pages.iter().filter_map(|page| page.next).max();
     let mut hits: Vec<SearchHit> = pages.into_iter().flat_map(|page| page.hits).collect();
     hits.retain(|hit| next.is_none_or(|next| hit.place >= next));
@@ -287,7 +288,7 @@ fn merge(pages: Vec<SearchPage>, limit: usize) -> SearchPage {
     SearchPage { hits, next, behind }
 }
 
-fn text_of(SearchPosition { ts_ms, session, seq }: SearchPosition) -> String {
+fn format_cursor(SearchPosition { ts_ms, session, seq }: SearchPosition) -> String {
     format!("s1.{ts_ms}.{session}.{seq}")
 }
 
@@ -363,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_shards_become_one_without_holes() {
+    fn shard_pages_merge_without_gaps() {
         let all = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 10);
         assert_eq!((times(&all), all.next, all.behind), (vec![9, 8, 5, 3], None, 2));
         let cut = merge(vec![page(&[9, 5], 1, None), page(&[8, 3], 2, None)], 3);
@@ -376,8 +377,8 @@ mod tests {
     }
 
     #[test]
-    fn a_place_reads_back_and_nothing_else_is_one() {
-        assert_eq!(parse_cursor(&text_of(place(3, 4))), Some(place(3, 4)));
+    fn cursor_round_trips_and_invalid_cursors_are_rejected() {
+        assert_eq!(parse_cursor(&format_cursor(place(3, 4))), Some(place(3, 4)));
         for wrong in [
             "",
             "s1",

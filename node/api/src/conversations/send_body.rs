@@ -8,7 +8,7 @@ use proto::model::end_to_end::{EncryptedContent, Envelope};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// In milliseconds, a time below this would be before 1974.
+/// A smaller timestamp is probably in seconds: in milliseconds, it would be before 1974.
 const SECONDS_BELOW: u64 = 100_000_000_000;
 
 /// Send exactly one of a message, a private note, a label or another action.
@@ -118,7 +118,8 @@ pub enum WriteKind {
 }
 
 impl WriteKind {
-    /// A name for the content, so that different contents under one key are different writes. It is the same in every build.
+    /// Hashes the content, so that different content with the same idempotency key is a different write. The hash is
+    /// the same in every build.
     pub fn name(&self) -> String {
         let hash = match self {
             WriteKind::Text { text, reply_to, attachments } => {
@@ -136,7 +137,7 @@ impl WriteKind {
 }
 
 impl SendBody {
-    pub(super) fn what(self) -> Result<WriteKind, Problem> {
+    pub(super) fn into_kind(self) -> Result<WriteKind, Problem> {
         let SendBody {
             text,
             reply_to,
@@ -151,8 +152,8 @@ impl SendBody {
             reopen,
             encrypted,
         } = self;
-        let beside = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
-        let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
+        let has_others = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
+        let is_alone = !has_others.contains(&true) && snooze.is_none() && reopen.is_none();
         if let Some(envelope) = encrypted {
             let is_mixed = !is_alone || text.is_some() || reply_to.is_some() || !choices.is_empty();
             return match envelope.fault().or(is_mixed.then_some("encrypted can be sent only with attachments")) {
@@ -192,7 +193,7 @@ impl SendBody {
         all.extend(reopen.map(|ReopenBody { conversation }| WriteKind::Act(Act::Reopen { conversation })));
         let is_one = all.len() == 1 && (has_text || reply_to.is_none());
         match all.pop().filter(|_| is_one) {
-            Some(what) => Ok(what),
+            Some(kind) => Ok(kind),
             None => Err(Problem::bad_request(
                 "send exactly one of text, note, label, edit, recall, react, snooze, reopen; \
                     attachments and reply_to are allowed only in a message",

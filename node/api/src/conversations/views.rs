@@ -1,4 +1,5 @@
-//! The routes for saved views: the filters of a search under a name. Invariant: nobody else can see or change an agent's own views.
+//! The routes for saved views, which are named search filters.
+//! Invariant: nobody else can see or change an agent's personal views.
 
 use super::search::Filters;
 use crate::names::Named;
@@ -55,7 +56,7 @@ pub struct OwnerQuery {
     mine: Option<bool>,
 }
 
-/// The part of a path that names a view.
+/// The path parameter that identifies a view.
 #[derive(Debug, Deserialize)]
 pub struct ViewPath {
     name: String,
@@ -85,13 +86,13 @@ fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> 
 pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
     let all: Vec<(String, StoredView)> = resources::all(&app, caller.site, ItemKind::View).await?;
     let me = agent_of(&caller);
-    let may = |(_, kept): &(String, StoredView)| kept.agent.is_none() || kept.agent == me;
+    let is_visible = |(_, stored_view): &(String, StoredView)| stored_view.agent.is_none() || stored_view.agent == me;
     let view = |(name, StoredView { filters, agent }): (String, StoredView)| ViewView {
         name: resources::own_name(&name),
         filters,
         mine: agent.is_some(),
     };
-    let mut views: Vec<ViewView> = all.into_iter().filter(may).map(view).collect();
+    let mut views: Vec<ViewView> = all.into_iter().filter(is_visible).map(view).collect();
     views.sort_by(|one, other| (!one.mine, &one.name).cmp(&(!other.mine, &other.name)));
     Ok(Json(Views { views }))
 }
@@ -99,27 +100,27 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<ViewPath>,
+    path: Path<ViewPath>,
     Named(body): Named<ViewBody>,
 ) -> Answer<ViewView> {
     let ViewBody { filters, mine } = body;
-    let name = name_for(&caller, &of.name, mine)?;
-    // Filters that a search would refuse are refused now.
-    let asked = filters.ask(&app, caller.site).await;
-    asked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
-    let kept = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
-    let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&kept)).await?;
-    Ok(Json(ViewView { name: resources::own_name(&stored), filters: kept.filters, mine }))
+    let name = name_for(&caller, &path.name, mine)?;
+    // Reject filters that a search would reject.
+    let checked = filters.to_request(&app, caller.site).await;
+    checked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
+    let stored_view = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
+    let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&stored_view)).await?;
+    Ok(Json(ViewView { name: resources::own_name(&stored), filters: stored_view.filters, mine }))
 }
 
-/// Succeeds also when there is no such view.
+/// Succeeds even if there is no such view.
 pub async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<ViewPath>,
+    path: Path<ViewPath>,
     query: Query<OwnerQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let name = name_for(&caller, &of.name, query.mine.unwrap_or(false))?;
+    let name = name_for(&caller, &path.name, query.mine.unwrap_or(false))?;
     resources::put::<StoredView>(&app, caller.site, ItemKind::View, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

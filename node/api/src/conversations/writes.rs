@@ -1,5 +1,5 @@
-//! What people and other systems do in a site's conversations over HTTP. The rules of `chat` decide whether they may.
-//! Invariant: under one `Idempotency-Key` something is done once, even if its answer was lost.
+//! The routes with which agents and integrations write to conversations. The rules in `chat` decide kind is allowed.
+//! Invariant: a write with an `Idempotency-Key` is applied once, even if its response was lost.
 
 use super::send_body::NoteBody;
 pub use super::send_body::{SendBody, WriteKind};
@@ -29,14 +29,14 @@ use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
-/// Longest time that an answer waits for its change to show.
+/// How long a response waits for a new assignment to become visible.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The version that lets agents open a visitor's first conversation.
 const FIRST_BY_AGENT_SINCE: u16 = 3;
 
-/// The device name of this API's sends.
+/// The device name for messages sent through this API.
 const DEVICE: &str = "rest";
 
 /// The position of the new event in its session.
@@ -52,22 +52,23 @@ pub struct SentView {
     pub text: Option<String>,
 }
 
-/// What a caller does in one session under one key. Each part is done once, however often the whole is repeated.
+/// Performs a caller's writes in one session with one idempotency key. Each part is applied once, however often the
+/// request is retried.
 pub struct SessionWriter<'a> {
     app: &'a Data<App>,
     caller: &'a Caller,
     key: String,
     pub view: SessionView,
-    /// The newest event that was written under this key. It is the same when the request is repeated.
-    said: Option<u64>,
-    /// Who has the conversation after the change.
-    becomes: Option<Holder>,
+    /// The newest event that was written with this key. A retry gets the same value.
+    last_written: Option<u64>,
+    /// The expected assignee after the change.
+    expected_holder: Option<Holder>,
     /// Whether a transfer may exceed the agent's capacity.
     may_overfill: bool,
 }
 
 impl<'a> SessionWriter<'a> {
-    /// Reads the key and the session.
+    /// Reads the idempotency key and the session.
     /// # Errors
     /// The session does not belong to the site, or cannot be read now.
     pub async fn begin(
@@ -77,43 +78,45 @@ impl<'a> SessionWriter<'a> {
         request: &HttpRequest,
     ) -> Result<SessionWriter<'a>, Problem> {
         let key = idempotency::key_of(request.headers())?.map(str::to_owned);
-        let drawn = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
-        let key = key.map_or_else(|| drawn().map(|token| token.expose().to_owned()), Ok)?;
+        let generate = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
+        let key = key.map_or_else(|| generate().map(|token| token.expose().to_owned()), Ok)?;
         let view = own(app, caller.site, session).await?;
-        Ok(SessionWriter { app, caller, key, view, said: None, becomes: None, may_overfill: false })
+        Ok(SessionWriter { app, caller, key, view, last_written: None, expected_holder: None, may_overfill: false })
     }
 
-    /// The session after the change. If it cannot be read, returns it as it was before, because the change itself is done.
+    /// Returns the session after the change. If that read fails, returns the earlier state, because the change itself
+    /// succeeded.
     pub async fn end(self) -> Conversation {
         let session = self.view.session;
-        let now = match self.becomes {
-            Some(becomes) => wait_for_assignment(self.app, session, becomes).await,
+        let current = match self.expected_holder {
+            Some(expected_holder) => wait_for_assignment(self.app, session, expected_holder).await,
             None => of(self.app, session).await,
         };
-        now.unwrap_or(self.view).shown
+        current.unwrap_or(self.view).shown
     }
 
-    /// The newest event that the caller knows: the last one that was written under this key, or else the newest when the request began.
+    /// The newest event that the caller has seen: the last one written with this key, or else the head when the request
+    /// began.
     pub fn seen(&self) -> u64 {
-        self.said.unwrap_or(self.view.head)
+        self.last_written.unwrap_or(self.view.head)
     }
 
-    /// The id by which a part is recognised when it is repeated.
+    /// The message ID that identifies a part when the request is retried.
     fn cid(&self, part: &str) -> String {
         hex::encode(secrets::hash_token(&format!("{part}\n{}\n{}", hex::encode(self.caller.hash), self.key)))
     }
 
-    /// Sends a message or another act in the caller's name.
+    /// Sends a message or another act on the caller's behalf.
     /// # Errors
-    /// The rules forbid it.
-    pub async fn write_event(&mut self, part: &str, what: WriteKind) -> Result<SentView, Problem> {
+    /// The conversation's rules do not allow the write.
+    pub async fn write_event(&mut self, part: &str, kind: WriteKind) -> Result<SentView, Problem> {
         let (from, n, session, cid) = (self.caller.party(), 0, self.view.session, self.cid(part).into());
         let device = match &self.caller.who {
             Who::Agent { .. } => DEVICE.into(),
-            // Each key has a device of its own.
+            // Each API key has its own device.
             Who::Key { .. } => format!("{DEVICE}:{}", hex::encode(&self.caller.hash[..8])).into(),
         };
-        let command = match what {
+        let command = match kind {
             WriteKind::Act(Act::Label { label, on }) => {
                 let label = labels::canonical_label(self.app, self.caller.site, label).await;
                 let (site, act) = (Some(self.caller.site), Act::Label { label, on });
@@ -147,8 +150,8 @@ impl<'a> SessionWriter<'a> {
             ShardReply::Rewritten { seq, ts_ms, dup, text } => SentView { seq, ts: ts_ms, dup, text: Some(text) },
             _ => return Err(node_sockets::calls::meta::unexpected()),
         };
-        self.said = self.said.max(Some(sent.seq));
-        // The leader does not push the event to the node that sent it, so this node tells its own sockets.
+        self.last_written = self.last_written.max(Some(sent.seq));
+        // The leader does not push the event to the node that sent it, so this node notifies its own sockets.
         self.app.hub.heard(session, sent.seq);
         Ok(sent)
     }
@@ -163,9 +166,9 @@ impl<'a> SessionWriter<'a> {
         self.view.agent.map(Party::Agent) == Some(self.caller.party())
     }
 
-    /// Closes the conversation that was open at event `seen`, never a later one. Succeeds also when none is open.
+    /// Closes the conversation that was open at event `seen`, never a later one. Succeeds even if none is open.
     /// # Errors
-    /// The conversation belongs to somebody else.
+    /// The conversation belongs to someone else.
     pub async fn close(&self, reason: String, seen: u64) -> Result<(), Problem> {
         let may_all = self.caller.role() >= AgentRole::Supervisor;
         let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, may_all);
@@ -173,9 +176,10 @@ impl<'a> SessionWriter<'a> {
         call_session(self.app, self.view.session, ShardCall::Propose(close)).await.map(drop)
     }
 
-    /// Gives the open conversation to an agent, a team, or any free agent. `note` is written first, so that the next agent finds it.
+    /// Transfers the open conversation to an agent, a team, or any available agent. `note` is written first, so that
+    /// the next agent sees it.
     /// # Errors
-    /// The conversation belongs to somebody else, there is no such agent, or they are not online.
+    /// The conversation belongs to someone else, there is no such agent, or they are not online.
     pub async fn transfer_to(
         &mut self,
         to: Option<AgentId>,
@@ -199,7 +203,7 @@ impl<'a> SessionWriter<'a> {
         }
         let may_all = self.caller.role() >= AgentRole::Supervisor;
         if to.is_some() && to == holder {
-            // This is a repetition, perhaps by the agent who had the conversation before.
+            // This is a retry, possibly by the previous assignee.
             return Ok(());
         }
         if !may_all && !self.is_own() {
@@ -215,37 +219,42 @@ impl<'a> SessionWriter<'a> {
         let (actor, seen) =
             (Actor { site, agent, may_all, may_overfill: self.may_overfill }, self.seen().max(self.view.head));
         let (node, hub) = (self.app.cluster.clone(), self.app.hub.clone());
-        let given = self.app.on_raft(async move {
+        let transferred = self.app.on_raft(async move {
             conversation_actions::transfer((&node, &hub), actor, session, recipient, seen).await
         });
-        if let Err(reply) = given.await.unwrap_or(Err(ShardReply::Unknown)) {
+        if let Err(reply) = transferred.await.unwrap_or(Err(ShardReply::Unknown)) {
             done(reply)?;
             return Err(node_sockets::calls::meta::unexpected());
         }
-        self.becomes = to.map(Holder::Is).or(holder.map(|holder| Holder::IsNot(Some(holder))));
+        self.expected_holder = to.map(Holder::Is).or(holder.map(|holder| Holder::IsNot(Some(holder))));
         Ok(())
     }
 }
 
-/// Who should have the conversation after a change. The desk tells the session by a mail, which takes a moment.
+/// The expected assignee after a change. The desk notifies the session by shard mail, which takes a moment.
 #[derive(Debug, Clone, Copy)]
 pub enum Holder {
     Is(AgentId),
     IsNot(Option<AgentId>),
 }
 
-/// Waits until the conversation has that holder, and returns the session. After `ASSIGNMENT_TIMEOUT`, returns it as it is.
+/// Waits until the conversation has the expected assignee, and returns the session. After `ASSIGNMENT_TIMEOUT`, returns
+/// it regardless.
 /// # Errors
 /// The session cannot be read.
-pub async fn wait_for_assignment(app: &App, session: SessionId, becomes: Holder) -> Result<SessionView, Problem> {
+pub async fn wait_for_assignment(
+    app: &App,
+    session: SessionId,
+    expected_holder: Holder,
+) -> Result<SessionView, Problem> {
     let until = Instant::now() + ASSIGNMENT_TIMEOUT;
     loop {
         let view = of(app, session).await?;
-        let is_so = match becomes {
+        let is_expected = match expected_holder {
             Holder::Is(agent) => view.agent == Some(agent),
             Holder::IsNot(agent) => view.agent != agent,
         };
-        if is_so || Instant::now() >= until {
+        if is_expected || Instant::now() >= until {
             return Ok(view);
         }
         tokio::time::sleep(ASSIGNMENT_POLL_INTERVAL).await;
@@ -259,17 +268,17 @@ pub async fn send(
     request: HttpRequest,
     Named(body): Named<SendBody>,
 ) -> Answer<SentView> {
-    let what = body.what()?;
-    if matches!(what, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
+    let kind = body.into_kind()?;
+    if matches!(kind, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::refused("choices: only API keys can send choices"));
     }
-    if matches!(what, WriteKind::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
+    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
-    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
-    // Under the same key, another text is another message.
-    let part = format!("say {}", what.name());
-    Ok(Json(deeds.write_event(&part, what).await?))
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    // A different text with the same key is a different message.
+    let part = format!("say {}", kind.name());
+    Ok(Json(writer.write_event(&part, kind).await?))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -284,7 +293,8 @@ pub struct CloseBody {
     pub seen: Option<u64>,
 }
 
-/// Succeeds also when no conversation is open. Agents close their own conversations; supervisors and keys also close those of others.
+/// Succeeds even if no conversation is open. Agents can close their own conversations. Supervisors and API keys can
+/// close any.
 pub async fn close(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -293,9 +303,9 @@ pub async fn close(
     body: Json<CloseBody>,
 ) -> Answer<Conversation> {
     let CloseBody { reason, seen } = body.into_inner();
-    let deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
-    deeds.close(reason, seen.unwrap_or(deeds.view.head)).await?;
-    Ok(Json(deeds.end().await))
+    let writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    writer.close(reason, seen.unwrap_or(writer.view.head)).await?;
+    Ok(Json(writer.end().await))
 }
 
 /// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
@@ -314,7 +324,7 @@ pub struct TransferBody {
     pub force: bool,
 }
 
-/// Agents give away their own conversations; supervisors and keys also those of others.
+/// Agents can transfer their own conversations. Supervisors and API keys can transfer any.
 pub async fn transfer(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -323,13 +333,13 @@ pub async fn transfer(
     Named(body): Named<TransferBody>,
 ) -> Answer<Conversation> {
     let TransferBody { agent, team, note, force } = body;
-    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     if force && caller.role() < AgentRole::Supervisor {
         return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, "force: requires the supervisor role"));
     }
-    deeds.may_overfill = force;
-    deeds.transfer_to(agent, team, note).await?;
-    Ok(Json(deeds.end().await))
+    writer.may_overfill = force;
+    writer.transfer_to(agent, team, note).await?;
+    Ok(Json(writer.end().await))
 }
 
 pub fn not_assignee_error() -> Problem {

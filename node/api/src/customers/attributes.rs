@@ -1,5 +1,5 @@
 //! The routes for the attributes of visitors and conversations: which exist, their types, and their values.
-//! Invariant: a value fits the type that its attribute had when it was set.
+//! Invariant: a value matches the type that its attribute had when the value was set.
 
 use crate::conversations::writes::{SessionWriter, WriteKind};
 use crate::customers;
@@ -23,13 +23,13 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-/// Most options of one choice.
+/// Maximum number of options of a choice attribute.
 const OPTIONS_MAX: usize = 64;
-/// Longest title, in bytes.
+/// Maximum title length, in bytes.
 const TITLE_BYTES_MAX: usize = 128;
-/// Most attributes in one request.
+/// Maximum number of attributes in one request.
 const SET_MAX: usize = 16;
-/// Attributes that a site cannot define: a proof of the visitor's identity sets them, and agents can correct the last two.
+/// Reserved attribute names. Identity verification sets them, and agents can correct `name` and `email`.
 pub const VERIFIED_NAMES: [&str; 3] = ["user", "name", "email"];
 
 /// Type of an attribute's value.
@@ -75,7 +75,7 @@ pub struct Attributes {
     pub attributes: Vec<AttributeView>,
 }
 
-/// The part of a path that names an attribute.
+/// The path parameter that identifies an attribute.
 #[derive(Debug, Deserialize)]
 pub struct AttributePath {
     whose: String,
@@ -120,14 +120,14 @@ impl AttributeBody {
         }
     }
 
-    /// The text under which a value is stored. Equal values have equal texts.
+    /// Converts a value to its stored text. Equal values have equal texts.
     fn text_of(&self, value: &Value) -> Result<String, &'static str> {
         match (self.kind, value) {
             (Kind::Text, Value::String(text)) if is_text(text) => Ok(text.clone()),
             (Kind::Text, _) => Err("a string of 1 to 256 bytes with no control characters"),
             (Kind::Number, Value::Number(number)) => Ok(number.to_string()),
             (Kind::Number, _) => Err("a number"),
-            (Kind::Boolean, Value::Bool(is)) => Ok(is.to_string()),
+            (Kind::Boolean, Value::Bool(flag)) => Ok(flag.to_string()),
             (Kind::Boolean, _) => Err("true or false"),
             (Kind::Date, Value::String(text)) if is_date(text) => Ok(text.clone()),
             (Kind::Date, _) => Err("a date in the format YYYY-MM-DD"),
@@ -146,17 +146,17 @@ impl Definitions {
     }
 
     fn find(&self, whose: Whose, name: &str) -> Option<(&str, &AttributeBody)> {
-        let asked = item_name(whose, name);
-        let (key, attribute) = self.0.get_key_value(text::find_name(self.0.keys().map(String::as_str), &asked)?)?;
+        let key_name = item_name(whose, name);
+        let (key, attribute) = self.0.get_key_value(text::find_name(self.0.keys().map(String::as_str), &key_name)?)?;
         Some((key.split_once('/')?.1, attribute))
     }
 
-    /// The attribute's name as it is defined, and the text under which the value is stored. Null gives no text.
+    /// Returns the attribute's defined name and the value's stored text. A null value has no text.
     pub(super) fn checked(&self, whose: Whose, name: &str, value: &Value) -> Result<(String, Option<String>), Problem> {
         let refused = |name, why: &str| Problem::refused(format!("{}: {why}", item_name(whose, name)));
         let (name, attribute) = self.find(whose, name).ok_or_else(|| refused(name, "no such attribute"))?;
         let text = (!value.is_null()).then(|| attribute.text_of(value)).transpose();
-        Ok((name.to_owned(), text.map_err(|wants| refused(name, &format!("must be {wants}")))?))
+        Ok((name.to_owned(), text.map_err(|expected| refused(name, &format!("must be {expected}")))?))
     }
 
     /// Converts the text of a spreadsheet cell to the type of the visitor attribute, if it fits.
@@ -191,10 +191,10 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Attributes> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<AttributePath>,
+    path: Path<AttributePath>,
     body: Json<AttributeBody>,
 ) -> Answer<AttributeView> {
-    let (whose, name) = of.checked()?;
+    let (whose, name) = path.checked()?;
     let attribute = body.into_inner();
     if let Some(validation_error) = attribute.validation_error() {
         return Err(Problem::refused(validation_error));
@@ -204,9 +204,9 @@ pub async fn set(
     Ok(Json(AttributeView { whose, name, attribute }))
 }
 
-/// Succeeds also when there is no such attribute. Values that were set remain, and can no longer be changed.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<AttributePath>) -> Result<HttpResponse, Problem> {
-    let (whose, name) = of.checked()?;
+/// Succeeds even if there is no such attribute. Values that were set remain, and can no longer be changed.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AttributePath>) -> Result<HttpResponse, Problem> {
+    let (whose, name) = path.checked()?;
     resources::put::<AttributeBody>(&app, site, ItemKind::Attribute, item_name(whose, &name), None).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -223,7 +223,7 @@ pub struct ValuesBody {
     conversation: BTreeMap<String, Value>,
 }
 
-/// Sets several attributes, each once under one key. If one value does not fit, none is set.
+/// Sets several attributes, each once per idempotency key. If any value is invalid, none is set.
 pub async fn set_values(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -238,8 +238,8 @@ pub async fn set_values(
     if given.is_empty() || given.len() > SET_MAX {
         return Err(Problem::refused("send 1 to 16 attributes per request"));
     }
-    // This comes first, so that a session of another site gets the answer "not found", whatever was sent.
-    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    // This comes first, so that another site's session returns 404 regardless of the body.
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let (mut acts, mut details) = (Vec::new(), Vec::new());
     for (whose, name, value) in given {
@@ -251,15 +251,15 @@ pub async fn set_values(
         acts.push((item_name(whose, &name), Act::Attribute { whose, name, value }));
     }
     if !details.is_empty() {
-        customers::change_details(&app, &caller, deeds.view.session, details).await?;
+        customers::change_details(&app, &caller, writer.view.session, details).await?;
     }
     for (key, act) in acts {
-        let what = WriteKind::Act(act);
-        // Under the same key, another value is another write.
-        let part = format!("attribute {key} {}", what.name());
-        deeds.write_event(&part, what).await?;
+        let write = WriteKind::Act(act);
+        // A different value with the same key is a different write.
+        let part = format!("attribute {key} {}", write.name());
+        writer.write_event(&part, write).await?;
     }
-    Ok(Json(deeds.end().await))
+    Ok(Json(writer.end().await))
 }
 
 #[cfg(test)]
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_fits_the_type_of_its_attribute_or_is_refused() {
+    fn values_must_match_the_attribute_type() {
         let choice = of(Kind::Choice, &["free", "pro"]);
         for (attribute, value, text) in [
             (of(Kind::Text, &[]), json!("Zoë 你好"), Some("Zoë 你好")),

@@ -1,4 +1,5 @@
-//! The routes for the networks and words that a site blocks. Every node enforces them, see `crate::site::blocklist`.
+//! The routes for the networks and words that a site blocks. Every node enforces them with
+//! `node_sockets::site::blocklist`.
 
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -24,7 +25,7 @@ pub struct BlocklistView {
     pub blocked: Vec<BlockedView>,
 }
 
-/// The part of a path that names an entry.
+/// The path parameter that identifies an entry.
 #[derive(Debug, Deserialize)]
 pub struct BlocklistPath {
     name: String,
@@ -39,10 +40,10 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView>
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<BlocklistPath>,
+    path: Path<BlocklistPath>,
     body: Json<Blocked>,
 ) -> Answer<BlockedView> {
-    let (name, blocked) = (resources::checked_title(&of.name)?.to_owned(), body.into_inner());
+    let (name, blocked) = (resources::checked_title(&path.name)?.to_owned(), body.into_inner());
     if let Some(fault) = blocked.fault() {
         return Err(Problem::refused(fault));
     }
@@ -50,9 +51,9 @@ pub async fn set(
     Ok(Json(BlockedView { name, blocked }))
 }
 
-/// Succeeds also when there is no such entry.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
-    let name = resources::checked_title(&of.name)?.to_owned();
+/// Succeeds even if there is no such entry.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
+    let name = resources::checked_title(&path.name)?.to_owned();
     resources::put::<Blocked>(&app, site, ItemKind::Blocked, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

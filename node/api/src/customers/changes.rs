@@ -1,5 +1,5 @@
 //! The routes that add, change, import and merge customers.
-//! Invariant: repeating a request changes nothing more.
+//! Invariant: every request is idempotent.
 
 use super::details::{Detail, checked_detail, visitor_of};
 use super::find;
@@ -31,10 +31,10 @@ use utoipa::ToSchema;
 
 /// The first version in which customers can be changed.
 const CUSTOMERS_SINCE: u16 = 4;
-/// Most customers in one import request, and how many of them are stored at the same time.
+/// Maximum number of customers per import request, and how many are stored concurrently.
 const IMPORT_MAX: usize = 500;
 const IMPORT_IN_FLIGHT: usize = 128;
-/// How often, and at what interval, the answer to a merge checks whether the other shard has received it.
+/// How many times, and at what interval, a merge request checks whether the other shard has received the merge.
 const MERGE_CHECKS: (usize, Duration) = (100, Duration::from_millis(30));
 
 /// The details to change. Omitted fields stay unchanged, and null or an empty string removes a value.
@@ -179,7 +179,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
     let mut values = checked(details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
     values.retain(|(_, value)| value.is_some());
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
-        // The session decides who the customer is.
+        // The session ID identifies the customer, so `user` is ignored.
         let session = known(session.trim())?;
         values.retain(|(name, _)| name != "user");
         return change_details(app, caller, session, values).await.map(|()| session);
@@ -272,7 +272,7 @@ pub async fn merge(
     let into = target.session;
     let refusal = match () {
         () if session == into => Some("a customer cannot be merged into itself"),
-        // This is a repetition.
+        // This is a retry.
         () if source.session == into => return Ok(Json(target)),
         () if source.session != session => Some("the customer is already merged into another one"),
         () if source.identified || source.user.is_some() => {

@@ -20,7 +20,8 @@ pub fn visitor_by(site: SiteId, kind: &str, value: &str) -> VisitorId {
     VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")))
 }
 
-/// The visitor that the first of user ID, email address and phone number identifies, however these are written.
+/// Derives the visitor from the first available of user ID, email address and phone number. The last two are normalized
+/// first.
 pub fn visitor_of(site: SiteId, details: &[Detail]) -> Option<VisitorId> {
     ["user", "email", "phone"].into_iter().find_map(|kind| {
         let value = details.iter().find(|(name, _)| name == kind)?.1.as_deref()?;
@@ -37,7 +38,7 @@ fn digits(phone: &str) -> String {
     text::folded(phone).chars().filter(char::is_ascii_digit).collect()
 }
 
-/// Checks the value of `user` or of one of [`DETAILS`]. Null and blank strings give no text.
+/// Validates the value of `user` or of a contact detail. Null and blank strings have no text.
 pub fn checked_detail(name: &str, value: &Value) -> Result<Detail, Problem> {
     let refused = |why: &str| Problem::refused(format!("{name}: {why}"));
     let value = match value {

@@ -1,5 +1,5 @@
-//! Lets an agent write first to a visitor who is on the site. The visitor's session decides whether that is allowed.
-//! Invariant: of several invitations at the same time one is made, and under one `Idempotency-Key` it is made once.
+//! Lets an agent start a chat with a visitor who is on the site. The visitor's session decides whether that is allowed.
+//! Invariant: only one of several concurrent invitations succeeds, and each `Idempotency-Key` sends it once.
 
 use super::online::{OnlineRequest, OnlineResponse};
 use crate::conversations::writes::{SentView, SessionWriter, WriteKind};
@@ -45,29 +45,29 @@ pub async fn invite(
     if !(1..=MINUTES_MAX).contains(&minutes) {
         return Err(Problem::bad_request("minutes must be 1 to 60"));
     }
-    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     if !matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot send invitations: sign in as an agent"));
     }
-    let is_there = is_on_site(&app, caller.site, deeds.view.session).await;
-    // The session is asked even if the visitor has left, because this may repeat an invitation that was made. A new one expires at once and is
-    // refused.
-    let until_ms = if is_there { now_ms() + u64::from(minutes) * MINUTE_MS } else { 0 };
+    let is_online = is_on_site(&app, caller.site, writer.view.session).await;
+    // Propose the invitation even if the visitor has left, because this may be a retry of one that succeeded. A new
+    // invitation expires immediately and is rejected.
+    let until_ms = if is_online { now_ms() + u64::from(minutes) * MINUTE_MS } else { 0 };
     let act = Act::Invite { text: text.clone(), until_ms };
     let part = format!("invite {}", WriteKind::Text { text, reply_to: None, attachments: Vec::new() }.name());
-    match deeds.write_event(&part, WriteKind::Act(act)).await {
+    match writer.write_event(&part, WriteKind::Act(act)).await {
         Ok(sent) => Ok(Json(sent)),
-        Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY.as_u16() && !is_there => {
+        Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY.as_u16() && !is_online => {
             Err(Problem::conflict("the visitor is not currently on the site"))
         }
         Err(problem) => Err(problem),
     }
 }
 
-/// Whether the visitor has a page open, at any node that answers.
+/// Whether any responding node has an open page of this visitor.
 async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
-    let asked =
+    let request =
         OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1, sessions: vec![session] };
-    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, &asked).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, &request).await;
     found.iter().any(|(_, found)| found.begins_with(session))
 }

@@ -61,17 +61,17 @@ pub struct Customers {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>) -> Answer<Customers> {
-    let asked = InboxRequest {
+    let request = InboxRequest {
         who: inbox::words("q", query.q.as_deref())?,
         after: id_of("after", query.after.as_deref())?,
         ..InboxRequest::all(site, Sort::Last, query.limit.unwrap_or(LIMIT_DEFAULT))
     };
-    if !(1..=LINES_MAX).contains(&asked.limit) {
+    if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxPart<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(asked.clone())).await?;
+    let found: Vec<InboxPart<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;
     let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
-    let (customers, next) = inbox::merge(found, asked.limit);
+    let (customers, next) = inbox::merge(found, request.limit);
     Ok(Json(Customers { customers, next, partial }))
 }
 

@@ -1,5 +1,6 @@
-//! Lists the visitors who are on a site now, with their pages, browsers and places. All nodes are asked each time; nothing is stored.
-//! Invariant: a visitor with several tabs is one entry, and only the site's own people and keys see it.
+//! Lists a site's online visitors with their pages, browsers and locations. Each request queries all nodes, and nothing
+//! is stored.
+//! Invariant: a visitor with several tabs is one entry, which only the site's agents and API keys can see.
 
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
@@ -19,18 +20,18 @@ use std::time::UNIX_EPOCH;
 use utoipa::{IntoParams, ToSchema};
 use woothee::parser::Parser;
 
-/// Most visitors in one answer.
+/// Maximum number of visitors per response.
 const LIMIT_MAX: usize = 1_000;
-/// Visitors in one answer, unless the caller asks for another number.
+/// Default number of visitors per response.
 const LIMIT_DEFAULT: usize = 100;
 
-/// Asks one node for visitors of a site.
+/// Requests a site's online visitors from one node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct OnlineRequest {
     pub site: SiteId,
     pub after: Option<SessionId>,
     pub limit: usize,
-    /// Only these visitors; empty: all.
+    /// Returns only these visitors. If empty, returns all.
     #[serde(default)]
     pub sessions: Vec<SessionId>,
 }
@@ -41,7 +42,7 @@ impl OnlineRequest {
     }
 }
 
-/// The visitors that one node knows.
+/// The visitors who are connected to one node.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct OnlineResponse {
     visitors: Vec<Online>,
@@ -49,7 +50,7 @@ pub struct OnlineResponse {
 }
 
 impl OnlineResponse {
-    /// Whether this session is the first that was found.
+    /// Whether this session is the first in the response.
     pub fn begins_with(&self, session: SessionId) -> bool {
         self.visitors.first().is_some_and(|online| online.session == session)
     }
@@ -117,26 +118,27 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
     let after = node_base::http::paging::id_of("after", query.after.as_deref())?;
     let sessions =
         query.sessions.as_deref().map(crate::conversations::inbox::session_ids).transpose()?.unwrap_or_default();
-    let asked = OnlineRequest { site, after, limit: limit + 1, sessions };
+    let request = OnlineRequest { site, after, limit: limit + 1, sessions };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
-    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, &asked).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, &request).await;
     let (mut all, mut count) = (BTreeMap::new(), 0);
     let partial = found.len() < nodes;
     for (_, found) in found {
         count += found.count;
         // Nodes of earlier versions ignore the filter.
-        for online in found.visitors.into_iter().filter(|online| asked.wants(online.session)) {
+        for online in found.visitors.into_iter().filter(|online| request.wants(online.session)) {
             add(&mut all, online);
         }
     }
-    let is_cut = all.len() > limit;
+    let has_more = all.len() > limit;
     let mut visitors: Vec<Online> = all.into_values().take(limit).collect();
     hide_visits_of_blocked(&app, &mut visitors).await;
-    let next = visitors.last().map(|online| online.session).filter(|_| is_cut);
+    let next = visitors.last().map(|online| online.session).filter(|_| has_more);
     Ok(Json(OnlineView { visitors, count, next, partial }))
 }
 
-/// Removes the addresses and titles that blocked visitors sent. Only the leaders of their sessions know who is blocked.
+/// Removes the URLs and titles that blocked visitors sent. Only a session's leader knows whether its visitor is
+/// blocked.
 async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
     let sessions: Vec<SessionId> = visitors.iter().filter(|one| one.visit.is_some()).map(|one| one.session).collect();
     if sessions.is_empty() {
@@ -149,7 +151,7 @@ async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
     }
 }
 
-/// Those of the sessions whose visitor is blocked, in the shards that this node leads.
+/// Returns the sessions whose visitor is blocked. Checks only the shards that this node leads.
 pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
     let (shards, now_ms) = (node.router.led().collect::<Vec<_>>(), cluster::shard::now_ms());
     sessions.retain(|session| {
@@ -162,40 +164,40 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 }
 
 /// The visitors who are connected to this node.
-pub fn on_this_node(hub: &Hub, ask: &OnlineRequest) -> OnlineResponse {
+pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
     let mut all = BTreeMap::new();
     hub.each_socket(|socket| {
-        if let Some(online) = of_socket(socket, ask) {
+        if let Some(online) = of_socket(socket, request) {
             add(&mut all, online);
         }
     });
     let count = all.len() as u64;
-    let behind = all.into_values().filter(|online| ask.after.is_none_or(|after| online.session > after));
-    OnlineResponse { visitors: behind.take(ask.limit.min(LIMIT_MAX + 1)).collect(), count }
+    let remaining = all.into_values().filter(|online| request.after.is_none_or(|after| online.session > after));
+    OnlineResponse { visitors: remaining.take(request.limit.min(LIMIT_MAX + 1)).collect(), count }
 }
 
-/// Adds a visitor or another tab of theirs. The tab that reported last says where the visitor is.
+/// Adds a visitor, or another tab of theirs. The tab that reported last determines the current page.
 fn add(all: &mut BTreeMap<SessionId, Online>, online: Online) {
     let at = |online: &Online| online.visit.as_ref().and_then(|visit| visit.trail.last()).map(|page| page.at_ms);
     match all.get_mut(&online.session) {
         None => drop(all.insert(online.session, online)),
-        Some(known) => {
-            let (tabs, since_ms) = (known.tabs + online.tabs, known.since_ms.min(online.since_ms));
-            if at(&online) > at(known) {
-                *known = online;
+        Some(existing) => {
+            let (tabs, since_ms) = (existing.tabs + online.tabs, existing.since_ms.min(online.since_ms));
+            if at(&online) > at(existing) {
+                *existing = online;
             }
-            (known.tabs, known.since_ms) = (tabs, since_ms);
+            (existing.tabs, existing.since_ms) = (tabs, since_ms);
         }
     }
 }
 
-fn of_socket(socket: &Socket, ask: &OnlineRequest) -> Option<Online> {
+fn of_socket(socket: &Socket, request: &OnlineRequest) -> Option<Online> {
     let (who, visit) = socket.with(|state| (state.who, state.visit.as_deref().cloned()));
     let Some(Who::Visitor { session, visitor, site, is_identified, .. }) = who.filter(|_| !socket.with(|s| s.closed))
     else {
         return None;
     };
-    if site != ask.site || !ask.wants(session) {
+    if site != request.site || !request.wants(session) {
         return None;
     }
     let client = socket.user_agent.as_deref().and_then(|text| Parser::new().parse(text));
@@ -215,7 +217,7 @@ fn of_socket(socket: &Socket, ask: &OnlineRequest) -> Option<Online> {
     })
 }
 
-/// A name or version, unless the parser does not know it.
+/// Returns a name or version, unless the parser did not recognize it.
 fn known(text: &str) -> Option<&str> {
     (!text.is_empty() && text != "UNKNOWN").then_some(text)
 }
@@ -247,7 +249,7 @@ mod tests {
     use node_sockets::connection::SeenPage;
 
     #[test]
-    fn tabs_of_a_visitor_are_one_entry_that_is_where_the_newest_word_says() {
+    fn visitor_tabs_merge_into_one_entry_with_the_latest_page() {
         let online = |session: u128, since_ms, at: Option<u64>| Online {
             session: SessionId(session),
             visitor: VisitorId(session),
@@ -277,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_browser_is_told_by_what_it_says_of_itself() {
+    fn browser_is_detected_from_the_user_agent() {
         let text = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/130.0.0.0 Safari/537.36";
         let client = Parser::new().parse(text).unwrap();
         assert_eq!((client.name, client.category), ("Chrome", "pc"));

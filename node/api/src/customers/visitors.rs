@@ -1,4 +1,5 @@
-//! The routes for a visitor as a whole: block, log out, export and erase. Invariant: a visitor of another site looks like one that does not exist.
+//! The routes that block, log out, export and erase a visitor.
+//! Invariant: a visitor of another site looks like one that does not exist.
 
 use crate::gateway::session_of;
 use crate::tenant::Tenant;
@@ -23,13 +24,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
-/// Most visitors in one request.
+/// Maximum number of visitors in one request.
 const ERASE_MAX: usize = 100;
-/// How many times a conversation that begins during an erasure is closed.
+/// How many times an erasure closes a conversation that was opened in the meantime.
 const CLOSE_TRIES: usize = 5;
-/// Longest block for a limited time, in seconds: ten years.
+/// Maximum length of a temporary block, in seconds (ten years).
 const BLOCK_S_MAX: u64 = 315_360_000;
-/// Most events in one part of an export. The caller then asks for the next part.
+/// Maximum number of events per page of an export.
 const EXPORT_EVENTS_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -63,12 +64,12 @@ pub async fn block(
     set_block(&app, site, &path.session, Some(until_ms)).await
 }
 
-/// Succeeds also when the visitor was not blocked.
+/// Succeeds even if the visitor was not blocked.
 pub async fn unblock(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
     set_block(&app, site, &path.session, None).await
 }
 
-/// The part of a path that names a visitor.
+/// The path parameter that identifies a visitor.
 #[derive(Debug, Deserialize)]
 pub struct VisitorPath {
     visitor: String,
@@ -88,7 +89,8 @@ async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, 
     if view.site == site { Ok(view) } else { Err(Problem::not_found("no such visitor")) }
 }
 
-/// The sessions that were merged into this one, directly or through others. Each comes before the one that it was merged into.
+/// The sessions that were merged into this one, directly or through others. Each comes before the one that it was
+/// merged into.
 async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
     let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
     while let Some(session) = pending.pop() {
@@ -137,9 +139,9 @@ pub async fn export(
     query: actix_web::web::Query<ExportQuery>,
 ) -> Answer<Export> {
     let view = view_of(&app, site, &path.visitor).await?;
-    let wrong = || Problem::bad_request("after: must be the `next` value of an export");
-    let place = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(wrong));
-    let (mut number, mut after) = place?;
+    let invalid = || Problem::bad_request("after: must be the `next` value of an export");
+    let cursor = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(invalid));
+    let (mut number, mut after) = cursor?;
     let mut views = earlier_sessions(&app, &view).await?;
     views.push(view);
     let mut events: Vec<client::Event<'static>> = Vec::new();
@@ -189,7 +191,7 @@ pub struct Erased {
     pub unknown: Vec<String>,
 }
 
-/// Closes an open conversation, then erases everything that was said in the visitor's sessions or is known about the visitor.
+/// Closes any open conversation, then erases the visitor's messages and all other data about them.
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
     let view = view_of(&app, site, &path.visitor).await?;
     forget_all(&app, &view).await?;
@@ -203,45 +205,45 @@ pub struct EraseBody {
     pub visitors: Vec<String>,
 }
 
-/// Erases several visitors in the same way. Repeating it does no harm.
+/// Erases several visitors like [`erase`]. It is safe to retry.
 pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
     if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
         return Err(Problem::refused("send 1 to 100 visitors per request"));
     }
-    let mut told = Erased { erased: Vec::new(), unknown: Vec::new() };
+    let mut result = Erased { erased: Vec::new(), unknown: Vec::new() };
     for visitor in &body.visitors {
         match view_of(&app, caller.site, visitor).await {
             Ok(view) => {
                 forget_all(&app, &view).await?;
-                told.erased.push(view.visitor);
+                result.erased.push(view.visitor);
             }
-            Err(problem) if problem.status == 404 => told.unknown.push(visitor.chars().take(64).collect()),
+            Err(problem) if problem.status == 404 => result.unknown.push(visitor.chars().take(64).collect()),
             Err(problem) => return Err(problem),
         }
     }
-    Ok(Json(told))
+    Ok(Json(result))
 }
 
 /// Erases the sessions that were merged into the visitor's, then their current one.
 /// # Errors
-/// A shard has no leader. Whoever repeats it erases the rest.
+/// A shard has no leader. A retry erases the rest.
 pub async fn forget_all(app: &App, view: &SessionView) -> Result<(), Problem> {
-    // This is recorded first, so that a later restore of a backup does not bring them back.
+    // Record the erasure first, so that restoring a backup does not bring the sessions back.
     let earlier = earlier_sessions(app, view).await?;
     let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
     match propose(app, MetaCommand::NoteErased { sessions }).await {
-        // A cluster of the version before cannot record it. The erasure does not wait for the upgrade.
+        // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
         Err(problem) if problem.status != 422 => return Err(problem),
         Ok(_) | Err(_) => {}
     }
     for earlier in &earlier {
-        forget(app, earlier.session, earlier.head).await?;
+        erase_session(app, earlier.session, earlier.head).await?;
     }
-    forget(app, view.session, view.head).await
+    erase_session(app, view.session, view.head).await
 }
 
 /// Erases a session up to its newest event, in as many steps as needed.
-async fn forget(app: &App, session: SessionId, head: u64) -> Result<(), Problem> {
+async fn erase_session(app: &App, session: SessionId, head: u64) -> Result<(), Problem> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
     let (mut upto, mut tries) = (head, 0);
     loop {

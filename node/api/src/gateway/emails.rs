@@ -1,4 +1,4 @@
-//! Answers requests of visitors about emails: reading or emailing their transcript, unsubscribing, and confirming an address.
+//! Handles visitors' requests to read or email their transcript, unsubscribe, and confirm an address.
 //! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
 
 use actix_web::http::{StatusCode, header};
@@ -35,10 +35,10 @@ use std::time::Instant;
 use tokio::sync::Semaphore;
 use utoipa::{IntoParams, ToSchema};
 
-/// Transcripts that a node writes for visitors at the same time.
+/// Limits how many transcripts a node renders for visitors concurrently.
 static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
 
-/// The first version in which a transcript can be of one conversation.
+/// The first version in which a transcript can cover a single conversation.
 const PARTS_SINCE: u16 = 2;
 
 /// The routes by which visitors get their transcript.
@@ -122,7 +122,7 @@ async fn transcript(
     if !app.downloads.may(session, Instant::now()) {
         return Err(limited());
     }
-    let Ok(_place) = RENDER_SLOTS.try_acquire() else {
+    let Ok(_slot) = RENDER_SLOTS.try_acquire() else {
         return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
     };
     let view = of(&app, session).await?;
@@ -168,7 +168,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
     let session = authenticate(&app, &request).await?;
     let MailBody { to, conversation, whole } = body.into_inner();
     if to.is_some() {
-        // Anybody can be a visitor, and could otherwise make the site's server write to any address.
+        // Anyone can be a visitor, and could otherwise make the site send email to any address.
         return Err(Problem::bad_request(
             "to: visitors cannot choose the recipient; the transcript is sent to their email address on file",
         ));
@@ -179,7 +179,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
         return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
     }
     let to = verified_address(&view).ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
-    order(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
+    queue_transcript(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
     Ok(HttpResponse::Accepted().finish())
 }
 
@@ -194,7 +194,7 @@ pub enum TranscriptRange {
 }
 
 impl TranscriptRange {
-    /// Reads the choice from the fields of a request.
+    /// Builds the range from the fields of a request.
     pub fn of(conversation: Option<u64>, whole: bool) -> TranscriptRange {
         match conversation {
             _ if whole => TranscriptRange::Whole,
@@ -204,7 +204,7 @@ impl TranscriptRange {
     }
 }
 
-/// The visitor's address. One that agents or the site have set is used before one that the page reported.
+/// The visitor's address. An address set by an agent or the site takes precedence over one that the page reported.
 pub fn address_of(view: &SessionView) -> Option<Address> {
     verified_address(view).or_else(|| fact(view, "email").and_then(address))
 }
@@ -214,10 +214,11 @@ fn verified_address(view: &SessionView) -> Option<Address> {
     view.attributes.visitor.get("email").and_then(|text| address(text))
 }
 
-/// Orders a transcript by email, to the address `to` or to the visitor's. The order is stored in the shard.
+/// Queues a transcript email to `to`, or else to the visitor's address. The queue is stored in the shard.
 /// # Errors
-/// The site sends no emails, the address is missing or not valid, the conversation does not exist, or there were too many orders.
-pub async fn order(
+/// The site's email is off, the address is missing or invalid, the conversation does not exist, or there were too many
+/// requests.
+pub async fn queue_transcript(
     app: &App,
     view: &SessionView,
     to: Option<String>,
@@ -250,14 +251,14 @@ pub async fn order(
     }
 }
 
-/// The first and the last event of the part; `None`: the whole session.
+/// Returns the first and last event of the range, or `None` for the whole session.
 async fn part(app: &App, view: &SessionView, wanted: TranscriptRange) -> Result<Option<(u64, u64)>, Problem> {
     let number = match wanted {
         TranscriptRange::Whole => return Ok(None),
         TranscriptRange::Conversation(number) => Some(number),
         TranscriptRange::LastConversation => None,
     };
-    // Nodes of version 1 do not know parts.
+    // Nodes of version 1 do not support partial transcripts.
     if app.cluster.version() < PARTS_SINCE {
         return Ok(None);
     }
@@ -284,7 +285,8 @@ impl LinkQuery {
     }
 }
 
-/// A page in the browser's language, or in English and Chinese if it sends none. It may load nothing and may not be shown in a frame.
+/// A page in the browser's language, or in English and Chinese if it sends none. It may load nothing and may not be
+/// shown in a frame.
 fn localized_page(request: &HttpRequest, content: impl Fn(&Texts) -> String) -> HttpResponse {
     let accepted = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
     let languages = match accepted.and_then(|list| list.split([',', ';']).next()) {
@@ -307,7 +309,8 @@ fn button(label: &str) -> String {
     format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escaped(label))
 }
 
-/// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in emails before people do must change nothing.
+/// `GET /v1/unsubscribe/{session}`: a page with a button. A GET must change nothing, because scanners open the links in
+/// emails automatically.
 async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
     localized_page(&request, |texts| button(texts.unsubscribe_ask))
 }
@@ -317,7 +320,7 @@ async fn confirm_page(request: HttpRequest) -> HttpResponse {
     localized_page(&request, |texts| button(texts.confirm))
 }
 
-/// The query of the link with which a receiver confirms an address.
+/// The query of the link with which a recipient confirms an address.
 #[derive(Debug, Deserialize)]
 struct ConfirmQuery {
     key: String,
@@ -333,48 +336,50 @@ async fn confirmed(
     path: Path<String>,
     query: Query<ConfirmQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let wrong = || Problem::not_found("this link is invalid or has expired");
-    let session: SessionId = path.parse().map_err(|_| wrong())?;
+    let invalid_link = || Problem::not_found("this link is invalid or has expired");
+    let session: SessionId = path.parse().map_err(|_| invalid_link())?;
     let ConfirmQuery { key, address: to, until } = query.into_inner();
-    let to = address(&to).ok_or_else(wrong)?.to_string();
-    let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(wrong)?;
+    let to = address(&to).ok_or_else(invalid_link)?.to_string();
+    let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
-    let view = of(&app, session).await.map_err(|problem| if problem.status == 404 { wrong() } else { problem })?;
+    let view =
+        of(&app, session).await.map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
     check_open(&app, view.site)?;
-    // The link ends in time, with a merge, and when the visitor gets another address.
+    // The link becomes invalid when it expires, when the session is merged, or when the visitor's address changes.
     let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
     if until.is_some_and(|until| day_of(now_ms()) > until) || view.merged_into.is_some() || has_other {
-        return Err(wrong());
+        return Err(invalid_link());
     }
     let site = Some(view.site);
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
     let (device, from) = ("confirm".into(), Party::System);
-    let known = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
-    for command in [Command::Email { change }, known] {
+    let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
+    for command in [Command::Email { change }, set_email] {
         match call_session(&app, session, ShardCall::Propose(command)).await {
             Ok(_) => {}
             Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
-            Err(_) => return Err(wrong()),
+            Err(_) => return Err(invalid_link()),
         }
     }
     Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.confirmed))))
 }
 
-/// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email follows when the site reopens.
-/// Mail programs also use this for their own button. Source: RFC 8058.
+/// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email
+/// follows when the site reopens.
+/// Email clients also call this route for one-click unsubscribe (RFC 8058).
 async fn unsubscribed(
     app: Data<App>,
     request: HttpRequest,
     path: Path<String>,
-    keyed: Query<LinkQuery>,
+    query: Query<LinkQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let wrong = || Problem::not_found("this link is invalid or has expired");
-    let session: SessionId = path.parse().map_err(|_| wrong())?;
-    let change = EmailChange::Unsubscribe { session, secret: keyed.secret().ok_or_else(wrong)? };
+    let invalid_link = || Problem::not_found("this link is invalid or has expired");
+    let session: SessionId = path.parse().map_err(|_| invalid_link())?;
+    let change = EmailChange::Unsubscribe { session, secret: query.secret().ok_or_else(invalid_link)? };
     match call_session(&app, session, ShardCall::Propose(Command::Email { change })).await {
         Ok(_) => {}
         Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
-        Err(_) => return Err(wrong()),
+        Err(_) => return Err(invalid_link()),
     }
     Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed))))
 }

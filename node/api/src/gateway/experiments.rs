@@ -39,17 +39,21 @@ pub struct Conversion {
 /// Enrolls the visitor in the experiments that test a greeting, whichever variant they get.
 pub async fn enroll(app: Data<App>, request: HttpRequest) -> Answer<VisitorVariant> {
     let (view, experiments) = admit(&app, &request).await?;
-    let (session, mut shown) = (view.session, VisitorVariant::default());
+    let (session, mut response) = (view.session, VisitorVariant::default());
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    for (variant, assignment) in experiments.iter().filter(|of| of.has_greeting()).filter_map(|of| of.assign(session)) {
+    for (variant, assignment) in experiments
+        .iter()
+        .filter(|experiment| experiment.has_greeting())
+        .filter_map(|experiment| experiment.assign(session))
+    {
         match call_shard(&app, shard, step(session, ExperimentStep::Enroll(assignment))).await {
-            ShardReply::Done if shown.greeting.is_empty() => shown.greeting.clone_from(&variant.greeting),
+            ShardReply::Done if response.greeting.is_empty() => response.greeting.clone_from(&variant.greeting),
             // The conditions do not match.
             ShardReply::Refused(_) => {}
             other => drop(done(other)?),
         }
     }
-    Ok(Json(shown))
+    Ok(Json(response))
 }
 
 pub async fn convert(
@@ -63,9 +67,11 @@ pub async fn convert(
     if goal.len() > GOAL_BYTES_MAX {
         return Err(Problem::bad_request("goal must be at most 64 bytes"));
     }
-    let is_goal = |of: &&Experiment| of.settings.goal.as_ref().is_none_or(|wanted| is_same(wanted.trim(), goal.trim()));
+    let is_goal = |experiment: &&Experiment| {
+        experiment.settings.goal.as_ref().is_none_or(|wanted| is_same(wanted.trim(), goal.trim()))
+    };
     let experiments: Vec<u64> =
-        experiments.iter().filter(|of| of.settings.on).filter(is_goal).map(Experiment::id).collect();
+        experiments.iter().filter(|experiment| experiment.settings.on).filter(is_goal).map(Experiment::id).collect();
     // Many visitors chat anonymously, and then sign in to buy.
     for &session in [&view.session].into_iter().chain(view.merged.last()).filter(|_| !experiments.is_empty()) {
         call_session(&app, session, step(session, ExperimentStep::Convert { experiments: experiments.clone() }))
@@ -78,7 +84,7 @@ fn step(session: SessionId, step: ExperimentStep) -> ShardCall {
     ShardCall::Propose(Command::Experiment { session, step: Box::new(step) })
 }
 
-/// Checks the visitor's token and rate. Returns their session and the site's experiments.
+/// Checks the visitor's token and rate limit. Returns their session and the site's experiments.
 async fn admit(app: &Data<App>, request: &HttpRequest) -> Result<(SessionView, Vec<Experiment>), Problem> {
     let session = visitor_login::authenticate(app, request).await?;
     app.hub.rate_limits.take(Limit::VisitorSends, Key::from(session), 1)?;

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 /// The path of the login.
 pub const PATH: &str = "/v1/agents/login";
-/// When to try again if the audit log cannot record the login.
+/// The retry delay if the audit log cannot record the login.
 const AUDIT_RETRY: Duration = Duration::from_millis(500);
 
 #[derive(serde::Deserialize)]
@@ -41,7 +41,7 @@ impl Login {
 /// `POST /v1/agents/login`
 pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> HttpResponse {
     let Login { site, name, password } = login.into_inner();
-    // Keyboards of phones put a blank behind a word, and no name has one.
+    // Phone keyboards add a space after a word, and names never contain spaces.
     let login = Login { site: site.trim().to_owned(), name: name.trim().to_owned(), password };
     let account = Account::Agent { site: &login.site, name: &login.name };
     let client = node_base::util::client_address::of(&request, &app.trusted_proxies);
@@ -91,7 +91,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
     metrics::counter!("chat_gateway_logins_total", "outcome" => outcome).increment(1);
     match &done {
         Err(Denied::Error(error)) if error.code == ErrorCode::Unauthorized => {}
-        // A failure of the cluster says nothing about the client, so the attempt does not count.
+        // A cluster failure is not the client's fault, so the attempt does not count.
         Err(Denied::Error(_)) => app.logins.undo(&attempt),
         _ => app.logins.passed(&attempt, Instant::now()),
     }
@@ -101,7 +101,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
     }
 }
 
-/// Clients of this route read the field `error` of every refusal.
+/// Clients of this route expect the `error` field in every error response.
 fn with_error_code(denied: Denied) -> Denied {
     let Denied::Problem(problem) = denied else { return denied };
     let code = match problem.status {
@@ -124,7 +124,7 @@ pub async fn audit_login(
     phase: AuditPhase,
 ) -> Result<(), ErrorInfo<'static>> {
     let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
-    let told = AuditAct {
+    let entry = AuditAct {
         act,
         phase,
         who: format!("agent:{agent}"),
@@ -136,30 +136,32 @@ pub async fn audit_login(
         target: path.into(),
         body: None,
     };
-    let unwritten =
+    let unavailable =
         |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log is temporarily unavailable", AUDIT_RETRY);
-    audit::write(cluster, site, told).await.map(drop).map_err(unwritten)
+    audit::write(cluster, site, entry).await.map(drop).map_err(unavailable)
 }
 
-/// What the client says it is (`User-Agent`), for the list of logins.
+/// Returns the client's `User-Agent`, for the list of logins.
 pub fn device_of(request: &HttpRequest) -> String {
-    let said = request.headers().get("user-agent").and_then(|value| value.to_str().ok());
-    said.unwrap_or_default().chars().filter(|c| !c.is_control()).collect()
+    let user_agent = request.headers().get("user-agent").and_then(|value| value.to_str().ok());
+    user_agent.unwrap_or_default().chars().filter(|c| !c.is_control()).collect()
 }
 
-/// A login of an agent who proved who they are.
+/// The login of an authenticated agent.
 pub struct NewLogin {
     pub agent: AgentId,
     pub site: SiteId,
     pub name: String,
-    /// The account's generation when the password was checked. If the password was changed since, the token is not valid.
+    /// The account's generation when the password was checked. If the password was changed since, the token is not
+    /// valid.
     pub generation: u32,
     pub device: String,
 }
 
-/// Creates and stores a token. For an agent who is not signed in yet, call `sign_in::admit`, which checks the second factor.
+/// Creates and stores a token. For an agent who is not signed in yet, call `sign_in::admit`, which checks the second
+/// factor.
 /// # Errors
-/// The cluster cannot answer now.
+/// The cluster is unavailable.
 pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<LoggedIn, ErrorInfo<'static>> {
     let NewLogin { agent, site, name, generation, device } = login;
     let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");

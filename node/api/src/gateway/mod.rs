@@ -1,5 +1,7 @@
-//! The HTTP routes for clients: visitors, logins, pages, and the upgrade to a WebSocket.
-//! Invariant: every refusal is problem+json with the status of its code, and holds the same `error` that a socket would send.
+//! The HTTP routes that need no agent's token or API key: visitors, logins, pages and the WebSocket upgrade. [`routes`]
+//! also registers every other route of the clients' listener.
+//! Invariant: every error is problem+json with the status of its code, and has the same `error` that a socket would
+//! send.
 
 mod login;
 mod open_routes;
@@ -7,7 +9,6 @@ mod visitors;
 
 pub(crate) mod emails;
 mod experiments;
-/// What a site's pages show, and which other pages may embed or call them.
 mod pages;
 pub mod pictures;
 mod public_questions;
@@ -46,7 +47,7 @@ pub fn routes(config: &mut ServiceConfig) {
         register_public(config, resource(&route).wrap(from_fn(node_services::http::cors::allow)));
     }
     for route in open_routes::login_routes().into_iter().chain(crate::sign_in::open_routes()) {
-        register_public(config, resource(&route).wrap(from_fn(saved_json)).wrap(from_fn(allow_members)));
+        register_public(config, resource(&route).wrap(from_fn(clean_json_body)).wrap(from_fn(allow_members)));
     }
     let read = [
         ("/v1/ws", web::get().to(node_services::transports::websocket::upgrade)),
@@ -78,8 +79,8 @@ fn only(method: &'static str) -> actix_web::Route {
     })
 }
 
-/// Runs before a route that takes JSON, which may come out of a file that an editor saved.
-async fn saved_json<B: MessageBody + 'static>(
+/// Normalizes the encoding of a JSON body, which may come from a file that a text editor saved.
+async fn clean_json_body<B: MessageBody + 'static>(
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
@@ -96,7 +97,8 @@ fn unreadable(error: BodyError) -> ErrorInfo<'static> {
     }
 }
 
-/// Reads a body that may be left out: it is empty or a JSON object. Unknown fields are accepted, as clients of later versions may send more.
+/// Reads an optional body, which is empty or a JSON object. Unknown fields are accepted, because newer clients may send
+/// more.
 pub(crate) fn read_body<T: Default + serde::de::DeserializeOwned>(
     request: &HttpRequest,
     body: Result<web::Bytes, actix_web::Error>,

@@ -1,5 +1,6 @@
-//! The table of the routes that need no login of an agent and no key. The listener registers them from it, and the OpenAPI document lists them.
-//! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
+//! The table of routes that need no agent's token or API key. The listener and the OpenAPI document are both built from
+//! it.
+//! Invariant: every path of the clients' listener is in this table or the API's, or is for sockets or links in emails.
 
 use super::login::{self, login};
 use super::widget::{site_key, suggestions, widget};
@@ -13,7 +14,7 @@ use node_services::http::route::{Open, Route};
 use proto::client::http::{Login, SiteState, VisitorCreated};
 use proto::model::end_to_end::PublishedKey;
 
-/// Every such route, also those of attachments and transcripts.
+/// Returns all open routes, including those for attachments and transcripts.
 pub fn open_routes() -> Vec<Route<Open>> {
     let mut table = login_routes();
     table.extend(crate::sign_in::open_routes());
@@ -162,37 +163,37 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn the_guide_holds_the_table_of_open_routes() {
+    fn docs_list_all_open_routes() {
         assert_routes_documented("reference/routes.md", &open_routes(), |route| {
             format!("{} | {}", route.about, route.access.who())
         });
     }
 
     #[test]
-    fn the_document_holds_open_routes_beside_those_of_the_api() {
+    fn openapi_includes_open_routes_without_name_conflicts() {
         let table = open_routes();
         assert_unique_schema_names(&table);
         let document = serde_json::to_value(crate::document()).unwrap();
         let alone = serde_json::to_value(of_table("", "", &table, |_| String::new())).unwrap();
-        for (name, form) in alone["components"]["schemas"].as_object().unwrap() {
-            assert_eq!(&document["components"]["schemas"][name], form, "{name}: say `as`");
+        for (name, schema) in alone["components"]["schemas"].as_object().unwrap() {
+            assert_eq!(&document["components"]["schemas"][name], schema, "{name}: rename the schema with `as`");
         }
         let mut ids: BTreeSet<String> = BTreeSet::new();
         for operation in document["paths"].as_object().unwrap().values().flat_map(|path| path.as_object().unwrap()) {
             let id = operation.1["operationId"].as_str().unwrap();
-            assert!(ids.insert(id.to_owned()), "{id} stands for two routes");
+            assert!(ids.insert(id.to_owned()), "{id} is the ID of two routes");
         }
         assert_eq!(ids.len(), table.len() + crate::table().len());
         assert_eq!(document["paths"]["/v1/agents/login"]["post"]["security"], serde_json::json!([]));
     }
 
     #[test]
-    fn the_document_allows_the_scopes_and_kinds_that_the_server_takes() {
+    fn openapi_lists_all_scopes_and_event_kinds() {
         let document = serde_json::to_value(crate::document()).unwrap();
         let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
         let kinds = [&proto::client::EVENT_KINDS[..], &[node_services::bots::QUESTION_KIND]].concat();
-        for (form, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
-            let list = &document["components"]["schemas"][form]["properties"][field];
+        for (schema, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
+            let list = &document["components"]["schemas"][schema]["properties"][field];
             assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");
             assert_eq!((list["type"].as_str(), list["maxItems"].as_u64()), (Some("array"), Some(all.len() as u64)));
         }
@@ -206,7 +207,7 @@ mod tests {
             include_str!("emails.rs"),
             include_str!("../../../services/src/transports/http.rs"),
         ];
-        // The protocol of the sockets has a document of its own, and links in emails are for people.
+        // The socket protocol is documented separately, and links in emails are not part of the API.
         let others = ["/v1/ws", "/v1/sse", "/v1/poll", "/v1/unsubscribe/", "/v1/confirm/"];
         let table = open_routes();
         for source in sources {

@@ -1,5 +1,5 @@
-//! Serves what browsers load: the loader that other people's pages include, the widget's own page, the agents' console, a site's administration, the
-//! demo. Addresses in them are relative, so that everything works below a sub-path of a proxy.
+//! Serves the browser assets: the loader that sites include, the widget, the console, the admin pages and the demo.
+//! Their URLs are relative, so that they work behind a proxy with a path prefix.
 //! Invariant: a page runs only the node's own scripts, and is embedded only where its site allows it.
 //! A link can make a page connect only to members of the cluster.
 
@@ -18,26 +18,27 @@ use proto::ids::SiteId;
 use serde::Deserialize;
 use std::sync::LazyLock;
 
-/// Scripts and styles come from this node only. Pictures and files may lie elsewhere.
+/// Scripts and styles come only from this node. Pictures and files can be hosted elsewhere.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
     img-src 'self' data: blob: https: http:; media-src 'self' blob: https: http:; \
     frame-src 'self'; manifest-src 'self'; form-action 'self'; base-uri 'none'";
 
-/// The same for the pages about the cluster. They ask only the members' operators' listeners, because they hold an operator's password.
+/// The policy of the cluster pages. They hold an operator's password, so they connect only to the members' operator
+/// listeners.
 const OPERATORS_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
     img-src 'self' data:; form-action 'self'; base-uri 'none'";
 
-/// The console's service worker shows notices and loads nothing.
+/// The console's service worker shows notifications and loads nothing.
 const WORKER_POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
 const WORKER: &str = "/console/notices.js";
 
-/// Stands for all origins in `frame-ancestors`, and for all addresses in a page's list of nodes.
+/// Matches all origins in `frame-ancestors`, and all addresses in a page's list of nodes.
 const ANY: &str = "*";
 
-/// The pages about the cluster, which only the operators' listener serves.
+/// The cluster pages, which only the operators' listener serves.
 const OPERATORS_PAGES: &str = "/cluster";
 
-/// The reference of the admin API, on the same listener.
+/// The admin API reference, on the same listener.
 const API_VIEWER: &str = "/docs";
 
 const PAGES: [&str; 8] = [
@@ -69,7 +70,7 @@ static WIDGET_PRELOADS: LazyLock<String> = LazyLock::new(|| {
 struct PageQuery {
     /// The name of the widget's site.
     site: Option<String>,
-    /// Fallback nodes, as addresses or URLs with commas between them. Anyone can write these into a link.
+    /// Fallback nodes, as a comma-separated list of addresses or URLs. Anyone can put these in a link.
     nodes: Option<String>,
 }
 
@@ -87,32 +88,36 @@ pub fn configure(config: &mut ServiceConfig) {
     register_public(config, web::resource("/").route(web::get().to(home)).default_service(super::only("GET")));
 }
 
-/// Registers the pages about the cluster on the operators' listener.
+/// Registers the cluster pages on the operators' listener.
 pub fn configure_for_operators(config: &mut ServiceConfig) {
     for path in [OPERATORS_PAGES, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"] {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
 }
 
-/// The address of the pages about the cluster at a node's operators' listener; `None` when this build has no such pages.
+/// Returns the URL of the cluster pages on a node's operator listener, or `None` if this build has no such pages.
 pub fn cluster_page(admin: &str) -> Option<String> {
     ::web::asset(OPERATORS_PAGES).map(|_| format!("http://{admin}{OPERATORS_PAGES}/"))
 }
 
 async fn home(app: Data<App>) -> HttpResponse {
-    // Relative, because a proxy may serve this below a path of its own.
+    // The redirect is relative, because a proxy may add a path prefix.
     let first = if has_demo(&app) { "demo/" } else { "console/" };
     HttpResponse::Found().insert_header((header::LOCATION, first)).finish()
 }
 
-async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<PageQuery>, actix_web::Error>) -> HttpResponse {
+async fn page(
+    app: Data<App>,
+    request: HttpRequest,
+    page_query: Result<Query<PageQuery>, actix_web::Error>,
+) -> HttpResponse {
     let Some(asset) = ::web::asset(request.path()).filter(|_| !is_demo(&request) || has_demo(&app)) else {
         return refuse(ErrorCode::NotFound, "no such path");
     };
     let is_page = asset.content_type.starts_with("text/html");
     let last = request.path().rsplit('/').next().unwrap_or_default();
     if is_page && !last.is_empty() && !last.contains('.') {
-        // A page refers to files beside it. So its own address must end in a slash, whatever path a proxy puts before it.
+        // A page uses relative URLs, so its own URL must end in a slash, whatever prefix a proxy adds.
         return redirect(&request, &format!("{last}/"));
     }
     let cache = asset.cache_control;
@@ -125,9 +130,9 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<PageQuery>,
         .insert_header((header::VARY, "accept-encoding"))
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .insert_header((header::REFERRER_POLICY, "no-referrer"));
-    // A page is always sent whole: a browser that kept it would also keep its old `frame-ancestors`.
+    // A page never gets a 304, because a browser that cached it would also keep its old `frame-ancestors`.
     if !is_page {
-        // A weak tag: the encodings of a file differ in bytes, not in content.
+        // The ETag is weak, because a file's encodings differ in bytes but not in content.
         let tag = format!("W/{}", asset.etag);
         if has_tag(request.headers(), header::IF_NONE_MATCH, asset.etag) {
             return HttpResponse::NotModified()
@@ -138,7 +143,7 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<PageQuery>,
         response.insert_header((header::ETAG, tag));
     }
     if is_page {
-        let query = of.map(Query::into_inner).unwrap_or_default();
+        let query = page_query.map(Query::into_inner).unwrap_or_default();
         let ancestors = ancestors(&app, &request, query.site).await;
         let nodes = fallback_nodes(&app, query.nodes.as_deref().unwrap_or_default());
         let policy = if [OPERATORS_PAGES, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
@@ -230,11 +235,12 @@ fn is_demo(request: &HttpRequest) -> bool {
 /// The demo is a page of the site `demo`, and is served only while that site is open.
 fn has_demo(app: &App) -> bool {
     let is_open = |state: &MetaState| state.site_by_name("demo").is_some_and(|(site, _)| !state.is_closed(site));
-    // A node that has not heard from its cluster yet has nothing to hide.
+    // A node that has no cluster state yet has nothing to hide, so it serves the demo.
     app.cluster.with_meta(is_open) != Some(false)
 }
 
-/// Which pages may embed this one. The widget allows those that its site lists, or all if it lists none; other pages allow only this node's.
+/// Which pages may embed this one. The widget allows those that its site lists, or all if it lists none; other pages
+/// allow only this node's.
 async fn ancestors(app: &Data<App>, request: &HttpRequest, site: Option<String>) -> String {
     const OWN: &str = "'self'";
     if !request.path().starts_with("/widget") {
@@ -252,7 +258,7 @@ async fn ancestors(app: &Data<App>, request: &HttpRequest, site: Option<String>)
     match app.public_sites.appearance(app, found).await {
         Ok(appearance) if appearance.origins.is_empty() => ANY.to_owned(),
         Ok(appearance) => format!("{OWN} {}", appearance.origins.join(" ")),
-        // The site's list cannot be read now. Loading the page again is better than showing it where it is not allowed.
+        // The site's list is unavailable. Requiring a reload is better than showing the page where it is not allowed.
         Err(_) => OWN.to_owned(),
     }
 }

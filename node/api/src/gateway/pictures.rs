@@ -1,4 +1,5 @@
-//! Serves the pictures of agents and the logos of sites to everybody. Invariant: an address always shows the same picture, so browsers may keep it.
+//! Serves agents' pictures and sites' logos without authentication.
+//! Invariant: a URL always returns the same picture, so browsers can cache it.
 
 use crate::{LOGO_OWNER, picture_number};
 use actix_web::HttpResponse;

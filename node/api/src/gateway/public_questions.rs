@@ -1,4 +1,5 @@
-//! Lists the questions that the widget suggests while a visitor types. Invariant: the list has no answers, actions, names or passages.
+//! Lists the questions that the widget suggests while a visitor types.
+//! Invariant: the list has no answers, actions, names or passages.
 
 use crate::{current_base, entry_usage};
 use actix_web::web::{Bytes, Data};
@@ -11,7 +12,7 @@ use std::cmp::Reverse;
 use utoipa::ToSchema;
 
 const ENTRIES_MAX: usize = 200;
-/// The number and size of one entry's phrasings. Further ones are left out.
+/// The number and size of one entry's phrasings. Further ones are omitted.
 const QUESTIONS_MAX: usize = 10;
 const ENTRY_BYTES_MAX: usize = 1 << 10;
 

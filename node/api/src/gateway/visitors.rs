@@ -1,4 +1,5 @@
-//! Creates visitors and logs them out, and says whether a site is open. Invariant: a token is sent only once its session is durable.
+//! Creates visitors, logs them out, and reports whether a site is open.
+//! Invariant: a token is returned only after its session is durable.
 
 use super::read_body;
 use actix_web::web::{Bytes, Data, Path};
@@ -29,8 +30,8 @@ use serde::Deserialize;
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// Longest wait for the meta group when this node does not know the site.
-const META_WITHIN: Duration = Duration::from_secs(3);
+/// Maximum wait for the meta group when this node does not know the site.
+const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// With this many random IDs per shard, the only available shard is missed about once in nine million times.
 const ID_TRIES_PER_SHARD: u32 = 16;
 
@@ -61,7 +62,7 @@ pub async fn create(
         return refuse(ErrorCode::BadRequest, "was: this field requires identity");
     }
     let name = site.into_inner();
-    let made = match admit(&app, &request, &name, given).await {
+    let result = match admit(&app, &request, &name, given).await {
         Ok((site, Some(proven))) => verified_visitor(&app, site, proven, was.as_deref()).await,
         Ok((site, None)) => {
             if let Err(shed) = shedding::admit(Work::NewVisitors) {
@@ -83,7 +84,7 @@ pub async fn create(
         }
         Err(error) => Err(error),
     };
-    match made {
+    match result {
         Ok(body) => {
             metrics::counter!("chat_gateway_visitors_total").increment(1);
             HttpResponse::Ok().json(body)
@@ -96,7 +97,7 @@ fn internal_error() -> ErrorInfo<'static> {
     ErrorInfo::new(ErrorCode::Internal, "internal server error")
 }
 
-/// Checks the visitor's proof, then whether the site blocks their address.
+/// Verifies the visitor's identity, then checks whether the site blocks their IP address.
 async fn admit(
     app: &Data<App>,
     request: &HttpRequest,
@@ -113,7 +114,7 @@ async fn admit(
     Ok((site, proven))
 }
 
-/// Verifies the proof of who the visitor is, if the page sends one. A site may require it.
+/// Verifies the visitor's proof of identity, if the page sends one. A site can require it.
 async fn verify_identity(
     app: &Data<App>,
     name: &str,
@@ -124,7 +125,7 @@ async fn verify_identity(
     let site = found.await.unwrap_or_else(|| Err(internal_error()))?;
     let read = |state: &MetaState| {
         let mode = state.site_configs.get(&site).map(|row| row.identity).unwrap_or_default();
-        // A proof holds the site's name as it is stored. The address may have it in another letter case.
+        // A proof contains the site's name as stored. The name in the URL may differ in letter case.
         let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
         (mode, name, state.identity_keys.get(&site).cloned().unwrap_or_default())
     };
@@ -140,7 +141,7 @@ async fn verify_identity(
     }
 }
 
-/// Opens the session of a visitor who proved who they are: the same one on every device.
+/// Opens a verified visitor's session, which is the same on every device.
 async fn verified_visitor(
     app: &Data<App>,
     site: SiteId,
@@ -163,7 +164,7 @@ async fn verified_visitor(
         }
         refused => return Err(error_of(&refused)),
     }
-    // Agents and routes see these as attributes. If storing them fails, the next proof stores them.
+    // Agents and routing rules see these as attributes. If storing them fails, the next verification stores them.
     let view = of(app, session).await.ok();
     let has_room = view.as_ref().is_some_and(|view| view.merged.len() < MERGED_MAX);
     let known = view.map(|view| view.shown.attributes.visitor).unwrap_or_default();
@@ -188,9 +189,10 @@ async fn verified_visitor(
     Ok(body)
 }
 
-/// Merges the session of the token `was` into the visitor's own; false when it is not that of an anonymous visitor of this site.
+/// Merges the session of the token `was` into the visitor's own. Returns false unless it belongs to an anonymous
+/// visitor of this site.
 /// # Errors
-/// The cluster cannot answer now.
+/// The cluster is unavailable.
 async fn merge(app: &Data<App>, site: SiteId, was: &str, into: SessionId) -> Result<bool, ErrorInfo<'static>> {
     let Some((Bearer::Visitor { session, .. }, token)) = secrets::parse_token(was) else { return Ok(false) };
     match of(app, session).await {
@@ -214,7 +216,7 @@ fn created(visitor: VisitorId, session: SessionId, token: &Secret) -> serde_json
     })
 }
 
-/// `POST /v1/visitors/logout`: revokes the visitor's token in the header. A token that is not valid any more gets the same answer.
+/// `POST /v1/visitors/logout`: revokes the token in the header. A token that is no longer valid gets the same response.
 pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let token = secrets::credential(request.headers(), "Bearer").and_then(secrets::parse_token);
     let Some((Bearer::Visitor { session, .. }, hash)) = token else {
@@ -227,9 +229,9 @@ pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     }
 }
 
-/// Creates an anonymous visitor of a site, and returns ids and token.
+/// Creates an anonymous visitor of a site, and returns their IDs and token.
 /// # Errors
-/// There is no such site, or the cluster cannot answer now.
+/// There is no such site, or the cluster is unavailable.
 pub async fn new_visitor(cluster: &ClusterNode, name: &str) -> Result<serde_json::Value, ErrorInfo<'static>> {
     open(cluster, find_site(cluster, name).await?).await
 }

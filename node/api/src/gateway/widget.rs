@@ -1,5 +1,6 @@
-//! Tells everybody what a site's widget shows before the visitor writes: how it looks, whether the site is open, whom one can write to.
-//! Invariant: the answer holds only what visitors may see: no login names, no rules, no list of allowed pages.
+//! Returns what a site's widget shows before the visitor writes: its appearance, whether the site is open, and who is
+//! available.
+//! Invariant: the response is public, so it contains no usernames, rules or allowed origins.
 
 use crate::median_response_ms;
 use crate::routing::desk;
@@ -25,9 +26,9 @@ use proto::model::connector::ConnectorKind;
 use proto::model::resources::ItemKind;
 use std::collections::BTreeSet;
 
-/// How long browsers and proxies may keep the answer.
+/// How long browsers and proxies can cache the response.
 const CACHE: &str = "public, max-age=60";
-/// Most agents in the answer. Those who are online come first.
+/// Maximum number of agents in the response. Online agents come first.
 const AGENTS_MAX: usize = 50;
 const MINUTE_MS: u64 = 60_000;
 

@@ -145,7 +145,7 @@ pub async fn set(
     Ok(Json(view(&app, &account, &Statuses::read(&app, site).await?)?))
 }
 
-/// Succeeds also when there is no such account. Its conversations stay.
+/// Succeeds even if there is no such account. Its conversations stay.
 pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     if let Some(account) = find(&app, site, checked_name(&path.name)?).await {
         change_connector(&app, MetaCommand::RemoveConnector { key: key_of(site, &account.name) }).await?;

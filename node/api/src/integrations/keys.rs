@@ -1,4 +1,5 @@
-//! The routes for the keys with which other systems use a site's API. Invariant: a key is shown once. The meta group stores only its hash.
+//! The routes for the API keys with which other systems use a site's API.
+//! Invariant: a key is shown once. The meta group stores only its hash.
 
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -19,7 +20,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-/// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to set passwords. It grants
+/// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to
+/// set passwords. It grants
 /// nothing, so older builds can store it too.
 const NO_PASSWORDS: &str = "-passwords";
 
@@ -78,7 +80,7 @@ pub struct Keys {
     pub keys: Vec<KeyView>,
 }
 
-/// The part of a path that names a key.
+/// The path parameter that identifies a key.
 #[derive(Debug, Deserialize)]
 pub struct KeyPath {
     name: String,
@@ -121,11 +123,11 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     Ok(Json(Keys { keys }))
 }
 
-pub async fn revoke(app: Data<App>, Tenant(site): Tenant, of: Path<KeyPath>) -> Result<HttpResponse, Problem> {
-    if !read_meta(&app, |state| state.api_keys.values().any(|row| row.site == site && row.name == of.name))? {
+pub async fn revoke(app: Data<App>, Tenant(site): Tenant, path: Path<KeyPath>) -> Result<HttpResponse, Problem> {
+    if !read_meta(&app, |state| state.api_keys.values().any(|row| row.site == site && row.name == path.name))? {
         return Err(Problem::not_found("no such key"));
     }
-    propose(&app, MetaCommand::RevokeApiKey { site, name: of.name.clone() }).await?;
+    propose(&app, MetaCommand::RevokeApiKey { site, name: path.name.clone() }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -1,5 +1,5 @@
-//! The routes for a site's e-mails: settings, transcripts and the queue. `crate::email` writes and sends them.
-//! Invariant: a changed setting applies to messages from then on.
+//! The routes for a site's email settings, transcripts and queue. `node_services::email` composes and sends the emails.
+//! Invariant: a changed setting applies only to later messages.
 
 use crate::members::password_links::addresses::approve_base_url;
 use crate::tenant::Tenant;
@@ -32,13 +32,13 @@ use utoipa::ToSchema;
 
 /// Default time after which an unread message counts as missed, in seconds.
 const MISSED_AFTER_S: u32 = 600;
-/// Default time for which messages to a closed site are collected into one e-mail, in seconds.
+/// Default time for which messages outside business hours are collected into one email, in seconds.
 const FORM_AFTER_S: u32 = 60;
-/// Shortest and longest such times, in seconds.
+/// The allowed range of both delays, in seconds.
 const AFTER_S: std::ops::RangeInclusive<u32> = 2..=604_800;
-/// Longest wait for the SMTP server when somebody tests the settings.
+/// Maximum wait for the SMTP server when someone tests the settings.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// Most e-mails of each shard in one answer.
+/// Maximum number of emails per shard in one response.
 const QUEUE_MAX: u32 = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -148,10 +148,10 @@ pub async fn set(
         Some(Language::Chinese) => EmailLanguage::Chinese,
     };
     validation_error(&rules).map_or(Ok(()), |fault| Err(Problem::bad_request(fault)))?;
-    let begins = |is: fn(&EmailRules) -> bool| is(&rules) && !is(&before);
-    if begins(|rules| rules.on)
-        || begins(|rules| rules.missed_after_s > 0)
-        || begins(|rules| !rules.forms_to.is_empty())
+    let turns_on = |is_on: fn(&EmailRules) -> bool| is_on(&rules) && !is_on(&before);
+    if turns_on(|rules| rules.on)
+        || turns_on(|rules| rules.missed_after_s > 0)
+        || turns_on(|rules| !rules.forms_to.is_empty())
     {
         rules.since_ms = now_ms();
     }
@@ -163,7 +163,7 @@ pub async fn set(
     to_response(&app, site)
 }
 
-/// Why the settings cannot work; `None` when they can.
+/// Returns why the settings are invalid, or `None` if they are valid.
 fn validation_error(rules: &EmailRules) -> Option<&'static str> {
     let is_time = |after_s: u32| AFTER_S.contains(&after_s);
     let is_url = |text: &str| {
@@ -266,15 +266,16 @@ pub async fn transcript(
         let text = "sending a transcript to an address other than the visitor's requires the role supervisor";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
-    let receiver = given.or(known);
-    if let Some(receiver) = &receiver {
-        note_transcript(&app, &caller, &request, receiver).await?;
+    let recipient = given.or(known);
+    if let Some(recipient) = &recipient {
+        audit_transcript(&app, &caller, &request, recipient).await?;
     }
-    // The address is part of the order: the visitor's address may change, and the audit log names this one.
-    crate::gateway::emails::order(
+    // Queue the email with an explicit address, because the visitor's address may change and the audit log records this
+    // one.
+    crate::gateway::emails::queue_transcript(
         &app,
         &view,
-        receiver.map(|to| to.to_string()),
+        recipient.map(|to| to.to_string()),
         crate::gateway::emails::TranscriptRange::of(conversation, whole),
         false,
     )
@@ -282,8 +283,8 @@ pub async fn transcript(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Records in the site's audit log to whom the transcript is sent, before it is sent.
-async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
+/// Records the transcript's recipient in the site's audit log before it is sent.
+async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
     let act = AuditAct {
         act: audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?,
@@ -352,13 +353,13 @@ impl From<Email> for Queued {
 }
 
 pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
-    let asked = app.cluster.router.shards().into_iter().map(|shard| {
+    let requests = app.cluster.router.shards().into_iter().map(|shard| {
         let app = app.clone();
         async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
     });
     let mut queue = Queue { emails: Vec::new(), total: 0, partial: false };
-    for to_response in futures_util::future::join_all(asked).await {
-        match to_response {
+    for reply in futures_util::future::join_all(requests).await {
+        match reply {
             ShardReply::Emails { emails, total } => {
                 queue.emails.extend(emails.into_iter().map(Queued::from));
                 queue.total += total;
@@ -369,34 +370,34 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
     Ok(Json(queue))
 }
 
-/// The part of a path that names an e-mail.
+/// The path parameter that identifies an email.
 #[derive(Debug, Deserialize)]
 pub struct EmailPath {
     session: String,
     number: u64,
 }
 
-async fn decide(
+async fn change_email(
     app: &App,
     site: SiteId,
-    of: &EmailPath,
+    path: &EmailPath,
     change: impl Fn(SessionId, u64) -> EmailChange,
 ) -> Result<HttpResponse, Problem> {
-    own(app, site, &of.session).await?;
-    let session = known(&of.session)?;
-    let change = change(session, of.number);
+    own(app, site, &path.session).await?;
+    let session = known(&path.session)?;
+    let change = change(session, path.number);
     call_session(app, session, ShardCall::Propose(Command::Email { change })).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Succeeds also when there is no such dead e-mail.
-pub async fn retry(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    decide(&app, site, &of, |session, number| EmailChange::Again { session, number }).await
+/// Succeeds even if there is no such undeliverable email.
+pub async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    change_email(&app, site, &path, |session, number| EmailChange::Again { session, number }).await
 }
 
-/// Succeeds also when there is no such e-mail.
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    decide(&app, site, &of, |session, number| EmailChange::Forget { session, number }).await
+/// Succeeds even if there is no such email.
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+    change_email(&app, site, &path, |session, number| EmailChange::Forget { session, number }).await
 }
 
 #[cfg(test)]
@@ -404,7 +405,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_that_cannot_work_are_refused_by_name() {
+    fn invalid_settings_are_rejected_with_the_field_name() {
         let good = EmailRules {
             on: true,
             missed_after_s: 600,
@@ -413,7 +414,7 @@ mod tests {
             ..EmailRules::default()
         };
         assert_eq!(validation_error(&good), None);
-        let faulty: [(EmailRules, &str); 8] = [
+        let invalid: [(EmailRules, &str); 8] = [
             (EmailRules { missed_after_s: 1, ..good.clone() }, "missed_after_s"),
             (EmailRules { form_after_s: 0, ..good.clone() }, "form_after_s"),
             (EmailRules { forms_to: "desk".into(), ..good.clone() }, "forms_to"),
@@ -423,7 +424,7 @@ mod tests {
             (EmailRules { base_url: "https://chat.example.com/?a=>".into(), ..good.clone() }, "base_url"),
             (EmailRules { base_url: String::new(), ..good }, "base_url"),
         ];
-        for (rules, part) in faulty {
+        for (rules, part) in invalid {
             assert!(validation_error(&rules).is_some_and(|fault| fault.contains(part)), "{rules:?}");
         }
     }

@@ -1,4 +1,5 @@
-//! The route that receives visitors' replies, and emails to a site's mailboxes, from a mail server or provider. `channels::email` verifies and stores them.
+//! The route that receives visitors' replies and emails to a site's mailboxes from a mail server or provider.
+//! `channels::email` verifies and stores them.
 
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Payload, ReqData};
@@ -62,7 +63,7 @@ pub async fn receive(
 
 async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Payload) -> Result<ReceivedView, Error> {
     let busy = || Problem::unavailable("this node is receiving too many emails for this site: try again");
-    let _place = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
+    let _slot = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
     let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
     let raw = host.parse(move || unwrapped(body.into(), &wrapping)).await??;
@@ -114,7 +115,8 @@ fn wrapping_of(request: &HttpRequest) -> Wrapping {
     if is_encoded { Wrapping::UrlEncoded } else { Wrapping::None }
 }
 
-/// What the reply may quote. If the history cannot be read, the quotation is kept rather than the reply delayed.
+/// Returns the text that the reply may quote. If the history cannot be read, the quote stays in the reply, so that the
+/// reply is not delayed.
 async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
     let (session, page, limit) = (view.session, Page::Before(view.head + 1), HISTORY_LIMIT_MAX as u32);
     let events =

@@ -29,7 +29,7 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 const SECRETS_MAX: usize = 16;
-const NODES_WITHIN: Duration = Duration::from_secs(3);
+const NODES_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Describes the request body. The handler reads it field by field.
 #[derive(Serialize, ToSchema)]
@@ -115,7 +115,7 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Pl
 }
 
 async fn activities(app: &App, site: SiteId, name: &str) -> Vec<(NodeId, Activity)> {
-    ask_responsive(app, &PluginActivityRequest { site, name: name.to_owned() }, NODES_WITHIN).await
+    ask_responsive(app, &PluginActivityRequest { site, name: name.to_owned() }, NODES_TIMEOUT).await
 }
 
 /// Returns a changed plug-in once all reachable nodes have the change.
@@ -138,10 +138,10 @@ pub async fn show(
     path: Path<NamePath>,
 ) -> Answer<PluginStatus> {
     let plugin = find(&app, &bots, site, &path.name).await?;
-    let (shards, silent) = webhooks::delivery_status(&app, plugin.row.id).await;
-    let (of_nodes, mut all) = (activities(&app, site, &path.name).await, Activity::default());
-    let partial = !silent.is_empty() || of_nodes.len() < members(&app.cluster).len();
-    of_nodes.into_iter().for_each(|(_, activity)| all.merge(activity));
+    let (shards, unreachable) = webhooks::delivery_status(&app, plugin.row.id).await;
+    let (per_node, mut all) = (activities(&app, site, &path.name).await, Activity::default());
+    let partial = !unreachable.is_empty() || per_node.len() < members(&app.cluster).len();
+    per_node.into_iter().for_each(|(_, activity)| all.merge(activity));
     let Activity { calls, failures, is_paused, errors } = all;
     let state = match (plugin.settings.on, is_paused) {
         (false, _) => PluginState::Off,
@@ -207,13 +207,13 @@ pub async fn set(
     let json = serde_json::to_string(&settings).expect("settings are plain data");
     change_connector(&app, MetaCommand::PutConnector { key: old.key.clone(), settings: json, secret }).await?;
     if !settings.events.is_empty() {
-        // A shard without a leader begins by itself once it has one.
+        // A shard without a leader starts deliveries on its own once it has one.
         webhooks::in_every_shard(&app, old.row.id, &WebhookChange::Begin).await;
     }
     published(&app, &bots, site, &path.name).await
 }
 
-/// Succeeds also when there is no such plug-in. Bots that use it skip it.
+/// Succeeds even if there is no such plug-in. Bots that use it skip it.
 pub async fn remove(
     app: Data<App>,
     bots: Data<Bots>,

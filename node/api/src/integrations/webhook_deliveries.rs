@@ -18,11 +18,11 @@ pub struct Deliveries {
     pub deliveries: Vec<Delivery>,
 }
 
-/// The last deliveries of a webhook, from all nodes. Nodes that do not answer are left out.
+/// Lists a webhook's recent deliveries from all nodes. Nodes that do not respond are skipped.
 /// # Errors
 /// 404: there is no such webhook.
-pub async fn list(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<Deliveries> {
-    let webhook = find(&app, site, &of.name)?.webhook;
+pub async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<Deliveries> {
+    let webhook = find(&app, site, &path.name)?.webhook;
     let found: Vec<(_, Vec<Delivery>)> = ask_all(&app, &DeliveriesRequest { webhook }).await;
     Ok(Json(Deliveries { deliveries: newest(found.into_iter().flat_map(|(_, found)| found).collect()) }))
 }

@@ -24,11 +24,11 @@ use utoipa::openapi::{RefOr, Schema};
 
 /// How long deliveries are also signed with the old secret after a new one was created.
 const OLD_SECRET_VALID_MS: u64 = 86_400_000;
-/// Events that are read at a time to count those that wait.
+/// Page size for counting pending events.
 const COUNTED_PER_PAGE: u32 = 1_000;
-/// Most pages of them that are read of one shard.
+/// Maximum number of pages that are counted per shard.
 const COUNTED_PAGES_MAX: usize = 16;
-/// Most delayed sessions in one answer.
+/// Maximum number of delayed sessions in one response.
 const LAGS_MAX: usize = 100;
 
 fn kinds() -> RefOr<Schema> {
@@ -59,7 +59,7 @@ pub struct Webhook {
     pub on: bool,
 }
 
-/// The default: a day.
+/// The default is one day.
 fn give_up_s() -> u32 {
     86_400
 }
@@ -168,7 +168,7 @@ pub struct ReplayBody {
     pub letter: Option<String>,
 }
 
-/// Whether the caller may see whole addresses, because a path often holds a secret.
+/// Whether the caller may see full URLs. A URL's path often contains a secret.
 #[derive(Debug, Clone, Copy)]
 pub struct CanSeeUrls(bool);
 
@@ -176,7 +176,7 @@ impl FromRequest for CanSeeUrls {
     type Error = Problem;
     type Future = std::future::Ready<Result<CanSeeUrls, Problem>>;
 
-    /// Requests of a site's own people and keys come without this role. They see everything.
+    /// Only operators' requests have this role. A site's agents and API keys see everything.
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
         let role = request.extensions().get::<Role>().copied();
         std::future::ready(Ok(CanSeeUrls(role.is_none_or(|role| role >= Role::Viewer))))
@@ -199,18 +199,18 @@ impl WebhookView {
     }
 }
 
-/// Scheme, host and port of an address.
+/// Returns the scheme, host and port of a URL.
 fn without_path(url: &str) -> String {
     url.parse::<url::Url>().map_or_else(|_| String::new(), |url| url.origin().ascii_serialization())
 }
 
-/// The webhook's part of a path.
+/// The path parameter that identifies a webhook.
 #[derive(Debug, Deserialize)]
 pub struct WebhookPath {
     pub name: String,
 }
 
-/// The part of a path that names a webhook and a dead letter.
+/// The path parameters that identify a webhook and a dead letter.
 #[derive(Debug, Deserialize)]
 pub struct DeadLetterPath {
     pub name: String,
@@ -227,10 +227,10 @@ pub fn find(app: &App, site: SiteId, name: &str) -> Result<WebhookView, Problem>
     view.ok_or_else(|| Problem::not_found("no such webhook"))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, sees: CanSeeUrls) -> Answer<Webhooks> {
+pub async fn list(app: Data<App>, Tenant(site): Tenant, can_see_urls: CanSeeUrls) -> Answer<Webhooks> {
     let webhooks = read_meta(&app, |state| {
         let of_site = state.webhooks.iter().filter(|(_, row)| row.site == site);
-        of_site.map(|(id, row)| WebhookView::of(state, *id, row).view_for(sees)).collect()
+        of_site.map(|(id, row)| WebhookView::of(state, *id, row).view_for(can_see_urls)).collect()
     })?;
     Ok(Json(Webhooks { webhooks }))
 }
@@ -244,7 +244,7 @@ fn generate_secret() -> Result<SecretBytes, Problem> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<WebhookPath>,
+    path: Path<WebhookPath>,
     body: Json<Webhook>,
 ) -> Answer<MadeWebhook> {
     let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
@@ -263,30 +263,30 @@ pub async fn set(
     let rules = WebhookRules { url, kinds, give_up_s, on };
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
-    let command = MetaCommand::PutWebhook { site, name: of.name.clone(), rules, secret };
+    let command = MetaCommand::PutWebhook { site, name: path.name.clone(), rules, secret };
     let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
     let begun = in_every_shard(&app, webhook, &WebhookChange::Begin).await;
     Ok(Json(MadeWebhook { webhook, secret: is_new.then_some(text), begun }))
 }
 
-/// Makes the same change in every shard; false when one had no leader.
+/// Applies the change in every shard. Returns false if a shard had no leader.
 pub(super) async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
     let shards = app.cluster.router.shards().into_iter();
-    let asked = shards.map(|shard| self::change(app, webhook, shard, change.clone()));
-    futures_util::future::join_all(asked).await.iter().all(Result::is_ok)
+    let requests = shards.map(|shard| self::change(app, webhook, shard, change.clone()));
+    futures_util::future::join_all(requests).await.iter().all(Result::is_ok)
 }
 
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
-    // Succeeds also when there is no such webhook. The shards forget a removed one by themselves.
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
+    // Succeeds even if there is no such webhook. The shards clean up a removed webhook on their own.
     catch_up(&app).await;
-    if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &of.name).map(|(id, _)| id))? {
+    if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(id, _)| id))? {
         propose(&app, MetaCommand::RemoveWebhook { webhook }).await?;
     }
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<WebhookSecret> {
-    let webhook = find(&app, site, &of.name)?.webhook;
+pub async fn rotate(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<WebhookSecret> {
+    let webhook = find(&app, site, &path.name)?.webhook;
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
     let before_until_ms = now_ms() + OLD_SECRET_VALID_MS;
@@ -294,20 +294,20 @@ pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>)
     Ok(Json(WebhookSecret { secret: text }))
 }
 
-/// How far each shard is with its deliveries, and the shards without a leader.
+/// Returns each shard's delivery progress, and the shards without a leader.
 pub(super) async fn delivery_status(
     app: &Data<App>,
     webhook: WebhookId,
 ) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
-    let asked = app.cluster.router.shards().into_iter().map(|shard| async move {
+    let requests = app.cluster.router.shards().into_iter().map(|shard| async move {
         match call_shard(app, shard, ShardCall::Webhook { webhook }).await {
             ShardReply::Webhook { state, head } => Ok((shard, state.unwrap_or_default(), head)),
             _ => Err(shard),
         }
     });
     let (mut found, mut silent) = (Vec::new(), Vec::new());
-    for answer in futures_util::future::join_all(asked).await {
-        match answer {
+    for result in futures_util::future::join_all(requests).await {
+        match result {
             Ok(one) => found.push(one),
             Err(shard) => silent.push(shard),
         }
@@ -315,8 +315,9 @@ pub(super) async fn delivery_status(
     (found, silent)
 }
 
-/// How many events of a shard wait for a webhook that has looked at those up to `after`. What cannot be read soon counts whole.
-async fn waiting(
+/// Counts a shard's pending events for a webhook that has processed those up to `after`. Events that cannot be read
+/// within the page limit all count as pending.
+async fn count_pending(
     app: &Data<App>,
     (site, kinds): (SiteId, &[String]),
     shard: ShardId,
@@ -338,10 +339,10 @@ async fn waiting(
 pub async fn show(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<WebhookPath>,
-    sees: CanSeeUrls,
+    path: Path<WebhookPath>,
+    can_see_urls: CanSeeUrls,
 ) -> Answer<WebhookStanding> {
-    let view = find(&app, site, &of.name)?.view_for(sees);
+    let view = find(&app, site, &path.name)?.view_for(can_see_urls);
     let (found, silent) = delivery_status(&app, view.webhook).await;
     let lag = |lag: &Lag| LagView {
         session: lag.session,
@@ -352,7 +353,8 @@ pub async fn show(
         why: lag.why.clone(),
     };
     let kinds = view.rules.kinds.as_slice();
-    let counts = found.iter().map(|(shard, state, head)| waiting(&app, (site, kinds), *shard, (state.after, *head)));
+    let counts =
+        found.iter().map(|(shard, state, head)| count_pending(&app, (site, kinds), *shard, (state.after, *head)));
     let behind = futures_util::future::join_all(counts).await.into_iter().sum();
     let states = || found.iter().map(|(_, state, _)| state);
     Ok(Json(WebhookStanding {
@@ -367,8 +369,8 @@ pub async fn show(
     }))
 }
 
-pub async fn dead(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<DeadLetters> {
-    dead_letters(&app, find(&app, site, &of.name)?.webhook).await
+pub async fn dead(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<DeadLetters> {
+    dead_letters(&app, find(&app, site, &path.name)?.webhook).await
 }
 
 pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<DeadLetters> {
@@ -387,7 +389,7 @@ pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<
 }
 
 /// The shard and number of a dead letter.
-fn letter_of(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
+fn parse_letter(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
     let read = text.split_once('-').and_then(|(shard, number)| Some((shard.parse().ok()?, number.parse().ok()?)));
     let known = read.filter(|(shard, _)| app.cluster.router.shards().contains(shard));
     known.ok_or_else(|| Problem::not_found("no such undelivered event"))
@@ -395,7 +397,7 @@ fn letter_of(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
 
 async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: WebhookChange) -> Result<(), Problem> {
     match call_shard(app, shard, ShardCall::Propose(Command::Webhook { webhook, change })).await {
-        // A shard that does not know the webhook has no dead letters of it either.
+        // A shard that does not know the webhook has no dead letters for it either.
         ShardReply::Done | ShardReply::Refused(_) => Ok(()),
         _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
@@ -404,10 +406,10 @@ async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: Web
 pub async fn replay(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<WebhookPath>,
+    path: Path<WebhookPath>,
     body: Json<ReplayBody>,
 ) -> Result<HttpResponse, Problem> {
-    replay_letters(&app, find(&app, site, &of.name)?.webhook, &body).await
+    replay_letters(&app, find(&app, site, &path.name)?.webhook, &body).await
 }
 
 pub(super) async fn replay_letters(
@@ -417,7 +419,7 @@ pub(super) async fn replay_letters(
 ) -> Result<HttpResponse, Problem> {
     match &body.letter {
         Some(letter) => {
-            let (shard, number) = letter_of(app, letter)?;
+            let (shard, number) = parse_letter(app, letter)?;
             change(app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
         }
         None => {
@@ -429,12 +431,12 @@ pub(super) async fn replay_letters(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
-    forget_letter(&app, find(&app, site, &of.name)?.webhook, &of.letter).await
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
+    forget_letter(&app, find(&app, site, &path.name)?.webhook, &path.letter).await
 }
 
 pub(super) async fn forget_letter(app: &Data<App>, webhook: WebhookId, letter: &str) -> Result<HttpResponse, Problem> {
-    let (shard, number) = letter_of(app, letter)?;
+    let (shard, number) = parse_letter(app, letter)?;
     change(app, webhook, shard, WebhookChange::Forget { letter: number }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -444,7 +446,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_without_its_path_holds_no_secret() {
+    fn without_path_strips_secrets_from_a_url() {
         assert_eq!(without_path("https://u:p@crm.example:8443/hook/s3cret?key=1"), "https://crm.example:8443");
     }
 }

@@ -1,4 +1,5 @@
-//! The routes for agents' accounts: passwords, logins, suspension and removal. The meta group checks who may do what when it applies a change.
+//! The routes for agents' accounts: passwords, logins, suspension and removal. The meta group checks permissions when
+//! it applies a change.
 //! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
 
 use super::agents::MadeAgent;
@@ -48,11 +49,11 @@ pub fn me(caller: &Caller) -> Result<AgentId, Problem> {
     }
 }
 
-/// The agent of a path, if they belong to the caller's site and their role is not above the caller's. The meta group checks it again when it
-/// applies the change.
-pub fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
+/// Returns the agent in the path, if they belong to the caller's site and their role is not above the caller's. The
+/// meta group checks this again when it applies the change.
+pub fn of_site(app: &App, caller: &Caller, path: &OfAgent) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
-    let agent = agent_of(app, Some(caller.site), &of.agent)?;
+    let agent = agent_of(app, Some(caller.site), &path.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
     let (_, role) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
     if role > caller.role() { Err(higher_role_error()) } else { Ok(agent) }
@@ -60,16 +61,16 @@ pub fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Prob
 
 /// Changes an account, and returns once this node has applied the change.
 /// # Errors
-/// The caller may not do this, or no longer may.
+/// The caller does not have, or has lost, permission for this change.
 pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountChange) -> Result<(), Problem> {
-    let leaves = match &change {
+    let may_lose_ownership = match &change {
         AccountChange::Role(role) => *role < AgentRole::Owner,
         AccountChange::Suspended(suspended) => *suspended,
         AccountChange::Removed => true,
         _ => false,
     };
-    // Without an owner, nobody of the site could ever make one.
-    if leaves && read_meta(app, |state| is_last_owner(state, agent))? {
+    // Without an owner, nobody on the site could appoint a new one.
+    if may_lose_ownership && read_meta(app, |state| is_last_owner(state, agent))? {
         return Err(Problem::refused("the site must have an owner: make someone else an owner first"));
     }
     if read_meta(app, |state| state.demotes_peer(agent, by, &change))? {
@@ -105,7 +106,8 @@ pub struct LoggedIn {
     pub token: String,
 }
 
-/// Sets the caller's own password. This ends all earlier logins, including the one that was used, so the answer holds a new one.
+/// Sets the caller's own password. This revokes all earlier logins, including the current one, so the response contains
+/// a new token.
 pub async fn set_password(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -134,25 +136,25 @@ pub async fn check_password(
     password: String,
 ) -> Result<bool, Problem> {
     let address = node_base::util::client_address::of(request, &app.trusted_proxies);
-    let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(wait_for)?;
+    let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(too_many_passwords)?;
     let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return Err(busy());
     };
     let stored = read_meta(app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
     let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
-    let is_right = matches!(checked, Some(Ok(true)));
-    if is_right {
+    let is_correct = matches!(checked, Some(Ok(true)));
+    if is_correct {
         app.logins.passed(&attempt, Instant::now());
     }
-    Ok(is_right)
+    Ok(is_correct)
 }
 
-fn wait_for(wait: Duration) -> Problem {
+fn too_many_passwords(wait: Duration) -> Problem {
     too_many("too many incorrect passwords", wait)
 }
 
-/// The answer to somebody who has to wait because of earlier failures.
+/// The 429 response for a client that must wait because of earlier failures.
 pub fn too_many(detail: &str, wait: Duration) -> Problem {
     let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
     Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
@@ -160,7 +162,7 @@ pub fn too_many(detail: &str, wait: Duration) -> Problem {
 
 /// Signs in an agent who has just set a password without a login.
 /// # Errors
-/// A second factor is required, or the cluster does not answer now. The password is set all the same.
+/// A second factor is required, or the cluster is unavailable. The password stays set.
 pub async fn log_in_after_password(
     app: &App,
     agent: AgentId,
@@ -182,8 +184,8 @@ async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answe
     let (site, name, generation) = known.ok_or_else(|| Problem::not_found("no such agent"))?;
     let login = NewLogin { agent, site, name, generation, device: device_of(request) };
     let cluster = app.cluster.clone();
-    let made = app.on_raft(async move { new_token(&cluster, login).await }).await;
-    made.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
+    let created = app.on_raft(async move { new_token(&cluster, login).await }).await;
+    created.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
 }
 
 fn sign_in_later_error() -> Problem {
@@ -208,10 +210,15 @@ pub struct LoginPath {
     login: String,
 }
 
-/// Ends one of the caller's own logins; `current` is the one that sends the request. Succeeds also when it had already ended.
-pub async fn end_login(app: Data<App>, caller: ReqData<Caller>, of: Path<LoginPath>) -> Result<HttpResponse, Problem> {
+/// Ends one of the caller's own logins; `current` is the one that sends the request. Succeeds even if it had already
+/// ended.
+pub async fn end_login(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<LoginPath>,
+) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
-    let login = match of.login.as_str() {
+    let login = match path.login.as_str() {
         "current" => login_name(&caller.hash),
         name => u64::from_str_radix(name, 16).map_err(|_| Problem::not_found("no such login"))?,
     };
@@ -228,8 +235,8 @@ pub async fn end_own_logins(app: Data<App>, caller: ReqData<Caller>) -> Result<H
 }
 
 /// Ends all logins of another agent.
-pub async fn end_logins(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
-    let agent = of_site(&app, &caller, &of)?;
+pub async fn end_logins(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+    let agent = of_site(&app, &caller, &path)?;
     change(&app, agent, changed_by(&caller), AccountChange::EndLogins).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -245,17 +252,17 @@ pub struct SuspendBody {
 pub async fn suspend(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     body: Json<SuspendBody>,
 ) -> Answer<SuspendBody> {
-    let agent = of_site(&app, &caller, &of)?;
+    let agent = of_site(&app, &caller, &path)?;
     change(&app, agent, changed_by(&caller), AccountChange::Suspended(body.suspended)).await?;
     Ok(body)
 }
 
-/// Removes an agent for good. Conversations keep the agent's name.
-pub async fn remove(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
-    let agent = of_site(&app, &caller, &of)?;
+/// Removes an agent permanently. Conversations keep the agent's name.
+pub async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+    let agent = of_site(&app, &caller, &path)?;
     remove_agent(&app, agent, changed_by(&caller)).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -271,14 +278,15 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
         password_links::addresses::remove(app, site, agent).await?;
         resources::remove_of_agent(app, site, agent).await
     };
-    // The removal must not depend on the shard of the desk. Leftovers are never shown, and the next write of a canned reply or view deletes those of its kind.
+    // The removal must not depend on the desk's shard. Leftover data is never shown, and the next write of a canned
+    // reply or view deletes the leftovers of its kind.
     if let Err(problem) = deleted.await {
         tracing::warn!(%agent, reason = problem.detail, "failed to delete the data of a removed agent");
     }
     Ok(())
 }
 
-/// Deletes an agent's display name and the address of their picture.
+/// Deletes an agent's display name and picture URL.
 /// # Errors
 /// The meta group has no leader.
 pub async fn remove_profile(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
@@ -291,7 +299,7 @@ pub async fn remove_profile(app: &App, site: SiteId, agent: AgentId) -> Result<(
     Ok(())
 }
 
-/// Adds an agent to the caller's site. Without a password, the agent must first set one by a link.
+/// Adds an agent to the caller's site. Without a password, the agent must first set one with a link.
 /// # Errors
 /// The name is taken, or the role is above the caller's.
 pub async fn add(

@@ -1,4 +1,4 @@
-//! Lists and creates the accounts of agents, for both APIs.
+//! Lists and creates agents' accounts, for both the site API and the admin API.
 
 use actix_web::web::Json;
 use cluster::meta::MetaState;
@@ -59,8 +59,8 @@ impl AgentView {
 /// A page of the agents of one site, or of all sites.
 /// # Errors
 /// `after` or the number of entries is malformed, or this node has no replica of the meta group.
-pub fn agents_of(app: &App, site: Option<SiteId>, after: Option<&str>, asked: Option<u32>) -> Answer<Agents> {
-    let limit = limit(asked)?;
+pub fn agents_of(app: &App, site: Option<SiteId>, after: Option<&str>, page_size: Option<u32>) -> Answer<Agents> {
+    let limit = limit(page_size)?;
     let after = id_of::<AgentId>("after", after)?;
     let mut agents: Vec<AgentView> = read_meta(app, |state| {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
@@ -78,13 +78,13 @@ pub struct MadeAgent {
     pub agent: AgentId,
 }
 
-/// Adds an agent. An agent who exists gets the new password.
+/// Adds an agent. If the agent already exists, sets their password.
 /// # Errors
 /// The name or the password is not allowed.
 pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, password: String) -> Answer<MadeAgent> {
     let password = passwords::hash_for_site(app, queue, (&site, &name), password).await?;
     catch_up(app).await;
-    // `Ann` means the agent who exists as `ann`. The command `AddAgent` knows exact names only.
+    // `Ann` refers to an existing agent `ann`, but the command `AddAgent` matches only exact names.
     let known = read_meta(app, |state| {
         let (id, row) = state.site_by_name(&site)?;
         Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))

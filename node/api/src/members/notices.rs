@@ -1,5 +1,5 @@
-//! Lets agents get notices in a browser while no page of the console is open there (Web Push).
-//! Invariant: a browser belongs to the login that allowed the notices, and gets none after it.
+//! Lets agents receive Web Push notifications in a browser that has no console page open.
+//! Invariant: a subscription belongs to the login that created it, and gets no notifications after that login ends.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -24,9 +24,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// Longest address at a push service, in bytes.
+/// Maximum length of a push endpoint URL, in bytes.
 const ENDPOINT_BYTES_MAX: usize = 2_048;
-/// Longest wait until the other nodes know that an agent allows notices. Those that do not answer learn it later.
+/// How long to wait for other nodes to learn that an agent enabled notifications. Nodes that do not respond learn it
+/// later.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The push notification settings of a login.
@@ -87,7 +88,7 @@ pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
     found.await.flatten().map(Json).ok_or_else(no_leader)
 }
 
-/// Keeps the browser, and tells every node that the agent wants notices.
+/// Stores the browser's subscription, and notifies every node that the agent has enabled notifications.
 pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
     let (agent, generation, login) = login_of(&app, &caller)?;
     let (site, node) = (caller.site, app.cluster.clone());
@@ -100,13 +101,13 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
         return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
     }
     let browser = Browser { agent, login, generation, since_ms: now_ms(), endpoint, p256dh, auth };
-    let kept = app.on_raft(async move {
+    let stored = app.on_raft(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some((key, notices::allow(&node, site, &browser).await))
     });
-    let (key, reply) = kept.await.flatten().ok_or_else(no_leader)?;
+    let (key, reply) = stored.await.flatten().ok_or_else(no_leader)?;
     done(reply)?;
-    let _told: Vec<(NodeId, ())> = ask_responsive(&app, &EnableNoticesRequest { agent }, PROPAGATION_TIMEOUT).await;
+    let _notified: Vec<(NodeId, ())> = ask_responsive(&app, &EnableNoticesRequest { agent }, PROPAGATION_TIMEOUT).await;
     Ok(Json(PushView { key, on: true }))
 }
 
@@ -117,7 +118,7 @@ pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpRespo
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Requests that a node starts to send notifications to an agent.
+/// Asks a node to start sending notifications to an agent.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct EnableNoticesRequest {
     pub agent: AgentId,

@@ -1,4 +1,5 @@
-//! The routes for a site's agents and for the caller themselves. Invariant: nobody gives anybody a higher role than their own.
+//! The routes for a site's agents and for the caller's own account.
+//! Invariant: nobody can grant a role higher than their own.
 
 use super::accounts;
 use super::agents::{AgentView, Agents, MadeAgent, RoleBody, agents_of, make_agent};
@@ -101,7 +102,7 @@ pub struct NewPerson {
     pub role: Option<Role>,
 }
 
-/// Adds an agent. Never changes one who exists.
+/// Adds an agent. Never changes an existing one.
 pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPerson>) -> Answer<MadeAgent> {
     let NewPerson { name, password, role } = body.into_inner();
     let role = role.map_or(AgentRole::Agent, AgentRole::from);
@@ -134,7 +135,7 @@ pub(super) fn higher_role_error() -> Problem {
     Problem::new(StatusCode::FORBIDDEN, "that agent has a higher role than yours")
 }
 
-/// The part of a path that names an agent.
+/// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
 pub struct OfAgent {
     pub agent: String,
@@ -144,12 +145,12 @@ pub struct OfAgent {
 pub async fn set_role(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     body: Json<RoleBody>,
 ) -> Answer<RoleBody> {
     let no_agent = || Problem::not_found("no such agent");
     catch_up(&app).await;
-    let agent = agent_of(&app, Some(caller.site), &of.agent)?;
+    let agent = agent_of(&app, Some(caller.site), &path.agent)?;
     let known = read_meta(&app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
     let (_, before) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
     let role: Role = body.role;

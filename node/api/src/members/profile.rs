@@ -1,5 +1,6 @@
-//! Shows and sets the names and pictures under which visitors see agents. Agents set their own; administrators also set those of others.
-//! Invariant: a picture is stored before its address is published, and each picture has an address of its own.
+//! Gets and sets the names and pictures that visitors see for agents. Agents set their own_agent, and admins can also
+//! set those of others.
+//! Invariant: a picture is stored before its URL is published, and each picture has its own_agent URL.
 
 use crate::names::agent_of;
 use actix_web::HttpRequest;
@@ -31,29 +32,30 @@ pub struct ProfileBody {
     pub name: Option<String>,
 }
 
-/// The part of a path that names an agent.
+/// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
 pub struct OfAgent {
     agent: String,
 }
 
-fn own(caller: &Caller) -> Result<AgentId, Problem> {
+fn own_agent(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
         Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "API keys do not have a profile")),
     }
 }
 
-/// The agent that a path names, if they belong to the site. With `to_change`, their role must not be above the caller's.
-async fn named(app: &App, caller: &Caller, of: &OfAgent, to_change: bool) -> Result<AgentId, Problem> {
+/// The agent that a path names, if they belong to the site. With `to_change`, their role must not be above the
+/// caller's.
+async fn find_agent(app: &App, caller: &Caller, path: &OfAgent, to_change: bool) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
     catch_up(app).await;
-    let agent = agent_of(app, Some(caller.site), &of.agent)?;
+    let agent = agent_of(app, Some(caller.site), &path.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
     let (_, role) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
-    // A key may change the same agents as an administrator.
-    let may = if let Who::Agent { role, .. } = caller.who { role } else { AgentRole::Admin };
-    if to_change && role > may {
+    // An API key can change the same agents as an admin.
+    let caller_role = if let Who::Agent { role, .. } = caller.who { role } else { AgentRole::Admin };
+    if to_change && role > caller_role {
         return Err(Problem::new(StatusCode::FORBIDDEN, "that agent has a higher role than yours"));
     }
     Ok(agent)
@@ -70,24 +72,24 @@ async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> A
 }
 
 pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
-    profile_view(&app, own(&caller)?)
+    profile_view(&app, own_agent(&caller)?)
 }
 
 pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<ProfileBody>) -> Answer<ProfileView> {
-    rename(&app, caller.site, own(&caller)?, body.into_inner()).await
+    rename(&app, caller.site, own_agent(&caller)?, body.into_inner()).await
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Answer<ProfileView> {
-    profile_view(&app, named(&app, &caller, &of, false).await?)
+pub async fn show(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Answer<ProfileView> {
+    profile_view(&app, find_agent(&app, &caller, &path, false).await?)
 }
 
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     body: Json<ProfileBody>,
 ) -> Answer<ProfileView> {
-    let agent = named(&app, &caller, &of, true).await?;
+    let agent = find_agent(&app, &caller, &path, true).await?;
     rename(&app, caller.site, agent, body.into_inner()).await
 }
 
@@ -97,18 +99,18 @@ pub async fn set_my_picture(
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ProfileView> {
-    let agent = own(&caller)?;
+    let agent = own_agent(&caller)?;
     store_picture(&app, &caller, agent, &request, body).await
 }
 
 pub async fn set_picture(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ProfileView> {
-    let agent = named(&app, &caller, &of, true).await?;
+    let agent = find_agent(&app, &caller, &path, true).await?;
     store_picture(&app, &caller, agent, &request, body).await
 }
 
@@ -124,29 +126,29 @@ async fn store_picture(
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let site = caller.site;
-    let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
+    let mut permit = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
     let bytes = read_picture(request, body).await?;
-    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes).await?) };
+    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut permit, site, bytes).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));
-    // A new picture is stored before its address is published. An old one is deleted after its address was removed.
+    // A new picture is stored before its URL is published. An old one is deleted after its URL is removed.
     if text.is_some() {
-        keep(app, site, agent, text.clone()).await?;
+        write_picture(app, site, agent, text.clone()).await?;
     }
     let change = SiteChange::AgentPicture { agent, picture: number };
     propose(app, MetaCommand::ConfigureSite { site, change }).await?;
     if text.is_none() {
-        keep(app, site, agent, None).await?;
+        write_picture(app, site, agent, None).await?;
     }
     profile_view(app, agent)
 }
 
-/// The part of the picture's hash that is used in its address.
+/// The part of the picture's hash that is used in its URL.
 pub fn number_of(bytes: &[u8]) -> u64 {
     Sha256::digest(bytes).first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }
 
-async fn keep(app: &App, site: SiteId, agent: AgentId, text: Option<String>) -> Result<(), Problem> {
+async fn write_picture(app: &App, site: SiteId, agent: AgentId, text: Option<String>) -> Result<(), Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     let command = Command::PutResource { site, kind: ItemKind::Picture, name: agent.to_string(), text };
     match call_shard(app, shard, ShardCall::Propose(command)).await {

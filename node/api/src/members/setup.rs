@@ -1,5 +1,6 @@
-//! `POST /v1/setup`: creates the first site and its owner with the link of the first start, and logs the owner in.
-//! Invariant: one link creates one owner, however many nodes are asked at the same time. Nobody can keep the right link out with wrong ones.
+//! `POST /v1/setup`: creates the first site and its owner with the setup link, and logs the owner in.
+//! Invariant: one link creates one owner, even with concurrent requests to several nodes. Attempts with invalid links
+//! never lock out the valid one.
 
 use super::accounts::{LoggedIn, log_in_after_password, too_many};
 use crate::sign_in::Denied;
@@ -21,7 +22,7 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 pub const SETUP_PATH: &str = "/v1/setup";
-/// Longest wait until this node knows a link that another node created.
+/// How long to wait for this node to learn of a link that another node created.
 const LINK_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -44,7 +45,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     let SetupBody { link, site, name, password } = body.into_inner();
     let link = setup_link::hash_of(&link);
     check_link(&app, &request, &link).await?;
-    // Keyboards of phones put a blank behind a word, and no name has one.
+    // Phone keyboards add a space after a word, and names never contain spaces.
     let (site, name) = (checked("site", &site)?, checked("name", &name)?);
     let password = passwords::hash_for_site(&app, Queue::Operators, (&site, &name), password).await?;
     let claim = Claim::of(&app, link).await?;
@@ -63,7 +64,7 @@ fn checked(field: &str, name: &str) -> Result<String, Problem> {
         .ok_or_else(|| Problem::refused(format!("{field}: use 1 to 64 letters, digits or -_.@")))
 }
 
-/// Refuses a link that cannot be used. Only wrong links count as attempts.
+/// Rejects a link that cannot be used. Only invalid links count toward the rate limit.
 async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Result<(), Problem> {
     let is_valid = || read_meta(app, |state| setup_link::is_valid(state, now_ms(), link));
     if is_valid()? {
@@ -86,7 +87,7 @@ async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Resul
     Err(unusable(app))
 }
 
-/// Says why the link cannot be used, and what to do instead.
+/// Explains why the link cannot be used, and what to do instead.
 fn unusable(app: &App) -> Problem {
     Problem::refused(match read_meta(app, setup_link::has_owner) {
         Ok(true) => "this cluster already has an owner: sign in at /console/, or ask the owner for an account",
@@ -97,7 +98,7 @@ fn unusable(app: &App) -> Problem {
     })
 }
 
-/// The right to use a link, which one request has at a time. A node that dies in mid-request loses it after a minute.
+/// One request's exclusive claim on a link. If its node crashes during the request, the claim expires after a minute.
 struct Claim {
     key: TokenHash,
     holder: u128,
@@ -110,7 +111,7 @@ impl Claim {
         let mut holder = [0; 16];
         getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
         let holder = u128::from_le_bytes(holder);
-        // The keys of operators begin with the site 0.
+        // Operators' idempotency keys begin with site ID 0.
         let mut key = link;
         key[..4].fill(0);
         match propose(app, MetaCommand::BeginOnce { key, request: link, holder }).await? {
@@ -123,11 +124,11 @@ impl Claim {
         }
     }
 
-    /// Uses the link up, or makes it free for another try.
+    /// Consumes the link, or releases it for another attempt.
     async fn end(self, app: &App, is_used: bool) {
         let Claim { key, holder } = self;
         let answer = is_used.then_some(OnceAnswer { status: 200, body: None });
-        // If this fails, the owner who exists by now ends the link, or the claim ends after a minute.
+        // If this fails, the new owner's existence invalidates the link, or the claim expires after a minute.
         let _ = propose(app, MetaCommand::EndOnce { key, holder, answer }).await;
     }
 }
@@ -140,7 +141,7 @@ async fn create_owner(
     name: String,
     password: String,
 ) -> Result<(AgentId, SiteId), Problem> {
-    // The link may have ended since it was checked.
+    // The link may have become invalid since it was checked.
     if !read_meta(app, |state| setup_link::is_valid(state, now_ms(), link))? {
         return Err(unusable(app));
     }

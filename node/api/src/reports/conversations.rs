@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::IntoParams;
 
-/// How often a page is requested again while a shard has no leader, and the pause before each attempt.
+/// How many times a page is retried while a shard has no leader, and the delay before each retry.
 const RETRIES_MAX: u32 = 10;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -94,13 +94,13 @@ pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQue
     let permit = app.streams.sites.take(site);
     let permit = permit.ok_or_else(|| Problem::unavailable("too many streams are open: try again later"))?;
     let sheet = Sheet::new(&app, site, language.unwrap_or_default(), zone).await?;
-    let header = sheet::lines(BYTE_ORDER_MARK, [HEADERS.map(|header| sheet.say(header)).to_vec()])?;
+    let header = sheet::lines(BYTE_ORDER_MARK, [HEADERS.map(|header| sheet.localize(header)).to_vec()])?;
     let query = json!({
         "from": from_ms.to_string(), "to": to.map(|_| to_ms.to_string()), "limit": LINES_MAX,
         "state": state, "team": team, "agent": agent, "label": label, "channel": channel,
     });
     let mut export = Export { app, site, sheet, query: Some(query), _permit: permit };
-    // The first page is read before the response begins, so that a wrong filter gets a proper status.
+    // The first page is read before the response begins, so that an invalid filter gets a proper status.
     let first = export.next_page().await?.unwrap_or_default();
     let rest = stream::try_unfold(export, |mut export| async move {
         Ok::<_, Problem>(export.next_page().await?.map(|page| (page, export)))
@@ -178,7 +178,7 @@ fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>) -> Ve
         text(&line.name),
         text(&line.email),
         line.conversation.to_string(),
-        sheet.say(status),
+        sheet.localize(status),
         line.agent.map(|agent| sheet.agent(agent)).unwrap_or_default(),
         line.team.map(|team| sheet.team(team)).unwrap_or_default(),
         text_cell(&line.labels.join(", ")),

@@ -75,8 +75,8 @@ pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ReportQue
     let (report, total) = futures_util::future::try_join(plan.run(&app), total.run(&app)).await?;
     reports::require_all(&report.missing)?;
     reports::require_all(&total.missing)?;
-    let dimension = Some(plan.asked.kind).filter(|_| plan.asked.is_apart);
-    let table = table(&sheet, (plan.asked.by, dimension), &report.rows, &total.rows);
+    let dimension = Some(plan.checked.kind).filter(|_| plan.checked.is_grouped);
+    let table = table(&sheet, (plan.checked.by, dimension), &report.rows, &total.rows);
     Ok(sheet::download("report.csv").body(sheet::lines(BYTE_ORDER_MARK, table)?))
 }
 
@@ -97,13 +97,13 @@ fn table(sheet: &Sheet, groups: (By, Option<ReportKind>), rows: &[RowView], tota
     let figures = |row: &RowView| COLUMNS.iter().map(|(_, cell)| cell(row)).collect::<Vec<_>>();
     let first_headers = if keys.is_empty() { &[("Report", "报表")] } else { keys.as_slice() };
     let headers = first_headers.iter().chain(COLUMNS.iter().map(|(header, _)| header));
-    let mut table = vec![headers.map(|header| sheet.say(*header)).collect()];
+    let mut table = vec![headers.map(|header| sheet.localize(*header)).collect()];
     for row in rows.iter().filter(|_| !keys.is_empty()) {
         let time = if groups.0 == By::Hour { Some(sheet.time(row.from)) } else { row.time.clone() };
         table.push(time.into_iter().chain(dimension.map(|_| name_cell(sheet, row))).chain(figures(row)).collect());
     }
     for row in total {
-        let mut cells = vec![sheet.say(("Total", "合计"))];
+        let mut cells = vec![sheet.localize(("Total", "合计"))];
         cells.resize(first_headers.len(), String::new());
         table.push([cells, figures(row)].concat());
     }
@@ -116,7 +116,7 @@ fn name_cell(sheet: &Sheet, row: &RowView) -> String {
         (_, Some(agent), ..) => sheet.agent(agent),
         (_, _, Some(channel), _) => sheet.channel(channel),
         (.., Some(label)) if !label.is_empty() => text_cell(label),
-        _ => sheet.say(("Other labels", "其他标签")),
+        _ => sheet.localize(("Other labels", "其他标签")),
     }
 }
 

@@ -1,5 +1,6 @@
-//! Answers reports: asks all shards, and adds up their figures. The shards count when they apply events.
-//! Invariant: only figures of the credential's site are read. The answer says when a shard's figures are missing.
+//! Builds reports by querying all shards and adding up their figures. Shards update the figures as they apply events.
+//! Invariant: only figures of the credential's site are read, and the response shows when a shard's figures are
+//! missing.
 
 pub(crate) mod conversations;
 pub(crate) mod export;
@@ -35,9 +36,9 @@ use rows::{ReportView, RowView};
 use std::collections::BTreeMap;
 use time::{Unit, date_of, starts};
 
-/// Most rows of a report.
+/// Maximum number of rows in a report.
 const ROWS_MAX: usize = 10_000;
-/// The version that counts by quarters of an hour.
+/// The first version that keeps figures per quarter hour.
 const QUARTERS_SINCE: u16 = 3;
 
 pub async fn summary(
@@ -55,14 +56,14 @@ pub async fn summary(
     Ok(sheet::download("report.csv").body(rows::csv_of(&view, is_browser(&request))?))
 }
 
-/// A report whose query was checked, and whose periods are known.
+/// A report whose query is validated and whose periods are known.
 #[derive(Clone)]
 pub(super) struct Plan {
     site: SiteId,
-    pub asked: CheckedQuery,
+    pub checked: CheckedQuery,
     zone: String,
     tz: TimeZone,
-    /// The units of time at which the periods begin, and the one after the last period.
+    /// The time unit at which each period begins. `end` is the unit after the last period.
     starts: Vec<u32>,
     end: u32,
     now_ms: u64,
@@ -71,81 +72,82 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) async fn new(app: &Data<App>, site: SiteId, query: ReportQuery) -> Result<Plan, Problem> {
         let query = query.with_ids(app, site).await?;
-        let (mut asked, now_ms) = (query.read()?, cluster::shard::now_ms());
-        if asked.kind == ReportKind::Channel && app.cluster.version() < SLA_SINCE {
+        let (mut checked, now_ms) = (query.read()?, cluster::shard::now_ms());
+        if checked.kind == ReportKind::Channel && app.cluster.version() < SLA_SINCE {
             return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
         }
-        if let Some(label) = asked.label.take() {
-            asked.label = Some(labels::canonical_label(app, site, label).await);
+        if let Some(label) = checked.label.take() {
+            checked.label = Some(labels::canonical_label(app, site, label).await);
         }
-        let has_days = asked.by == By::Day || query.has_dates();
+        let has_days = checked.by == By::Day || query.has_dates();
         let zone = query.zone.clone().or_else(|| (!has_days).then(|| "UTC".to_owned()));
         let (zone, tz) = time_zone(app, site, zone).await?;
         if has_days && app.cluster.version() >= QUARTERS_SINCE {
-            asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
+            checked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
         }
-        let (first, end) = query.range(&asked, now_ms, &tz)?;
-        let starts = starts(asked.by, asked.unit, (first, end), &tz);
+        let (first, end) = query.range(&checked, now_ms, &tz)?;
+        let starts = starts(checked.by, checked.unit, (first, end), &tz);
         if starts.len() > STRETCHES_MAX {
             return Err(Problem::bad_request(format!(
                 "an hourly report can cover at most {STRETCHES_MAX} hours: group by day instead"
             )));
         }
-        Ok(Plan { site, asked, zone, tz, starts, end, now_ms })
+        Ok(Plan { site, checked, zone, tz, starts, end, now_ms })
     }
 
     /// The same report without grouping.
     pub(super) fn total(&self) -> Plan {
-        let kind = if self.asked.is_apart { ReportKind::Site } else { self.asked.kind };
-        let asked = CheckedQuery { by: By::All, kind, is_apart: false, ..self.asked.clone() };
-        Plan { asked, starts: self.starts[..1].to_vec(), ..self.clone() }
+        let kind = if self.checked.is_grouped { ReportKind::Site } else { self.checked.kind };
+        let checked = CheckedQuery { by: By::All, kind, is_grouped: false, ..self.checked.clone() };
+        Plan { checked, starts: self.starts[..1].to_vec(), ..self.clone() }
     }
 
     pub(super) async fn run(&self, app: &Data<App>) -> Result<ReportView, Problem> {
         let sla = async {
-            match self.asked.kind.sla().filter(|_| app.cluster.version() >= SLA_SINCE) {
+            match self.checked.kind.sla().filter(|_| app.cluster.version() >= SLA_SINCE) {
                 Some(kind) => self.gather(app, kind).await,
                 None => Ok(Default::default()),
             }
         };
         let ((sums, mut missing), (sla, also_missing)) =
-            futures_util::future::try_join(self.gather(app, self.asked.kind), sla).await?;
+            futures_util::future::try_join(self.gather(app, self.checked.kind), sla).await?;
         missing.extend(also_missing);
         missing.sort_unstable();
         missing.dedup();
-        let (from, to) = (self.asked.unit.begins_ms(self.starts[0]), self.asked.unit.begins_ms(self.end));
+        let (from, to) = (self.checked.unit.begins_ms(self.starts[0]), self.checked.unit.begins_ms(self.end));
         let rows = self.rows(app, sums, sla)?;
         Ok(ReportView { from, to, zone: self.zone.clone(), partial: !missing.is_empty(), missing, rows })
     }
 
-    /// The sums over all shards, and the shards that did not answer.
+    /// Returns the sums over all shards, and the shards that did not respond.
     async fn gather(&self, app: &Data<App>, kind: ReportKind) -> Result<(Sums, Vec<ShardId>), Problem> {
         let Plan { site, end, now_ms, .. } = *self;
-        let (id, label, starts) = (self.asked.id, self.asked.label.clone(), self.starts.clone());
-        let ask = ReportRequest { site, kind, id, label, starts, end, from: self.starts[0], now_ms };
-        let asks = app.cluster.router.shards().into_iter().map(|shard| {
-            let ask = ask.clone();
-            async move { (shard, of_shard(app, shard, ask, self.asked.unit).await) }
+        let (id, label, starts) = (self.checked.id, self.checked.label.clone(), self.starts.clone());
+        let request = ReportRequest { site, kind, id, label, starts, end, from: self.starts[0], now_ms };
+        let requests = app.cluster.router.shards().into_iter().map(|shard| {
+            let request = request.clone();
+            async move { (shard, read_shard(app, shard, request, self.checked.unit).await) }
         });
         let (mut sums, mut missing) = (Sums::new(), Vec::new());
-        for (shard, of_shard) in futures_util::future::join_all(asks).await {
-            let Some(of_shard) = of_shard? else {
+        for (shard, result) in futures_util::future::join_all(requests).await {
+            let Some(shard_sums) = result? else {
                 missing.push(shard);
                 continue;
             };
-            for ((stretch, id), (label, figures)) in of_shard {
+            for ((stretch, id), (label, figures)) in shard_sums {
                 add(&mut sums, ReportSum { stretch, id, label, figures })?;
             }
         }
         Ok((sums, missing))
     }
 
-    /// The rows of the answer. A report about one thing has a row for each period, even if nothing happened.
+    /// Builds the response rows. A report that is not grouped by team, agent, label or channel has a row for every
+    /// period, even an empty one.
     fn rows(&self, app: &App, mut sums: Sums, mut sla: Sums) -> Result<Vec<RowView>, Problem> {
-        let Plan { asked, starts, .. } = self;
-        if !asked.is_apart {
-            let label = asked.label.clone().unwrap_or_default();
-            let id = sums.keys().next().map_or(u128::from(asked.id.unwrap_or(0)), |(_, id)| *id);
+        let Plan { checked, starts, .. } = self;
+        if !checked.is_grouped {
+            let label = checked.label.clone().unwrap_or_default();
+            let id = sums.keys().next().map_or(u128::from(checked.id.unwrap_or(0)), |(_, id)| *id);
             for stretch in 0..starts.len() as u32 {
                 sums.entry((stretch, id)).or_insert_with(|| (label.clone(), Figures::default()));
             }
@@ -153,8 +155,8 @@ impl Plan {
         for key in sla.keys() {
             sums.entry(*key).or_default();
         }
-        let begins_ms = |stretch: usize| asked.unit.begins_ms(starts.get(stretch).copied().unwrap_or(self.end));
-        let time = |at_ms: u64| match asked.by {
+        let begins_ms = |stretch: usize| checked.unit.begins_ms(starts.get(stretch).copied().unwrap_or(self.end));
+        let time = |at_ms: u64| match checked.by {
             By::All => None,
             By::Day => date_of(at_ms, &self.tz).map(|date| date.to_string()),
             By::Hour => {
@@ -164,8 +166,8 @@ impl Plan {
         read_meta(app, |state| {
             let row = |((stretch, id), (label, figures)): ((u32, u128), (String, Figures))| {
                 let (from, to) = (begins_ms(stretch as usize), begins_ms(stretch as usize + 1));
-                let mut row = RowView::new(from, to, time(from), asked.kind, &figures);
-                match asked.kind {
+                let mut row = RowView::new(from, to, time(from), checked.kind, &figures);
+                match checked.kind {
                     ReportKind::Team => row.team = u32::try_from(id).ok().map(TeamId),
                     ReportKind::Agent => {
                         row.agent = u64::try_from(id).ok().map(AgentId);
@@ -175,8 +177,8 @@ impl Plan {
                     ReportKind::Channel => row.channel = u8::try_from(id).ok().map(Channel).map(ChannelName::of),
                     _ => {}
                 }
-                if asked.kind.sla().is_some() {
-                    row.set_sla(asked.kind, sla.remove(&(stretch, id)).unwrap_or_default().1);
+                if checked.kind.sla().is_some() {
+                    row.set_sla(checked.kind, sla.remove(&(stretch, id)).unwrap_or_default().1);
                 }
                 row
             };
@@ -185,7 +187,7 @@ impl Plan {
     }
 }
 
-/// Refuses to go on without some shards, for answers that cannot say that figures are missing.
+/// Fails if a shard is missing. Used for responses that cannot mark their figures as partial.
 pub(super) fn require_all(missing: &[ShardId]) -> Result<(), Problem> {
     let refusal = |shard| Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"));
     missing.first().map(refusal).map_or(Ok(()), Err)
@@ -205,7 +207,8 @@ pub(super) async fn time_zone(app: &App, site: SiteId, name: Option<String>) -> 
     Ok((name, zone.ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?))
 }
 
-/// Whether a browser asks, whose user opens the file in a spreadsheet. Programs get the table as they always did. All browsers call themselves Mozilla.
+/// Whether the request comes from a browser, whose user will open the file in a spreadsheet. Other clients get plain
+/// CSV. Every browser's `User-Agent` starts with `Mozilla/`.
 fn is_browser(request: &HttpRequest) -> bool {
     let agent = request.headers().get(header::USER_AGENT).and_then(|value| value.to_str().ok());
     agent.is_some_and(|agent| agent.starts_with("Mozilla/"))
@@ -234,26 +237,26 @@ pub(super) async fn totals(
     Ok((sums.into_iter().map(|((_, id), (_, figures))| (id, figures)).collect(), !missing.is_empty()))
 }
 
-/// The site's median time to a first answer in the last seven days; `None` when nothing was answered.
+/// Returns the site's median first response time over the last seven days, or `None` if there were no responses.
 /// # Errors
-/// A shard has no leader just now.
+/// A shard currently has no leader.
 pub async fn median_response_ms(app: &Data<App>, site: SiteId) -> Result<Option<u64>, Problem> {
     let (sums, missing) = Plan::new(app, site, ReportQuery::default()).await?.gather(app, ReportKind::Site).await?;
     require_all(&missing)?;
     Ok(sums.into_values().next().and_then(|(_, figures)| figures.first_response.percentile_ms(50)))
 }
 
-/// Sums by period and by the id of the team, agent, label or channel.
+/// Sums by period and by the ID of the team, agent, label or channel.
 type Sums = BTreeMap<(u32, u128), (String, Figures)>;
 
 /// Adds a sum to the others.
 /// # Errors
 /// There are too many rows.
-fn add(sums: &mut Sums, told: ReportSum) -> Result<(), Problem> {
-    let ReportSum { stretch, id, label, figures } = told;
-    let (known, sum) = sums.entry((stretch, id)).or_default();
-    if known.is_empty() {
-        *known = label;
+fn add(sums: &mut Sums, part: ReportSum) -> Result<(), Problem> {
+    let ReportSum { stretch, id, label, figures } = part;
+    let (stored_label, sum) = sums.entry((stretch, id)).or_default();
+    if stored_label.is_empty() {
+        *stored_label = label;
     }
     sum.merge(&figures);
     if sums.len() > ROWS_MAX {
@@ -264,27 +267,27 @@ fn add(sums: &mut Sums, told: ReportSum) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Reads all pages of a shard; `None` when it does not answer.
-async fn of_shard(
+/// Reads all pages from a shard. Returns `None` if the shard does not respond.
+async fn read_shard(
     app: &Data<App>,
     shard: ShardId,
-    mut ask: ReportRequest,
+    mut request: ReportRequest,
     unit: Unit,
 ) -> Result<Option<Sums>, Problem> {
     let mut all = Sums::new();
     loop {
-        let asked = Box::new(ask.clone());
+        let boxed = Box::new(request.clone());
         let call = match unit {
-            Unit::Hour => ShardCall::Report(asked),
-            Unit::Quarter => ShardCall::ReportByQuarters(asked),
+            Unit::Hour => ShardCall::Report(boxed),
+            Unit::Quarter => ShardCall::ReportByQuarters(boxed),
         };
         let ShardReply::Report(page) = call_shard(app, shard, call).await else {
             return Ok(None);
         };
         // Two pages of a shard may hold parts of the same row.
         page.sums.into_iter().try_for_each(|sum| add(&mut all, sum))?;
-        match page.next.filter(|next| *next > ask.from) {
-            Some(next) => ask.from = next,
+        match page.next.filter(|next| *next > request.from) {
+            Some(next) => request.from = next,
             None => return Ok(Some(all)),
         }
     }

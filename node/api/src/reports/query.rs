@@ -1,4 +1,4 @@
-//! Checks the parameters of a report: its period, grouping and filter.
+//! Validates the parameters of a report: its period, grouping and filter.
 
 use super::sheet::SheetLanguage;
 use super::time::Unit;
@@ -15,11 +15,11 @@ use proto::peer::report::{HOUR_MS, ReportKind};
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
-/// Most hours of a report: as many as are stored.
+/// Maximum number of hours in a report, which is as many as are stored.
 const HOURS_MAX: u32 = chat::limits::ROLLUP_HOURS_KEPT;
-/// Most hours of a report by team, agent or label, which may have thousands of rows for each hour.
-const HOURS_APART_MAX: u32 = 100 * 24;
-/// Hours up to now that a report covers when no start is given.
+/// Maximum number of hours in a report by team, agent or label, which can have thousands of rows per hour.
+const GROUPED_HOURS_MAX: u32 = 100 * 24;
+/// How many hours a report covers if no start is given.
 const HOURS_DEFAULT: u64 = 7 * 24;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
@@ -77,17 +77,17 @@ pub enum By {
     All,
 }
 
-/// The query after it was checked.
+/// A validated query.
 #[derive(Clone)]
 pub struct CheckedQuery {
     pub by: By,
     pub unit: Unit,
     pub kind: ReportKind,
-    /// The number of the team, agent or channel.
+    /// The ID of the team, agent or channel.
     pub id: Option<u64>,
     pub label: Option<String>,
-    /// There may be several rows for the same period.
-    pub is_apart: bool,
+    /// Whether rows are grouped by team, agent, label or channel, so that a period can have several rows.
+    pub is_grouped: bool,
 }
 
 impl ReportQuery {
@@ -95,7 +95,7 @@ impl ReportQuery {
         ReportQuery { from, to, zone, ..ReportQuery::default() }
     }
 
-    /// Replaces the names of team and agent by their ids.
+    /// Replaces the team's and the agent's name with their IDs.
     pub(super) async fn with_ids(self, app: &App, site: SiteId) -> Result<ReportQuery, Problem> {
         let team = team_filter(app, site, self.team.as_deref()).await?.map(|team| team.to_string());
         let agent = agent_filter(app, Some(site), self.agent.as_deref())?.map(|agent| agent.to_string());
@@ -103,18 +103,18 @@ impl ReportQuery {
     }
 
     pub(super) fn read(&self) -> Result<CheckedQuery, Problem> {
-        let (mut by, mut apart) = (None, None);
+        let (mut by, mut dimension) = (None, None);
         for word in self.group_by.iter().flat_map(|words| words.split(',')) {
-            let was_named = match word {
+            let is_invalid = match word {
                 "hour" => by.replace(By::Hour).is_some(),
                 "day" => by.replace(By::Day).is_some(),
-                "team" => apart.replace(ReportKind::Team).is_some(),
-                "agent" => apart.replace(ReportKind::Agent).is_some(),
-                "label" => apart.replace(ReportKind::Label).is_some(),
-                "channel" => apart.replace(ReportKind::Channel).is_some(),
+                "team" => dimension.replace(ReportKind::Team).is_some(),
+                "agent" => dimension.replace(ReportKind::Agent).is_some(),
+                "label" => dimension.replace(ReportKind::Label).is_some(),
+                "channel" => dimension.replace(ReportKind::Channel).is_some(),
                 _ => true,
             };
-            if was_named {
+            if is_invalid {
                 return Err(Problem::bad_request(
                     "group_by accepts at most one of hour and day, and at most one of team, agent, label and channel",
                 ));
@@ -129,23 +129,23 @@ impl ReportQuery {
         let of_team = team.map(|team| (ReportKind::Team, Some(u64::from(team.0))));
         let of_agent = agent.map(|agent| (ReportKind::Agent, Some(agent.0)));
         let of_channel = self.channel.map(|name| (ReportKind::Channel, Some(u64::from(name.channel().0))));
-        let mut only = [of_team, of_agent, of_label, of_channel].into_iter().flatten();
-        let (kind, id) = match (only.next(), only.next(), apart) {
-            (None, _, apart) => (apart.unwrap_or(ReportKind::Site), None),
-            (Some((kind, id)), None, apart) if apart.is_none_or(|apart| apart == kind) => (kind, id),
-            // No figures are stored for both together.
+        let mut filters = [of_team, of_agent, of_label, of_channel].into_iter().flatten();
+        let (kind, id) = match (filters.next(), filters.next(), dimension) {
+            (None, _, dimension) => (dimension.unwrap_or(ReportKind::Site), None),
+            (Some((kind, id)), None, dimension) if dimension.is_none_or(|dimension| dimension == kind) => (kind, id),
+            // No figures are stored for combinations of these.
             _ => {
                 return Err(Problem::bad_request(
                     "a report can filter or group by only one of team, agent, label and channel",
                 ));
             }
         };
-        let is_apart = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
+        let is_grouped = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
         let (by, unit) = (by.unwrap_or(By::All), Unit::Hour);
-        Ok(CheckedQuery { by, unit, kind, id, label: self.label.clone(), is_apart })
+        Ok(CheckedQuery { by, unit, kind, id, label: self.label.clone(), is_grouped })
     }
 
-    /// True if a time of the query is a date or time of the zone.
+    /// Whether `from` or `to` is a local date or time, which depends on the time zone.
     pub(super) fn has_dates(&self) -> bool {
         [self.from, self.to].iter().flatten().any(|time| matches!(time, QueryTime::Local(_)))
     }
@@ -162,15 +162,15 @@ impl ReportQuery {
     }
 
     /// The first unit of time, and the one after the last.
-    pub(super) fn range(&self, asked: &CheckedQuery, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
+    pub(super) fn range(&self, checked: &CheckedQuery, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
         let (from, to) = self.times(now_ms, zone);
-        let end = u32::try_from(to.div_ceil(asked.unit.ms())).unwrap_or(u32::MAX);
-        let first = u32::try_from(from / asked.unit.ms()).unwrap_or(u32::MAX);
+        let end = u32::try_from(to.div_ceil(checked.unit.ms())).unwrap_or(u32::MAX);
+        let first = u32::try_from(from / checked.unit.ms()).unwrap_or(u32::MAX);
         let max =
-            if matches!(asked.kind, ReportKind::Site | ReportKind::Channel) { HOURS_MAX } else { HOURS_APART_MAX };
+            if matches!(checked.kind, ReportKind::Site | ReportKind::Channel) { HOURS_MAX } else { GROUPED_HOURS_MAX };
         match () {
             () if from >= to || end <= first => Err(Problem::bad_request("from must be before to")),
-            () if end - first > max * asked.unit.per_hour() => {
+            () if end - first > max * checked.unit.per_hour() => {
                 Err(Problem::bad_request(format!("this type of report can cover at most {} days", max / 24)))
             }
             () => Ok((first, end)),
@@ -192,24 +192,30 @@ mod tests {
     }
 
     #[test]
-    fn two_divisions_at_once_are_refused_and_time_goes_with_any() {
+    fn group_by_allows_one_period_and_one_dimension() {
         for wrong in ["", "hour,day", "team,agent", "label,channel", "week", "agent,agent", "day,"] {
             assert!(query(wrong).read().is_err(), "{wrong}");
         }
         let both = ReportQuery { team: Some("t1".into()), ..query("agent") };
         assert!(both.read().is_err());
-        let asked = ReportQuery { agent: Some("a7".into()), ..query("day") }.read().ok().unwrap();
-        assert_eq!((asked.by, asked.kind, asked.id, asked.is_apart), (By::Day, ReportKind::Agent, Some(7), false));
-        let asked = query("hour,label").read().ok().unwrap();
-        assert_eq!((asked.by, asked.kind, asked.id, asked.is_apart), (By::Hour, ReportKind::Label, None, true));
+        let checked = ReportQuery { agent: Some("a7".into()), ..query("day") }.read().ok().unwrap();
+        assert_eq!(
+            (checked.by, checked.kind, checked.id, checked.is_grouped),
+            (By::Day, ReportKind::Agent, Some(7), false)
+        );
+        let checked = query("hour,label").read().ok().unwrap();
+        assert_eq!(
+            (checked.by, checked.kind, checked.id, checked.is_grouped),
+            (By::Hour, ReportKind::Label, None, true)
+        );
     }
 
     #[test]
     fn dates_mean_the_beginning_of_a_day_in_the_zone() {
         let (from, to) = (Some("2026-12-17".parse().unwrap()), Some("2026-12-18".parse().unwrap()));
         let query = ReportQuery { from, to, ..query("day") };
-        let asked = query.read().ok().unwrap();
-        let hours = query.range(&asked, 0, &TimeZone::get("Asia/Shanghai").unwrap()).ok();
+        let checked = query.read().ok().unwrap();
+        let hours = query.range(&checked, 0, &TimeZone::get("Asia/Shanghai").unwrap()).ok();
         assert_eq!(hours, Some((hour("2026-12-16T16:00:00Z"), hour("2026-12-17T16:00:00Z"))));
     }
 
@@ -222,11 +228,11 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_of_whole_hours_and_not_longer_than_figures_are_kept() {
+    fn range_is_rounded_to_hours_and_limited_to_retention() {
         let of = |from: u64, to: u64, group_by: &str| {
             let (from, to) = (Some(QueryTime::At(from)), Some(QueryTime::At(to)));
             let query = ReportQuery { from, to, ..query(group_by) };
-            query.read().and_then(|asked| query.range(&asked, 0, &TimeZone::UTC)).ok()
+            query.read().and_then(|checked| query.range(&checked, 0, &TimeZone::UTC)).ok()
         };
         assert_eq!(of(HOUR_MS - 1, HOUR_MS + 1, "day"), Some((0, 2)));
         assert_eq!(of(HOUR_MS, HOUR_MS, "day"), None);

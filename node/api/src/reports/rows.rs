@@ -1,4 +1,5 @@
-//! Formats a report as JSON and as a table for other programs (CSV). Invariant: both hold the same figures, and no cell of a table is a formula.
+//! Formats a report as JSON, and as CSV for other programs.
+//! Invariant: both contain the same figures, and no CSV cell is a formula.
 
 use super::sheet::{self, BYTE_ORDER_MARK, escape_formula, text_cell};
 use node_base::http::problem::Problem;
@@ -253,22 +254,22 @@ impl RowView {
         cell("csat_satisfied", self.csat.satisfied.map(|share| share.to_string()));
         cell("csat_mean", self.csat.mean.map(|mean| mean.to_string()));
         let presence = self.presence.as_ref();
-        cell("online_ms", presence.map(|known| known.online.to_string()));
-        cell("busy_ms", presence.map(|known| known.busy.to_string()));
-        cell("away_ms", presence.map(|known| known.away.to_string()));
-        cell("load_ms", presence.map(|known| known.load.to_string()));
-        cell("load_max", presence.and_then(|known| known.load_max).map(|max| max.to_string()));
+        cell("online_ms", presence.map(|time| time.online.to_string()));
+        cell("busy_ms", presence.map(|time| time.busy.to_string()));
+        cell("away_ms", presence.map(|time| time.away.to_string()));
+        cell("load_ms", presence.map(|time| time.load.to_string()));
+        cell("load_max", presence.and_then(|time| time.load_max).map(|max| max.to_string()));
         // The columns of other reports stay as they were released.
         cells.extend(self.channel.map(|channel| ("channel".to_owned(), channel.channel().name().to_owned())));
         cells
     }
 }
 
-/// The columns with texts that people chose.
+/// The columns that contain user-defined text.
 const TEXTS: [&str; 2] = ["name", "label"];
 
-/// The rows as CSV (RFC 4180). The first line holds the names of the columns. `for_excel`: begin with a byte order mark, and keep texts that look
-/// like figures as texts.
+/// Formats the rows as CSV (RFC 4180) with a header line. With `for_excel`, the file begins with a byte order mark, and
+/// text that looks like a number stays text.
 /// # Errors
 /// The table cannot be written.
 pub fn csv_of(view: &ReportView, for_excel: bool) -> Result<Vec<u8>, Problem> {
@@ -289,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_reads_back_and_nothing_in_it_is_a_formula() {
+    fn csv_round_trips_and_contains_no_formulas() {
         let labels = [
             "=1+1",
             "＝1+1",
@@ -328,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spreadsheet_keeps_labels_that_look_like_figures() {
+    fn excel_csv_keeps_numeric_labels_as_text() {
         let row = |label: &str| RowView {
             label: Some(label.into()),
             ..RowView::new(0, 0, None, ReportKind::Label, &Figures::default())
@@ -342,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_without_rows_has_the_line_of_names() {
+    fn empty_report_has_a_header_line() {
         for (for_excel, begins) in [(false, "from,to,time,team,"), (true, "\u{feff}from,to,time,team,")] {
             let text = String::from_utf8(csv_of(&view(Vec::new()), for_excel).unwrap()).unwrap();
             assert!(text.starts_with(begins) && text.ends_with("load_max\r\n"), "{text}");
@@ -351,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn ratings_taken_back_leave_no_negative_figures() {
+    fn changed_ratings_leave_no_negative_counts() {
         let csat = CsatView::of(&[-1, 0, 0, 1, 0]);
         assert_eq!(
             (csat.ratings, csat.scores, csat.satisfied, csat.mean),

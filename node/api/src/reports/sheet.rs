@@ -1,4 +1,5 @@
-//! Writes CSV files that people open in a spreadsheet. Invariant: no cell is a formula, and text is not turned into a number or date.
+//! Writes CSV files that people open in a spreadsheet.
+//! Invariant: no cell is a formula, and text is not turned into a number or date.
 
 use crate::routing::desk::desk_of;
 use actix_web::http::header;
@@ -14,7 +15,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-/// Tells Excel that a table is UTF-8. Without it, Excel reads the code page of the machine, and `退款` becomes `é€€æ¬¾`.
+/// Marks the file as UTF-8. Without it, Excel uses the system's code page, and `退款` becomes `é€€æ¬¾`.
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// A formula begins with one of these. Source: OWASP, CSV injection.
@@ -33,7 +34,7 @@ pub enum SheetLanguage {
 /// A text in English and in Chinese.
 pub type Words = (&'static str, &'static str);
 
-/// What the cells of a file depend on.
+/// The language, time zone and names that are used to format cells.
 pub struct Sheet {
     pub language: SheetLanguage,
     pub zone: TimeZone,
@@ -53,7 +54,7 @@ impl Sheet {
         Ok(Sheet { language, zone, teams, agents })
     }
 
-    pub fn say(&self, (english, chinese): Words) -> String {
+    pub fn localize(&self, (english, chinese): Words) -> String {
         if self.language == SheetLanguage::Chinese { chinese } else { english }.to_owned()
     }
 
@@ -61,7 +62,7 @@ impl Sheet {
     pub fn team(&self, team: TeamId) -> String {
         match self.teams.get(&team) {
             Some(name) => text_cell(name),
-            None if team.0 == 0 => self.say(("No team", "未分组")),
+            None if team.0 == 0 => self.localize(("No team", "未分组")),
             None => team.to_string(),
         }
     }
@@ -71,7 +72,7 @@ impl Sheet {
     }
 
     pub fn channel(&self, channel: ChannelName) -> String {
-        self.say(match channel {
+        self.localize(match channel {
             ChannelName::Web => ("Website", "网站"),
             ChannelName::App => ("App", "App"),
             ChannelName::Api => ("API", "API"),
@@ -121,9 +122,10 @@ pub fn seconds_cell(ms: Option<u64>) -> String {
     number_cell(ms.map(|ms| ms.saturating_add(500) / 1_000))
 }
 
-/// A text that a person wrote. In many regions Excel splits lines at semicolons and ignores our quotes, so each part is escaped.
+/// A text that a person wrote. In many regions Excel splits lines at semicolons and ignores our quotes, so each part is
+/// escaped.
 pub fn text_cell(text: &str) -> String {
-    if is_figure(text) {
+    if looks_numeric(text) {
         return format!("'{text}");
     }
     let escape = |part: &str| {
@@ -133,13 +135,13 @@ pub fn text_cell(text: &str) -> String {
     escape_formula(&text.split_inclusive([';', '\t', '\r', '\n']).map(escape).collect::<String>())
 }
 
-/// Changes a text so that no spreadsheet takes it for a formula.
+/// Escapes a text so that no spreadsheet interprets it as a formula.
 pub fn escape_formula(text: &str) -> String {
     if text.starts_with(FORMULA_STARTS) { format!("'{text}") } else { text.to_owned() }
 }
 
 /// Whether a spreadsheet would read a text as a number or a date, such as the labels `007` and `1/2`.
-fn is_figure(text: &str) -> bool {
+fn looks_numeric(text: &str) -> bool {
     let is_part = |c: char| c.is_ascii_digit() || " .,:/-+%eE".contains(c);
     text.starts_with(|c: char| c.is_ascii_digit()) && text.chars().all(is_part)
 }

@@ -1,5 +1,5 @@
-//! Divides the time of a report into days and hours of a time zone.
-//! Invariant: a period begins and ends where figures are told apart.
+//! Divides a report's time range into the days and hours of a time zone.
+//! Invariant: every period begins and ends on a boundary of the stored figures.
 
 use super::query::By;
 use jiff::civil::Date;
@@ -7,10 +7,10 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use proto::peer::report::{HOUR_MS, QUARTER_MS, QUARTERS};
 
-/// How often the offset of a zone's clocks is looked at within a report: it stays the same for months.
+/// How often a zone's UTC offset is sampled within a report. It stays the same for months.
 const OFFSET_EVERY_MS: usize = 30 * 86_400_000;
 
-/// What a report counts time by: hours of UTC, or quarters of an hour where days begin between two hours.
+/// A report's time unit: UTC hours, or quarter hours in zones whose days do not begin on a UTC hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
     Hour,
@@ -37,19 +37,19 @@ impl Unit {
         u64::from(number) * self.ms()
     }
 
-    /// What the days of a zone need, from `from_ms` to `to_ms`.
+    /// Returns the unit that the zone's days need between `from_ms` and `to_ms`.
     pub fn of_days(zone: &TimeZone, (from_ms, to_ms): (u64, u64)) -> Unit {
         let is_between_hours = |ms: u64| {
             let at = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
             at.is_some_and(|at| zone.to_offset(at).seconds() % 3_600 != 0)
         };
-        // A report over a longer time is refused.
-        let mut looks = (from_ms..to_ms).step_by(OFFSET_EVERY_MS).take(15).chain([to_ms]);
-        if looks.any(is_between_hours) { Unit::Quarter } else { Unit::Hour }
+        // Fifteen samples are enough, because longer reports are rejected.
+        let mut samples = (from_ms..to_ms).step_by(OFFSET_EVERY_MS).take(15).chain([to_ms]);
+        if samples.any(is_between_hours) { Unit::Quarter } else { Unit::Hour }
     }
 }
 
-/// The units of time in which periods begin. Each belongs to the day on which it begins.
+/// Returns the time unit at which each period begins. A unit belongs to the day on which it begins.
 pub fn starts(by: By, unit: Unit, (first, end): (u32, u32), zone: &TimeZone) -> Vec<u32> {
     match by {
         By::All => vec![first],
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn days_begin_at_midnight_of_the_zone_whatever_its_clocks_do() {
+    fn days_begin_at_local_midnight_across_dst_changes() {
         let days = |zone: &str, from: &str, to: &str| {
             let zone = TimeZone::get(zone).unwrap();
             let range = (hour(from), hour(to));
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn days_begin_at_midnight_in_zones_between_two_hours() {
+    fn days_begin_at_midnight_in_zones_with_fractional_offsets() {
         for (zone, midnight) in [
             ("Asia/Kolkata", "2026-12-16T18:30:00Z"),
             ("Asia/Kathmandu", "2026-12-16T18:15:00Z"),

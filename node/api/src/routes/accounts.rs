@@ -1,4 +1,5 @@
-//! The routes for accounts: passwords, logins, and who may still work here. Invariant: no key can set a password.
+//! The routes for accounts: passwords, logins, suspension and removal.
+//! Invariant: no API key can set a password.
 
 use crate::members::accounts;
 use crate::members::password_links::{self, addresses, emails};

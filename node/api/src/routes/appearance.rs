@@ -1,4 +1,4 @@
-//! The routes for what visitors see: how the site looks, and who its agents are.
+//! The routes for what visitors see: the site's appearance and its agents' profiles.
 
 use crate::members::profile;
 use crate::settings::embedding_pages::{self, EmbeddingPagesView};

@@ -97,7 +97,7 @@ pub(crate) fn knowledge_routes() -> Vec<Route<Access>> {
 }
 
 pub(crate) fn connector_routes() -> Vec<Route<Access>> {
-    // Like a webhook, a connector sends conversations to an address of its author's choice.
+    // Like a webhook, a connector sends conversations to a URL that its creator chooses.
     let (read, write) = (Access::new(Supervisor, Scope::ReadWebhooks), Access::new(Admin, Scope::WriteWebhooks));
     let one = "/v1/connectors/{name}";
     vec![

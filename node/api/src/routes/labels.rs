@@ -1,4 +1,4 @@
-//! The routes of a site's labels.
+//! The routes for a site's labels.
 
 use crate::content::labels;
 use actix_web::web;

@@ -1,5 +1,5 @@
-//! The table of all routes of a site's API. The guard, the OpenAPI document, the tests of roles and sites, and the table in docs/reference/routes.md are made
-//! from it.
+//! The table of all routes of a site's API. The guard, the OpenAPI document, the access tests and
+//! docs/reference/routes.md are built from it.
 //! Invariant: a route that is not in the table does not exist.
 
 pub(crate) mod accounts;
@@ -29,7 +29,7 @@ use node_sockets::site::desk::{DeskView, Seat, TeamView};
 use node_sockets::site::routing::Rules;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
-/// Every route. Of two paths that match, the one with fixed words must come first.
+/// Returns every route. If two paths overlap, the one with literal segments must come first.
 pub fn table() -> Vec<Route<Access>> {
     let mut table = list_routes();
     table.extend(conversation_routes());
@@ -377,21 +377,21 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_route_has_a_name_and_a_method_of_its_own_and_names_no_site() {
+    fn routes_are_unique_and_have_no_site_in_the_path() {
         let table = table();
         let words: BTreeSet<&str> = table.iter().map(|route| route.words).collect();
-        let places: BTreeSet<(&str, &str)> = table.iter().map(|route| (route.path, route.method.name())).collect();
-        assert_eq!((words.len(), places.len()), (table.len(), table.len()));
+        let endpoints: BTreeSet<(&str, &str)> = table.iter().map(|route| (route.path, route.method.name())).collect();
+        assert_eq!((words.len(), endpoints.len()), (table.len(), table.len()));
         assert!(table.iter().all(|route| route.path.starts_with("/v1/") && !route.path.contains("{site}")));
     }
 
     #[test]
-    fn no_two_forms_of_the_document_have_one_name() {
+    fn openapi_schema_names_are_unique() {
         assert_unique_schema_names(&table());
     }
 
     #[test]
-    fn the_guide_holds_the_table_of_routes() {
+    fn docs_list_all_routes() {
         assert_routes_documented("reference/routes.md", &table(), |route| {
             let scope = route.access.scope.name().map_or("-".to_owned(), |name| format!("`{name}`"));
             format!("{} | {} | {scope}", route.about, route.access.role_text())
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn somebody_has_decided_of_every_write_whether_the_audit_log_tells_of_it() {
+    fn every_write_route_declares_whether_it_is_audited() {
         for route in table() {
             assert!(route.audit.is_some() || !route.method.is_write(), "{} {}", route.method.name(), route.path);
             let is_for_admins = route.access.role.map_or(!route.writes_conversation(), |role| role >= Admin);
@@ -423,36 +423,36 @@ mod tests {
     }
 
     #[test]
-    fn viewers_change_nothing_and_roles_and_keys_are_for_administrators() {
+    fn viewers_cannot_write_and_only_admins_manage_roles_and_keys() {
         for route in table() {
-            let Some(least) = route.access.role else {
-                assert!(route.access.scope.name().is_some(), "{} is for nobody", route.path);
+            let Some(min_role) = route.access.role else {
+                assert!(route.access.scope.name().is_some(), "{} allows no role and no scope", route.path);
                 continue;
             };
             let is_own = route.path.starts_with("/v1/me/") || route.path.starts_with("/v1/end-to-end/devices");
-            assert!(!route.method.is_write() || least > Viewer || is_own, "{}", route.path);
+            assert!(!route.method.is_write() || min_role > Viewer || is_own, "{}", route.path);
             let is_of_people = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");
-            assert!(!is_of_people || (least >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);
+            assert!(!is_of_people || (min_role >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);
         }
     }
 
     #[test]
-    fn the_document_holds_every_route_with_every_status() {
+    fn openapi_lists_every_route_and_status() {
         let document = serde_json::to_value(super::super::document()).unwrap();
         for route in table() {
             let operation = &document["paths"][route.path][route.method.name().to_lowercase()];
             let mut statuses: BTreeSet<u16> = route.refusals();
             statuses.insert(route.success.0);
-            let told = operation["responses"].as_object().unwrap_or_else(|| panic!("{} {operation}", route.path));
-            assert_eq!(told.keys().map(|status| status.parse().unwrap()).collect::<BTreeSet<u16>>(), statuses);
+            let responses = operation["responses"].as_object().unwrap_or_else(|| panic!("{} {operation}", route.path));
+            assert_eq!(responses.keys().map(|status| status.parse().unwrap()).collect::<BTreeSet<u16>>(), statuses);
         }
     }
 
     #[test]
-    fn no_form_of_the_document_forbids_what_another_one_adds_to_it() {
+    fn openapi_all_of_parts_allow_additional_properties() {
         let document = serde_json::to_value(super::super::document()).unwrap();
-        let forms = document["components"]["schemas"].as_object().unwrap();
-        let all = forms.values().filter_map(|form| form["allOf"].as_array());
+        let schemas = document["components"]["schemas"].as_object().unwrap();
+        let all = schemas.values().filter_map(|schema| schema["allOf"].as_array());
         let parts: Vec<&serde_json::Value> = all.flatten().collect();
         assert!(parts.len() > 4, "{parts:?}");
         for part in parts {

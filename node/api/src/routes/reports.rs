@@ -10,7 +10,7 @@ use node_sockets::sla::settings::SlaSettings;
 use proto::log::command::AgentRole::{Supervisor, Viewer};
 
 pub fn report_routes() -> Vec<Route<Access>> {
-    // Figures about colleagues are for supervisors and those above them, and for viewers.
+    // Reports include figures about colleagues, so every role except `agent` can read them.
     let read = Access::new(Viewer, Scope::ReadReports).except_agents();
     vec![
         Route::get("/v1/reports/summary", read, "reports summary", "Get a report as JSON or CSV", || {

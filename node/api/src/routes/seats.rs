@@ -1,4 +1,5 @@
-//! The routes for an agent's own seat. Invariant: no key can use them, because agents do this in their own name.
+//! The routes for an agent's own seat.
+//! Invariant: API keys cannot use them, because agents act on their own behalf.
 
 use crate::members::notices;
 use crate::routing::seat;
@@ -72,7 +73,7 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
     ]
 }
 
-/// The notices that an agent gets in a browser without an open page.
+/// The routes for push notifications, which reach a browser without an open page.
 pub fn notification_routes() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     vec![

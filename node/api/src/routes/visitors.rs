@@ -57,7 +57,7 @@ pub fn visitor_routes() -> Vec<Route<Access>> {
     routes
 }
 
-/// The routes for what is stored about visitors, and for their logins.
+/// The routes for visitors' stored data and logins.
 fn visitor_data_routes() -> Vec<Route<Access>> {
     let erase = Access::new(Admin, Scope::ErasePeople);
     vec![

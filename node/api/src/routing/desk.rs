@@ -1,5 +1,5 @@
-//! The routes for a site's desk: its teams, its seats and its queue. The rules are stored by the desk itself, in its shard.
-//! Invariant: a refusal says which part of the request is wrong.
+//! The routes for a site's desk: its teams, seats and queue. The desk stores the rules in its shard.
+//! Invariant: an error names the invalid part of the request.
 
 use crate::names::{Named, agent_of, team_of};
 use crate::tenant::Tenant;
@@ -54,9 +54,9 @@ pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
     site.ok_or_else(|| Problem::not_found("no such site"))
 }
 
-/// Reads a site's desk, wherever its leader is.
+/// Reads a site's desk from its leader.
 /// # Errors
-/// Its shard has no leader just now.
+/// Its shard currently has no leader.
 pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     ask(app, leader, &DeskRequest { site, only_seat: None }).await
@@ -94,7 +94,7 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery
     }
 }
 
-/// Stores a change of a desk. `fault` names what is wrong with it, if anything is.
+/// Stores a change to a desk. `fault` names the invalid field, if there is one.
 pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'static str>) -> Result<(), Problem> {
     if let Some(what) = fault {
         return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
@@ -110,21 +110,21 @@ pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'stat
     }
 }
 
-/// The team's part of a path.
+/// The path parameter that identifies a team.
 #[derive(Debug, Deserialize)]
 pub struct TeamPath {
     team: String,
 }
 
-/// Finds the team to set by its id or name. A new team needs an id.
+/// Finds the team to update by ID or name. A new team needs an ID.
 /// # Errors
-/// As `team_of`.
-pub async fn team_to_set(app: &App, site: SiteId, of: &TeamPath) -> Result<TeamId, Problem> {
-    let new = |problem: Problem| match problem.status {
+/// The same as for [`team_of`].
+pub async fn team_to_set(app: &App, site: SiteId, path: &TeamPath) -> Result<TeamId, Problem> {
+    let add_hint = |problem: Problem| match problem.status {
         404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
         _ => problem,
     };
-    team_of(app, site, &of.team).await.map_err(new)
+    team_of(app, site, &path.team).await.map_err(add_hint)
 }
 
 /// # Errors
@@ -136,19 +136,24 @@ pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Ans
     Ok(Json(TeamView { team, rules: Team::of(rules) }))
 }
 
-pub async fn set_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>, body: Json<Team>) -> Answer<TeamView> {
-    let team = team_to_set(&app, site, &of).await?;
+pub async fn set_team(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<TeamPath>,
+    body: Json<Team>,
+) -> Answer<TeamView> {
+    let team = team_to_set(&app, site, &path).await?;
     put_team(&app, site, team, body.into_inner()).await
 }
 
-/// Succeeds also when there is no such team.
-pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>) -> Result<HttpResponse, Problem> {
-    let team = team_of(&app, site, &of.team).await?;
+/// Succeeds even if there is no such team.
+pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>) -> Result<HttpResponse, Problem> {
+    let team = team_of(&app, site, &path.team).await?;
     set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// The agent's part of a path.
+/// The path parameter that identifies an agent.
 #[derive(Debug, Deserialize)]
 pub struct OfAgent {
     agent: String,
@@ -157,8 +162,8 @@ pub struct OfAgent {
 /// Finds the agent whose seat is to be set.
 /// # Errors
 /// The site has no such agent.
-pub fn agent_to_set(app: &App, site: SiteId, of: &OfAgent) -> Result<AgentId, Problem> {
-    let agent = agent_of(app, Some(site), &of.agent)?;
+pub fn agent_to_set(app: &App, site: SiteId, path: &OfAgent) -> Result<AgentId, Problem> {
+    let agent = agent_of(app, Some(site), &path.agent)?;
     if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
         return Err(Problem::not_found("no such agent"));
     }
@@ -177,9 +182,9 @@ pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> A
 pub async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     Named(body): Named<Seat>,
 ) -> Answer<Seat> {
-    let agent = agent_to_set(&app, site, &of)?;
+    let agent = agent_to_set(&app, site, &path)?;
     put_seat(&app, site, agent, body).await
 }

@@ -1,5 +1,6 @@
-//! The routes by which a site changes its teams and the seats of its agents.
-//! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
+//! The routes that update a site's teams and its agents' seats.
+//! Invariant: omitted fields stay unchanged. The admin API's routes replace all fields instead, as in the first
+//! release.
 
 use super::desk::{OfAgent, TeamPath, agent_to_set, desk_of, put_seat, put_team, seat_of, team_to_set};
 use crate::names::Named;
@@ -32,12 +33,12 @@ pub struct TeamChange {
 }
 
 impl TeamChange {
-    fn apply_to(self, now: Team) -> Team {
+    fn apply_to(self, current: Team) -> Team {
         Team {
-            name: self.name.unwrap_or(now.name),
-            accept_s: self.accept_s.unwrap_or(now.accept_s),
-            helps: self.helps.unwrap_or(now.helps),
-            shares: self.shares.unwrap_or(now.shares),
+            name: self.name.unwrap_or(current.name),
+            accept_s: self.accept_s.unwrap_or(current.accept_s),
+            helps: self.helps.unwrap_or(current.helps),
+            shares: self.shares.unwrap_or(current.shares),
         }
     }
 }
@@ -60,12 +61,12 @@ pub struct SeatChange {
 }
 
 impl SeatChange {
-    fn apply_to(self, now: Seat) -> Seat {
+    fn apply_to(self, current: Seat) -> Seat {
         Seat {
-            capacity: self.capacity.unwrap_or(now.capacity),
-            channels: self.channels.unwrap_or(now.channels),
-            teams: self.teams.unwrap_or(now.teams),
-            skills: self.skills.unwrap_or(now.skills),
+            capacity: self.capacity.unwrap_or(current.capacity),
+            channels: self.channels.unwrap_or(current.channels),
+            teams: self.teams.unwrap_or(current.teams),
+            skills: self.skills.unwrap_or(current.skills),
         }
     }
 }
@@ -73,25 +74,25 @@ impl SeatChange {
 pub async fn set_team(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<TeamPath>,
+    path: Path<TeamPath>,
     body: Json<TeamChange>,
 ) -> Answer<TeamView> {
-    let team = team_to_set(&app, site, &of).await?;
-    let now = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
-    if now.is_none() && body.name.is_none() {
+    let team = team_to_set(&app, site, &path).await?;
+    let current = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
+    if current.is_none() && body.name.is_none() {
         return Err(Problem::refused("name is required for a new team"));
     }
-    let now = now.unwrap_or(Team { name: String::new(), accept_s: 0, helps: false, shares: false });
-    put_team(&app, site, team, body.into_inner().apply_to(now)).await
+    let current = current.unwrap_or(Team { name: String::new(), accept_s: 0, helps: false, shares: false });
+    put_team(&app, site, team, body.into_inner().apply_to(current)).await
 }
 
 pub async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     Named(body): Named<SeatChange>,
 ) -> Answer<Seat> {
-    let agent = agent_to_set(&app, site, &of)?;
+    let agent = agent_to_set(&app, site, &path)?;
     let seat = seat_of(&app, site, agent).await?;
     let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
     put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await

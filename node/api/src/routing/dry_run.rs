@@ -1,4 +1,4 @@
-//! The route that tells who would get a conversation. Invariant: nothing changes.
+//! The route that previews who would get a conversation. Invariant: it changes nothing.
 
 use crate::names::Named;
 use crate::tenant::Tenant;
@@ -62,23 +62,23 @@ pub struct TeamDryRunView {
 }
 
 impl DryRunBody {
-    fn ask(self) -> Result<desk::Ask, Problem> {
+    fn into_request(self) -> Result<desk::Ask, Problem> {
         if self.facts.len() > FACTS_MAX || self.facts.values().any(|value| value.len() > FACT_BYTES_MAX) {
             return Err(Problem::refused("facts must have at most 32 entries of up to 1,024 bytes each"));
         }
-        // Pages report their address as the browser writes it.
+        // Pages report their URL in the browser's normalized form.
         let facts = self.facts.into_iter().map(|(name, value)| (name, with_usual_host(&value).into_owned())).collect();
         let channel = self.channel.unwrap_or(ChannelName::Web).channel();
         Ok(desk::Ask { team: self.team, facts, channel, ..desk::Ask::default() })
     }
 }
 
-/// Answers at the leader of the desk's shard.
+/// Runs the dry run on the leader of the desk's shard.
 /// # Errors
 /// This node does not lead that shard.
 pub async fn local_dry_run(node: &ClusterNode, site: SiteId, body: DryRunBody) -> Result<DryRunView, Problem> {
-    let (shard, asked) = (led(node, Target::Desk(site), "site")?, body.ask()?);
-    let found = read_as_leader(&shard, "site", |state, rows| state.dry_run(rows, site, &asked)).await?;
+    let (shard, request) = (led(node, Target::Desk(site), "site")?, body.into_request()?);
+    let found = read_as_leader(&shard, "site", |state, rows| state.dry_run(rows, site, &request)).await?;
     let view =
         |one: chat::TeamDryRun| TeamDryRunView { team: one.team, agent: one.agent, is_possible: one.is_possible };
     Ok(DryRunView {

@@ -1,5 +1,5 @@
 //! The routes for how a site assigns conversations. The desk stores these rules in its shard.
-//! Invariant: of two changes at the same time, neither undoes the other.
+//! Invariant: concurrent changes never overwrite each other.
 
 use super::desk::{desk_of, set};
 use crate::names::Named;
@@ -22,8 +22,8 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// How often a change is tried when others change the rules at the same time.
-const TRIES: usize = 5;
+/// How many times a change is attempted when it conflicts with concurrent changes.
+const ATTEMPTS_MAX: usize = 5;
 
 /// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
@@ -41,18 +41,19 @@ pub struct RulesBody {
     #[serde(default)]
     pub requeue_s: Option<u32>,
     /// The business hours. Conversations are not assigned automatically outside them. If null, the site is always open.
-    #[serde(default, deserialize_with = "told")]
+    #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<HoursView>)]
     pub hours: Option<Option<HoursView>>,
 }
 
-/// Distinguishes null from a field that was left out.
-fn told<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Option<HoursView>>, D::Error> {
-    Option::deserialize(from).map(Some)
+/// Distinguishes null from an omitted field.
+fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Option<HoursView>>, D::Error> {
+    Option::deserialize(deserializer).map(Some)
 }
 
 impl RulesBody {
-    /// Gives the addresses in conditions the form in which browsers say them. Only in new routes: those that are stored are compared letter by letter.
+    /// Normalizes the URLs in conditions as browsers do. This applies only to new routes, because stored routes are
+    /// compared byte for byte.
     fn with_normalized_hosts(mut self) -> RulesBody {
         for route in self.routes.iter_mut().flatten() {
             route.when = route.when.drain(..).map(ConditionView::with_normalized_host).collect();
@@ -60,12 +61,12 @@ impl RulesBody {
         self
     }
 
-    fn apply_to(self, now: Rules) -> Rules {
+    fn apply_to(self, current: Rules) -> Rules {
         Rules {
-            routes: self.routes.unwrap_or(now.routes),
-            sticky_s: self.sticky_s.unwrap_or(now.sticky_s),
-            requeue_s: self.requeue_s.unwrap_or(now.requeue_s),
-            hours: self.hours.unwrap_or(now.hours),
+            routes: self.routes.unwrap_or(current.routes),
+            sticky_s: self.sticky_s.unwrap_or(current.sticky_s),
+            requeue_s: self.requeue_s.unwrap_or(current.requeue_s),
+            hours: self.hours.unwrap_or(current.hours),
         }
     }
 }
@@ -80,36 +81,36 @@ fn tag_of(rules: &Rules) -> String {
     format!("\"{}\"", &hex::encode(hash_token(&text))[..16])
 }
 
-fn answer(rules: &Rules) -> HttpResponse {
+fn to_response(rules: &Rules) -> HttpResponse {
     HttpResponse::Ok().insert_header((ETAG, tag_of(rules))).json(rules)
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
-    Ok(answer(&rules_of(&app, site).await?))
+    Ok(to_response(&rules_of(&app, site).await?))
 }
 
-/// With `If-Match`, sets the rules only if they still have that `ETag`. In the API of a site, what is left out stays as it is. Operators replace
-/// all rules, as in the first release.
+/// With `If-Match`, sets the rules only if they still have that `ETag`. The site API leaves omitted fields unchanged.
+/// The admin API replaces all rules, as in the first release.
 pub async fn set_rules(
     app: Data<App>,
     Tenant(site): Tenant,
     request: HttpRequest,
     Named(body): Named<RulesBody>,
 ) -> Result<HttpResponse, Problem> {
-    let (is_of_site, body) = (request.extensions().contains::<Caller>(), body.with_normalized_hosts());
+    let (is_site_caller, body) = (request.extensions().contains::<Caller>(), body.with_normalized_hosts());
     let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
-    for _ in 0..TRIES {
-        let now = rules_of(&app, site).await?;
-        if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&now)) {
+    for _ in 0..ATTEMPTS_MAX {
+        let current = rules_of(&app, site).await?;
+        if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&current)) {
             let changed = "someone else has changed the rules: reload, then make your change again";
             return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
         }
-        let before = rules_hash(&now.clone().rules()?);
-        let rules = body.clone().apply_to(if is_of_site { now } else { Rules::unset() }).rules()?;
+        let before = rules_hash(&current.clone().rules()?);
+        let rules = body.clone().apply_to(if is_site_caller { current } else { Rules::unset() }).rules()?;
         if app.cluster.version() < 2 {
             let fault = invalid_site_field(&rules);
             set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
-            return Ok(answer(&Rules::of(rules)));
+            return Ok(to_response(&Rules::of(rules)));
         }
         if let Some(what) = invalid_site_field(&rules) {
             return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
@@ -117,7 +118,7 @@ pub async fn set_rules(
         let shard = app.cluster.router.shard_of(Target::Desk(site));
         let command = Command::ChangeSite { site, rules: Box::new(rules.clone()), before };
         match call_shard(&app, shard, ShardCall::Propose(command)).await {
-            ShardReply::Done => return Ok(answer(&Rules::of(rules))),
+            ShardReply::Done => return Ok(to_response(&Rules::of(rules))),
             ShardReply::Refused(Refused::Changed) => {}
             ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),
             _ => return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
@@ -132,7 +133,7 @@ mod tests {
     use proto::model::desk::{Condition, Route, SiteRules, Test};
 
     #[test]
-    fn hosts_in_new_routes_are_written_as_browsers_say_them() {
+    fn hosts_in_new_routes_are_normalized_like_browsers() {
         let body = r#"{"routes":[{"when":[{"fact":"page","is":["https://Shop.example","/cart"]},
             {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
             {"fact":"page","starts_with":"https://Shop"}]}]}"#;
@@ -145,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_are_read_as_they_are_stored_or_no_change_would_be_taken() {
+    fn rules_hash_is_unchanged_by_a_round_trip() {
         for text in ["https://shop.example/鞋", "https://Shop.example/%e9%9e%8b?to=%2F", "50%25 off"] {
             let when = vec![Condition { fact: "page".into(), test: Test::StartsWith(text.into()) }];
             let rules = SiteRules { routes: vec![Route { when, ..Route::default() }], ..SiteRules::default() };

@@ -1,5 +1,5 @@
 //! Lets agents manage their own seat and answer offers without a socket. The desk decides who gets a conversation.
-//! Invariant: agents act only in their own name, and a key has no seat.
+//! Invariant: agents act only on their own behalf, and an API key has no seat.
 
 use crate::conversations::writes::{Holder, wait_for_assignment};
 use actix_web::HttpResponse;
@@ -141,11 +141,15 @@ pub struct MentionPath {
     seq: u64,
 }
 
-/// Succeeds also when there was no such mention.
-pub async fn dismiss(app: Data<App>, caller: ReqData<Caller>, of: Path<MentionPath>) -> Result<HttpResponse, Problem> {
+/// Succeeds even if there was no such mention.
+pub async fn dismiss(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<MentionPath>,
+) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
-    let session = own(&app, caller.site, &of.session).await?.session;
-    call_agent(&app, agent, Command::Dismiss { agent, session, seq: of.seq }).await?;
+    let session = own(&app, caller.site, &path.session).await?.session;
+    call_agent(&app, agent, Command::Dismiss { agent, session, seq: path.seq }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -165,7 +169,7 @@ pub async fn accept(
     let offer = body.offer;
     let session =
         call_desk(&app, &caller, &path, |site, agent, session| Command::Accept { site, agent, session, offer });
-    mine(&app, &caller, session.await?).await
+    wait_until_assigned(&app, &caller, session.await?).await
 }
 
 pub async fn decline(
@@ -205,7 +209,7 @@ pub async fn take(
 }
 
 /// Waits until the caller has the conversation, and returns it.
-async fn mine(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversation> {
+async fn wait_until_assigned(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversation> {
     let agent = me(caller)?;
     let view = wait_for_assignment(app, session, Holder::Is(agent)).await?;
     if view.agent.is_none() && view.conversation.is_some() {
@@ -241,7 +245,7 @@ pub struct CursorBody {
     pub read: u64,
 }
 
-/// Cursors never go back. The answer says where they are now.
+/// Cursors never move backward. The response contains their current positions.
 pub async fn cursor(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -264,7 +268,7 @@ pub struct TypingBody {
     pub on: bool,
 }
 
-/// The visitor sees this for some seconds, unless it is sent again.
+/// The visitor sees the typing indicator for a few seconds, unless it is renewed.
 pub async fn typing(
     app: Data<App>,
     caller: ReqData<Caller>,

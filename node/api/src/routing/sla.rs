@@ -13,7 +13,7 @@ use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
 use proto::model::resources::ItemKind;
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
-    // Nodes of earlier versions do not know the kind.
+    // Nodes of earlier versions do not support this resource kind.
     if app.cluster.version() < ItemKind::Sla.version() {
         return Ok(Json(SlaSettings::default()));
     }
@@ -30,7 +30,8 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(settings): Json<SlaS
     let desk = desk_of(&app, site).await?;
     settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;
     resources::put(&app, site, ItemKind::Sla, RESOURCE_NAME.to_owned(), Some(&settings)).await?;
-    // Publishing here lets the caller's next request see the change. If it fails, the desk's leader does it moments later.
+    // Publishing here lets the caller's next request see the change. If it fails, the desk's leader does it moments
+    // later.
     let hours = desk.rules.hours.and_then(|hours| HoursView::hours(hours).ok());
     let (router, schedule) = (app.cluster.router.clone(), settings.schedule(hours.as_ref(), cluster::shard::now_ms()));
     app.on_raft(async move { publish(&router, site, schedule).await }).await;

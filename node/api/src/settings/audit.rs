@@ -1,6 +1,6 @@
-//! Reads the audit logs: operators read their own and those of sites, a site reads its own. Readers check the hashes themselves, because the node
-//! that answers could be the one that lies.
-//! Invariant: a page holds every text from which its hashes are computed.
+//! Reads the audit logs. Operators can read their own log and every site's, and a site can read its own. Readers verify
+//! the hashes themselves, because the responding node could be compromised.
+//! Invariant: a page contains every field that its hashes are computed from.
 
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
@@ -61,12 +61,12 @@ async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) 
     }
 }
 
-/// What operators did, and requests to this API that were refused.
+/// Lists operators' actions and rejected requests to the admin API.
 pub async fn of_operators(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
     page(&app, OPERATORS, query.into_inner()).await
 }
 
-/// What a site's administrators did there.
+/// Lists the actions of a site's admins.
 pub async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQuery>) -> Answer<AuditView> {
     page(&app, site, query.into_inner()).await
 }
@@ -78,7 +78,7 @@ mod tests {
     use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPhase};
 
     #[test]
-    fn a_shown_entry_has_the_hash_of_the_stored_one() {
+    fn entry_view_hashes_to_the_stored_hash() {
         for phase in [
             AuditPhase::Begun,
             AuditPhase::Done { begun: 6, status: 204 },

@@ -19,7 +19,7 @@ pub struct EmbeddingPagesView {
 
 /// The pages that loaded the site's widget, from any node.
 /// # Errors
-/// None: nodes that do not answer are left out.
+/// Never fails. Nodes that do not respond are skipped.
 pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<EmbeddingPagesView> {
     let found: Vec<(_, Vec<EmbeddingPage>)> = ask_all(&app, &EmbeddingPagesRequest { site }).await;
     Ok(Json(EmbeddingPagesView { pages: newest(found.into_iter().flat_map(|(_, pages)| pages).collect()) }))

@@ -1,4 +1,5 @@
-//! Sets and removes a site's logo. Invariant: a logo is stored before its URL is published, and each logo has its own URL.
+//! Sets and removes a site's logo.
+//! Invariant: a logo is stored before its URL is published, and each logo has its own URL.
 
 use crate::picture_number;
 use actix_web::HttpRequest;

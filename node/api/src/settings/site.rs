@@ -1,4 +1,4 @@
-//! The routes for the settings of a whole site, such as retention and how visitors prove who they are. The meta group stores them.
+//! The routes for site-wide settings, such as retention and identity verification. The meta group stores them.
 //! Invariant: a secret is shown once.
 
 use crate::tenant::Tenant;
@@ -63,7 +63,7 @@ pub struct SettingsBody {
     #[schema(maximum = 36500)]
     pub archive_after_days: Option<u32>,
     /// Hours before an attachment is archived. 0 archives it immediately, and null disables archiving.
-    #[serde(default, deserialize_with = "told")]
+    #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<u32>, maximum = 876000)]
     pub archive_files_after_hours: Option<Option<u32>>,
     /// Days of inactivity before an agent's login expires. 0 disables this limit.
@@ -79,9 +79,9 @@ pub struct SettingsBody {
     pub keep_logins_of_removed_keys: Option<bool>,
 }
 
-/// Distinguishes null from a field that was left out.
-fn told<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<u32>>, D::Error> {
-    Option::deserialize(from).map(Some)
+/// Distinguishes null from an omitted field.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<u32>>, D::Error> {
+    Option::deserialize(deserializer).map(Some)
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -117,7 +117,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     }
 }
 
-/// A shorter retention erases events, so a key needs the right to erase for it.
+/// A shorter retention erases events, so an API key needs the erase scope to set it.
 fn may_shorten(caller: &Caller) -> Result<(), Problem> {
     let erase = Scope::ErasePeople.name().unwrap_or_default();
     match &caller.who {
@@ -154,10 +154,10 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         login_max_days,
         keep_logins_of_removed_keys,
     } = body;
-    let (kept, logins) = read_meta(app, |state| {
+    let (current_days, logins) = read_meta(app, |state| {
         (state.site_configs.get(&site).map_or(0, |config| config.retention_days), state.login_rules(site))
     })?;
-    if retention_days.is_some_and(|days| days > 0 && (kept == 0 || days < kept)) {
+    if retention_days.is_some_and(|days| days > 0 && (current_days == 0 || days < current_days)) {
         may_shorten(caller)?;
     }
     let logins = (login_idle_days.is_some() || login_max_days.is_some()).then(|| SiteChange::Logins {
@@ -172,7 +172,7 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().collect())
 }
 
-/// The part of a path that names a key.
+/// The path parameter that identifies a key.
 #[derive(Debug, Deserialize)]
 pub struct IdentityKeyPath {
     name: String,
@@ -187,10 +187,10 @@ pub struct MadeIdentityKey {
     pub secret: String,
 }
 
-pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<IdentityKeyPath>) -> Answer<MadeIdentityKey> {
+pub async fn make_key(app: Data<App>, Tenant(site): Tenant, path: Path<IdentityKeyPath>) -> Answer<MadeIdentityKey> {
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
-    let name = of.name.clone();
+    let name = path.name.clone();
     let key = SecretBytes(key.to_vec());
     let secret = tokens::shown(&key);
     let change = SiteChange::IdentityKey { name: name.clone(), secret: Some(key) };
@@ -199,13 +199,14 @@ pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<IdentityKey
     Ok(Json(MadeIdentityKey { name, secret }))
 }
 
-/// Succeeds also when there is no such key. Visitors whom the key proved are logged out, unless the site keeps such logins.
+/// Succeeds even if there is no such key. Visitors who were verified with the key are logged out, unless the site keeps
+/// such logins.
 pub async fn remove_key(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<IdentityKeyPath>,
+    path: Path<IdentityKeyPath>,
 ) -> Result<HttpResponse, Problem> {
-    let change = SiteChange::IdentityKey { name: of.name.clone(), secret: None };
+    let change = SiteChange::IdentityKey { name: path.name.clone(), secret: None };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -34,7 +34,7 @@ pub enum Proof {
     Complete,
 }
 
-/// Proves the first step. It ends with the account's logins.
+/// Proves that the first step succeeded. Revoking the account's logins invalidates it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Ticket {
     pub agent: u64,
@@ -80,7 +80,8 @@ pub(super) fn account_row(app: &App, agent: AgentId, generation: u32) -> Result<
     read_meta(app, |state| state.logged_in(agent, generation).cloned())?.ok_or_else(expired)
 }
 
-/// Signs an agent in. `generation`: that of the account when the proof was checked. `path`: the route, for the audit log.
+/// Signs an agent in. `generation` is the account's generation when the proof was checked. `path` is the route, for the
+/// audit log.
 /// # Errors
 /// See [`Denied`].
 pub async fn admit(

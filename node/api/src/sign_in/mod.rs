@@ -1,5 +1,6 @@
-//! Signs people in with second factors, passkeys and single sign-on. The crate `signin` has the rules; this module stores their state and serves
-//! their routes. Invariant: every first step of a sign-in ends in `gate::admit`, which asks for the second factor.
+//! Signs people in with second factors, passkeys and single sign-on. The crate `signin` has the rules,
+//! `node_services::auth::sign_in_store` stores their state, and this module serves the routes.
+//! Invariant: every first step of a sign-in ends in `gate::admit`, which asks for the second factor.
 
 mod gate;
 pub mod operator;

@@ -1,4 +1,5 @@
-//! TOTP for the admin password. A code works once, so a browser exchanges the password and a code for a temporary token.
+//! TOTP for the admin password. A code works once, so a browser exchanges the password and a code for a temporary
+//! token.
 //! Invariant: API tokens never need a code, so they work when the meta group cannot record one.
 
 use super::expired;
@@ -22,7 +23,7 @@ use utoipa::ToSchema;
 
 const CODE_HEADER: &str = "everdesk-code";
 
-/// A hash of the admin password and the TOTP secret, so that a change of either ends the token.
+/// A hash of the admin password and the TOTP secret, so that changing either invalidates the token.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Session(String);
 

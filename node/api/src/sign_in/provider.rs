@@ -15,11 +15,11 @@ const CACHED_FOR: Duration = Duration::from_secs(60);
 const FAILURE_CACHED_FOR: Duration = Duration::from_secs(5);
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(256).expect("not zero");
 
-/// The last result, and until when it is used. Whoever holds the lock fetches for all who wait.
+/// The last result and its expiry. The task that holds the lock fetches for all waiting tasks.
 type Entry = tokio::sync::Mutex<Option<(Instant, Result<Arc<Provider>, Problem>)>>;
 type Cache = LruCache<(String, String), Arc<Entry>>;
 
-/// By site name and issuer.
+/// Keyed by site name and issuer.
 static CACHE: LazyLock<Mutex<Cache>> = LazyLock::new(|| Mutex::new(LruCache::new(CACHED_MAX)));
 
 pub fn failed(reason: String) -> Problem {

@@ -1,5 +1,6 @@
 //! The open routes that complete a sign-in with a code or a passkey.
-//! Invariant: the outcome of a code is revealed only after its use or failure is committed, so parallel guesses all count.
+//! Invariant: the outcome of a code is revealed only after its use or failure is committed, so parallel guesses all
+//! count.
 
 use super::expired;
 use super::gate::{Denied, Proof, Ticket, account_row, admit, audit_step, check_passwords_allowed};
@@ -58,7 +59,7 @@ async fn verify_ticket(app: &App, token: &str) -> Result<(Signer, (AgentId, u32)
     Ok((signer, (AgentId(agent), generation), account_row(app, AgentId(agent), generation)?))
 }
 
-/// What the authenticator app shows as the account's name, and the secret that belongs to `token`.
+/// Builds the account name that the authenticator app shows, and the secret that is derived from `token`.
 pub(super) fn totp_setup(app: &App, signer: &Signer, token: &str, row: &AgentRow) -> Result<TotpSetup, Problem> {
     let site = read_meta(app, |state| state.sites.get(&row.site).map(|site| site.name.clone()))?.unwrap_or_default();
     Ok(TotpSetup::new(&signer.derive("totp", token), &format!("{}@{site}", row.name)))
@@ -170,7 +171,7 @@ pub async fn passkey(app: Data<App>, request: HttpRequest, body: Json<PasskeyBod
     Ok(Json(admit(&app, &request, login, Proof::Complete, PASSKEY_PATH).await?))
 }
 
-/// The account that has this passkey. Anyone can send an assertion, so this asks no other node.
+/// Finds the account that owns this passkey. Anyone can send an assertion, so this contacts no other node.
 fn owner_of(app: &App, passkey: &PasskeyAssertion) -> Result<(AgentId, u32), Problem> {
     let agent: AgentId = passkey.user().and_then(|user| user.parse().ok()).ok_or(Invalid::Response)?;
     passkey.verify(&mut sign_in_store::account(app, agent)?.factors.passkeys, true, now_ms())?;

@@ -86,7 +86,7 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, body: Json<SignInSettings
     let SignInSettingsBody { require_second_factor, sso, client_secret } = body.into_inner();
     let policy = Policy { require_second_factor, sso: sso.map(SsoSettings::normalize).transpose()? };
     let client = |policy: &Policy| policy.sso.as_ref().map(|sso| (sso.issuer.clone(), sso.client_id.clone()));
-    // An unchanged provider is not asked, so that the other settings can be changed while it is down.
+    // An unchanged provider is not contacted, so that the other settings can be changed while it is down.
     if let Some(sso) = &policy.sso
         && client(&policy) != client(&sign_in_store::policy(&app, site)?)
     {
@@ -118,16 +118,17 @@ pub async fn remove(app: &App, site: SiteId) -> Result<(), Problem> {
     .await
 }
 
-pub async fn reset(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
+pub async fn reset(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Result<HttpResponse, Problem> {
     catch_up(&app).await;
-    let agent = agent_of_site(&app, &caller, &of)?;
+    let agent = agent_of_site(&app, &caller, &path)?;
     if read_meta(&app, |state| state.agents.get(&agent).is_none_or(|row| row.role >= caller.role()))? {
         return Err(Problem::new(StatusCode::FORBIDDEN, "you can reset only someone with a lower role than yours"));
     }
     reset_factors(&app, agent, changed_by(&caller)).await
 }
 
-/// Ends the logins first: that also checks the caller's right, and ends tickets that could otherwise set up a new factor.
+/// Revokes the logins first. That also checks the caller's permission, and invalidates tickets that could otherwise set
+/// up a new factor.
 pub(super) async fn reset_factors(app: &App, agent: AgentId, by: ChangedBy) -> Result<HttpResponse, Problem> {
     change_account(app, agent, by, AccountChange::EndLogins).await?;
     sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |stored| {

@@ -1,5 +1,7 @@
-//! The routes of single sign-on. The page keeps a signed `flow` while its user is at the provider, so any node can finish the sign-in.
-//! Invariant: an identity is linked to an account by an invitation or by its signed-in owner, never by an email address.
+//! The routes of single sign-on. The page keeps a signed `flow` while its user is at the provider, so any node can
+//! finish the sign-in.
+//! Invariant: an identity is linked to an account by an invitation or by its signed-in owner, never by an email
+//! address.
 
 use super::expired;
 use super::gate::{Denied, Proof, SIGNED_IN, admit, audit_step};
@@ -80,7 +82,7 @@ impl Sso {
         Ok(Json(SsoStarted { url: url.into(), flow }))
     }
 
-    /// Exchanges the code for an identity. `agent`: who must have started the flow.
+    /// Exchanges the code for an identity. `agent` must be the agent who started the flow, if any.
     async fn finish(
         app: &App,
         request: &HttpRequest,
@@ -90,7 +92,8 @@ impl Sso {
         let signer = sign_in_store::signer(app).await?;
         let flow: Flow = signer.verify(&result.flow, now_ms()).ok_or_else(expired)?;
         let (attempt, site) = (Attempt::of(&signer, &result.flow), SiteId(flow.site));
-        // One site's provider could send its user on to another site's provider. That code must not reach the first one (RFC 9700, section 4.4).
+        // One site's provider could send its user on to another site's provider. That code must not reach the first one
+        // (RFC 9700, section 4.4).
         let is_same_site = site_named(app, &result.site)? == Some(site);
         if !is_same_site || attempt.state != result.state || flow.agent.map(AgentId) != agent {
             return Err(expired());
@@ -173,7 +176,7 @@ pub async fn callback(site: Path<String>, request: HttpRequest) -> HttpResponse 
     let mut query = url::form_urlencoded::Serializer::new(String::new());
     query.append_pair("sso_site", &site);
     query.extend_pairs(sent.filter(|(name, _)| matches!(&**name, "code" | "state" | "error")));
-    // Relative, because a proxy may serve the node below a path.
+    // The redirect is relative, because a proxy may add a path prefix.
     let location = format!("../../../../console/?{}", query.finish());
     HttpResponse::SeeOther().insert_header((header::LOCATION, location)).finish()
 }

@@ -1,5 +1,6 @@
-//! Stores the email addresses to which agents' password links are sent.
-//! Invariant: nobody gains access to an account by setting its address or the site's public URL, unless they could create a link for it.
+//! Stores the email addresses that agents' password links are sent to.
+//! Invariant: nobody gains access to an account by setting its address or the site's public URL, unless they could
+//! create a link for it.
 
 use super::{Creator, STAMP_BYTES, creators};
 use crate::members::accounts::{check_password, me, of_site};
@@ -31,7 +32,8 @@ const APPROVED_URL_ITEM: &str = "url";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct StoredAddress {
     pub email: String,
-    /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the admin may own the mailbox.
+    /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the
+    /// admin may own the mailbox.
     entered_by: Option<AgentId>,
 }
 
@@ -62,12 +64,13 @@ impl AddressBook {
         Ok(AddressBook { addresses: addresses.collect(), is_url_approved: approved == base_url, base_url })
     }
 
-    /// The URL on which links for this role are built. An admin can point it to their own server, so links for admins and owners need an owner's approval.
+    /// The URL on which links for this role are built. An admin can point it to their own server, so links for admins
+    /// and owners need an owner's approval.
     pub fn base_url_for(&self, role: AgentRole) -> Option<&str> {
         self.base_url.as_deref().filter(|_| role < AgentRole::Admin || self.is_url_approved)
     }
 
-    /// The credential on which a password reset link would depend. `None`: no such link may be sent.
+    /// Returns the credential that a password reset link would depend on, or `None` if no such link may be sent.
     pub fn reset_creator(&self, state: &MetaState, agent: AgentId) -> Option<Creator> {
         let row = state.active_agent(agent)?;
         self.base_url_for(row.role)?;
@@ -179,11 +182,11 @@ pub async fn set_mine(
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     body: Json<AgentEmailBody>,
 ) -> Answer<AgentEmail> {
     catch_up(&app).await;
-    let (agent, admin) = (of_site(&app, &caller, &of)?, me(&caller)?);
+    let (agent, admin) = (of_site(&app, &caller, &path)?, me(&caller)?);
     let role =
         read_meta(&app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.role))?;
     if role.ok_or_else(|| Problem::not_found("no such agent"))? >= caller.role() {

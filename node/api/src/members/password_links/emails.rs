@@ -1,5 +1,6 @@
 //! Emails password links: invitations from admins, and password resets that anyone can request.
-//! Invariant: neither the response to a reset request nor its timing depends on the account. Links use only the site's configured URL.
+//! Invariant: neither the response to a reset request nor its timing depends on the account. Links use only the site's
+//! configured URL.
 
 use super::addresses::{AddressBook, base_url};
 use super::{LINK_MS, MadeLink, creator_of, store_link};
@@ -30,16 +31,16 @@ use utoipa::ToSchema;
 
 /// How long a reset link is valid, in milliseconds.
 const RESET_LINK_MS: u64 = 3_600_000;
-/// Longest wait for the SMTP server.
+/// Maximum wait for the SMTP server.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
-/// Most accounts with one address that get a link from one request.
+/// Maximum number of accounts with the same address that get a link from one request.
 const ACCOUNTS_PER_ADDRESS_MAX: usize = 5;
 const COUNTERS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("not zero");
 
 static REQUESTS_PER_NETWORK: LazyLock<Quota<Option<IpAddr>>> =
     LazyLock::new(|| Quota::new(10, Duration::from_secs(15 * 60)));
 static RESETS_PER_ACCOUNT: LazyLock<Quota<AgentId>> = LazyLock::new(|| Quota::new(3, Duration::from_secs(3_600)));
-/// Reset requests that a node processes at the same time.
+/// Limits how many reset requests a node processes concurrently.
 static RESET_SLOTS: Semaphore = Semaphore::const_new(64);
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -62,10 +63,10 @@ pub struct MailedLink {
 pub async fn mail_link(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfAgent>,
+    path: Path<OfAgent>,
     body: Json<MailLinkBody>,
 ) -> Answer<MailedLink> {
-    let agent = of_site(&app, &caller, &of)?;
+    let agent = of_site(&app, &caller, &path)?;
     let creator = creator_of(&app, agent, caller.credential).await?;
     let book = AddressBook::read(&app, caller.site).await?;
     let recipient = Recipient::of(&app, &book, caller.site, agent)?;
@@ -216,7 +217,7 @@ impl<K: Hash + Eq> Quota<K> {
     }
 
     /// # Errors
-    /// The quota is used up: the time until the window ends.
+    /// The quota is used up. The error is the time until the window ends.
     fn take(&self, key: K, now: Instant) -> Result<(), Duration> {
         let mut counters = self.counters.lock();
         let (start, uses) = counters.get_or_insert_mut(key, || (now, 0));

@@ -1,9 +1,12 @@
 //! Creates, checks and revokes the links with which agents set a password.
-//! Invariant: a link works only while the account is as it was when the link was created, and while its creator could create it again.
+//! Invariant: a link works only while the account is as it was when the link was created, and while its creator could
+//! create it again.
 //!
-//! A link is `invite.STAMP.SECRET`. The stamp is a hash of the account's state and the creator's credential. The meta group stores the hash of the
+//! A link is `invite.STAMP.SECRET`. The stamp is a hash of the account's state and the creator's credential. The meta
+//! group stores the hash of the
 //! whole link, so nobody can change the stamp, and nodes can check it in every format version.
-//! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has that address.
+//! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has
+//! that address.
 
 pub(crate) mod addresses;
 pub(crate) mod emails;
@@ -37,9 +40,9 @@ use utoipa::ToSchema;
 pub const LINK_PATH: &str = "/v1/agents/password";
 /// How long a link is valid, in milliseconds.
 const LINK_MS: u64 = 3 * 86_400_000;
-/// Longest wait until this node knows what other nodes have changed.
+/// How long to wait for this node to catch up with the meta group.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-/// The first word of a link.
+/// The prefix of a link.
 const LINK_KIND: &str = "invite";
 /// Length of a stamp, in bytes.
 const STAMP_BYTES: usize = 12;
@@ -61,12 +64,13 @@ enum Creator {
     Agent(AgentId, u32),
     /// The hash of an operator's token, or of the stored admin password.
     Operator(TokenHash),
-    /// A node's own credential, which other nodes do not know. Also used for a reset that goes to an address that the agent saved.
+    /// A node's own credential, which other nodes do not know. Also used for a reset that goes to an address that the
+    /// agent saved.
     Node,
 }
 
-pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Answer<MadeLink> {
-    let agent = of_site(&app, &caller, &of)?;
+pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, path: Path<OfAgent>) -> Answer<MadeLink> {
+    let agent = of_site(&app, &caller, &path)?;
     Ok(Json(new_link(&app, agent, caller.credential).await?))
 }
 
@@ -83,7 +87,8 @@ async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result
     let founder_token = read_meta(app, |state| state.cluster.as_ref().map(|row| row.admin_token))?;
     let local_token = *app.local_token.lock();
     let (creator, by) = match credential {
-        // With a link of their own, somebody who stole a login could set a password without knowing the old one.
+        // With a link for their own account, someone who stole a login could set a password without knowing the old
+        // one.
         Credential::Login { agent: caller, .. } if caller == agent => {
             return Err(Problem::refused("you cannot create a link for yourself: use PUT /v1/me/password"));
         }
@@ -100,7 +105,7 @@ async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result
     Ok((creator, by))
 }
 
-/// Creates a link and replaces the agent's earlier one. `address`: the stamp of the address that it is emailed to.
+/// Creates a link and replaces the agent's earlier one. `address` is the stamp of the address that it is emailed to.
 async fn store_link(
     app: &App,
     agent: AgentId,
@@ -117,7 +122,8 @@ async fn store_link(
     Ok(MadeLink { link: link.expose().to_owned(), until_ms })
 }
 
-/// Revokes the agent's link if `change` ends it. The stamp is not enough: a role can be changed back, and older builds create links without one.
+/// Revokes the agent's link if `change` ends it. The stamp is not enough: a role can be changed back, and older builds
+/// create links without one.
 /// # Errors
 /// The meta group has no leader.
 pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) -> Result<(), Problem> {
@@ -151,7 +157,8 @@ pub struct LinkBody {
 /// `POST /v1/agents/password`: sets the password of the agent who has the link, and logs them in.
 pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Result<Json<LoggedIn>, Denied> {
     let LinkBody { link, password } = body.into_inner();
-    // Hashing takes much time and memory, so it is done only for a valid link. The link can end while the hash waits for its turn.
+    // Hashing is expensive, so it runs only for a valid link. The link can become invalid while the hash is queued, so
+    // it is checked again.
     let (agent, site, name) = check(&app, &link).await?;
     check_passwords_allowed(&app, agent)?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
@@ -191,7 +198,8 @@ fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<(Agen
     let row = state.active_agent(agent)?;
     let is_valid = match stamps_of(link) {
         Some((given, _)) => creators(state, now_ms, row).any(|creator| stamp(state, agent, creator) == given),
-        // An older build created this link, so its creator is unknown. It could be any admin who has lost access, and it could predate a promotion.
+        // An older build created this link, so its creator is unknown. It could be any admin who has lost access, and
+        // it could predate a promotion.
         None => {
             let is_admin = |agent: &AgentId| state.agents[agent].role >= AgentRole::Admin;
             let admins_active =
@@ -249,7 +257,7 @@ mod tests {
 
     /// The changes are applied without `revoke_before`, as a node with an older build applies them.
     #[test]
-    fn links_end_with_changes_made_through_older_nodes() {
+    fn changes_through_older_nodes_invalidate_links() {
         for (agent, ending, ends_unstamped) in [
             (ANN, AccountChange::Role(AgentRole::Owner), true),
             (ANN, AccountChange::Role(AgentRole::Supervisor), false),
