@@ -1,4 +1,4 @@
-//! Starts a cluster of one node for the unit tests of the crates above this one. It does not listen to clients.
+//! Starts a single-node cluster for the unit tests of dependent crates. It has no client listener.
 
 use bytes::Bytes;
 use chat::{Archived, Effect};

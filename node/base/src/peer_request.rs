@@ -1,5 +1,5 @@
 //! Defines the requests that one node sends to another, and their encoding.
-//! Invariant: a request is JSON that starts with its name, so a node of another version can report that it does not support it.
+//! Invariant: a request is JSON that starts with its name, so a node of another version can report it as unsupported.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -4,7 +4,7 @@ use crate::settings::{Kind, Setting};
 
 macro_rules! limits {
     ($($variant:ident = $name:literal, $per_minute:literal, $burst:literal, $what:literal;)*) => {
-        /// What is counted, and for whom.
+        /// Identifies a rate limit: the counted resource and its scope.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum Limit { $(#[doc = $what] $variant,)* }
 
@@ -39,7 +39,7 @@ macro_rules! limits {
     };
 }
 
-// The bursts of a visitor's sends and text hold a whole outbox: 64 messages of 16 KiB.
+// The bursts for a visitor's sends and text fit a full outbox: 64 messages of 16 KiB.
 limits! {
     VisitorSends = "visitor_sends", 120, 64, "Messages and actions per visitor";
     VisitorText = "visitor_text_kib", 256, 1024, "KiB of text per visitor";

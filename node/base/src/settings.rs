@@ -26,11 +26,11 @@ pub enum Kind {
     Choice(&'static [&'static str]),
 }
 
-/// A setting that exists.
+/// The definition of a setting.
 pub struct Setting {
     pub name: &'static str,
     pub kind: Kind,
-    /// `None` when each node's own flag decides.
+    /// `None` if each node falls back to its own flag.
     pub default: Option<&'static str>,
     pub about: &'static str,
 }
@@ -145,7 +145,7 @@ pub fn find_setting(name: &str) -> Result<&'static Setting, Problem> {
         .ok_or_else(|| Problem::not_found("no such setting: run `everdesk admin settings list` to list the settings"))
 }
 
-/// The current value of a setting that is a number and has a default.
+/// The current value of a numeric setting that has a default.
 pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
     text(node, name).parse().expect("callers name settings that are numbers")
 }
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_setting_takes_its_default_and_its_bounds_and_nothing_beyond() {
+    fn settings_accept_defaults_and_bounds_and_reject_other_values() {
         for setting in known() {
             assert!(setting.default.is_none_or(|value| setting.check(value).is_ok()), "{}", setting.name);
             if let Kind::Number { least, most } = setting.kind {

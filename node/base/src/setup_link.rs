@@ -1,19 +1,20 @@
-//! The link with which the first owner of a cluster is created in a browser. The meta group stores its hash, so it is valid at every node.
-//! Invariant: it ends with its first use, after a day, and for good as soon as the cluster has an owner.
+//! The link for creating a cluster's first owner in a browser. The meta group stores its hash, so it is valid on every
+//! node.
+//! Invariant: it expires after its first use or after a day, and permanently once the cluster has an owner.
 
 use crate::util::secrets::{self, AuthError, Secret};
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use proto::log::command::{AgentRole, MetaCommand, TokenHash};
 
-/// The first word of the link's token.
+/// The prefix of the link's token.
 const KIND: &str = "setup";
 /// How long a link is valid, in milliseconds.
 const LINK_MS: u64 = 86_400_000;
-/// The meta group stores the link as a setting that no operator sees: the token's SHA-256 in hexadecimal digits, a blank, and when it expires, in
-/// milliseconds since 1970.
+/// The hidden setting that stores the link: the token's SHA-256 in hex, a space, and the expiry time in milliseconds
+/// since 1970.
 pub const SETTING: &str = "setup_link";
-/// The file with the link of the first start, when that start had no terminal.
+/// The file to which the link is written if the first start has no terminal.
 pub const FILE: &str = "setup-link";
 
 /// A link that was just created.
@@ -36,15 +37,15 @@ impl SetupLink {
         MetaCommand::SetSetting { name: SETTING.to_owned(), value: Some(value) }
     }
 
-    /// The address to open. Browsers send nothing behind `#`, so the token is in no log of a proxy.
-    /// `client`: the `host:port` of a node for clients, which is used unless its HTTPS certificate names a domain.
+    /// The URL to open. Browsers do not send the fragment, so the token never appears in a proxy's log.
+    /// `client` is the `host:port` of a node's client listener. It is used unless the HTTPS certificate names a domain.
     pub fn address(&self, client: &str) -> String {
         let origin = crate::http::scheme::origin().map_or_else(|| format!("http://{client}"), str::to_owned);
         format!("{origin}/admin/#start={}", self.token.expose())
     }
 }
 
-/// The hash of a link's token. People may give the whole link or only its token.
+/// The hash of a link's token. Accepts the whole link or only the token.
 pub fn hash_of(link: &str) -> TokenHash {
     let link = link.trim();
     secrets::hash_token(link.rsplit_once('=').map_or(link, |(_, token)| token))
@@ -57,9 +58,11 @@ pub fn revoke() -> MetaCommand {
 
 /// Whether the link can still be used.
 pub fn is_valid(state: &MetaState, now_ms: u64, link: &TokenHash) -> bool {
-    let Some((known, until_ms)) = state.setting(SETTING).and_then(|value| value.split_once(' ')) else { return false };
-    let is_timely = until_ms.parse().is_ok_and(|until_ms: u64| now_ms < until_ms);
-    is_timely && known == hex::encode(link) && !has_owner(state)
+    let Some((stored_hash, until_ms)) = state.setting(SETTING).and_then(|value| value.split_once(' ')) else {
+        return false;
+    };
+    let is_unexpired = until_ms.parse().is_ok_and(|until_ms: u64| now_ms < until_ms);
+    is_unexpired && stored_hash == hex::encode(link) && !has_owner(state)
 }
 
 /// Whether a site of the cluster has an owner, or had one who was removed.
@@ -77,14 +80,14 @@ mod tests {
         let text = || "127.0.0.1:1".to_owned();
         let address = NodeAddress { peer: text(), client: text(), admin: text() };
         let mut state = MetaState::default();
-        let found = MetaCommand::Bootstrap {
+        let bootstrap = MetaCommand::Bootstrap {
             cluster: 1,
             shards: 1,
             address,
             admin_token: [1; 32],
             admin_password: String::new(),
         };
-        state.apply(1, found);
+        state.apply(1, bootstrap);
         state
     }
 
@@ -96,7 +99,7 @@ mod tests {
         assert!(address.starts_with("http://127.0.0.1:8080/admin/#start=setup."), "{address}");
         let hash = hash_of(&format!(" {address}\n"));
         assert_eq!((hash, hash), (first.token.hash(), hash_of(first.token.expose())));
-        assert!(!is_valid(&state, 0, &hash), "nobody stored it yet");
+        assert!(!is_valid(&state, 0, &hash), "the link is not stored yet");
         state.apply(2, first.command());
         assert!(is_valid(&state, first.until_ms - 1, &hash) && !is_valid(&state, first.until_ms, &hash));
         assert!(!is_valid(&state, 0, &second.token.hash()));
@@ -105,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_ends_with_the_first_owner_and_not_with_other_agents() {
+    fn link_expires_with_the_first_owner_but_not_other_agents() {
         let mut state = cluster();
         let link = SetupLink::new().unwrap();
         state.apply(2, link.command());

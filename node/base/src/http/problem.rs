@@ -1,4 +1,4 @@
-//! Refusals as `application/problem+json` (RFC 9457). Invariant: a 503 says when to try again.
+//! Error responses in `application/problem+json` (RFC 9457). Invariant: a 503 includes a retry delay.
 
 use crate::http::refusal::retry_after;
 use actix_web::error::JsonPayloadError;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use utoipa::ToSchema;
 
-/// Content type of every refusal.
+/// The content type of every error response.
 pub const PROBLEM_JSON: &str = "application/problem+json";
 /// How long a client should wait after a 503, in milliseconds.
 const RETRY_AFTER_MS: u64 = 500;
@@ -42,7 +42,7 @@ impl Problem {
         }
     }
 
-    /// Sets a type by which programs tell this problem from others with the same status.
+    /// Sets the type by which clients distinguish this problem from others with the same status.
     pub fn of_kind(self, kind: &str) -> Problem {
         Problem { kind: format!("urn:everdesk:problem:{kind}"), ..self }
     }
@@ -59,12 +59,12 @@ impl Problem {
         Problem::new(StatusCode::CONFLICT, detail)
     }
 
-    /// Something that existed is no longer kept.
+    /// The resource existed but has been deleted.
     pub fn gone(detail: impl Into<String>) -> Problem {
         Problem::new(StatusCode::GONE, detail)
     }
 
-    /// The rules forbid the request. Repeating it gives the same answer.
+    /// The request breaks a rule. A retry gets the same response.
     pub fn refused(detail: impl Into<String>) -> Problem {
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, detail)
     }
@@ -102,7 +102,7 @@ impl ResponseError for Problem {
     }
 }
 
-/// The refusal for a body that cannot be read.
+/// Converts an error in reading a JSON body to a problem.
 pub fn of_body(error: &JsonPayloadError) -> Problem {
     use JsonPayloadError as E;
     match error {
@@ -117,5 +117,5 @@ pub fn too_large() -> Problem {
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
 }
 
-/// Largest body, in bytes: the rules of a site with all its routes.
+/// The maximum body size in bytes. It fits a site's settings with all its routing rules.
 pub const BODY_BYTES_MAX: usize = 256 << 10;

@@ -1,4 +1,4 @@
-//! Converts between problems and the errors of extensions.
+//! Converts sign-in and extension errors to problems, and problems to extension errors.
 
 use super::problem::Problem;
 use actix_web::http::StatusCode;

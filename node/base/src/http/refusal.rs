@@ -7,10 +7,10 @@ use actix_web::{HttpMessage, HttpResponse};
 use proto::client::{ErrorCode, ErrorInfo};
 use std::time::Duration;
 
-/// How long a client should wait when nothing says how long it will take.
+/// The retry delay for errors that do not specify one.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// Turns an error into a response. 429 and 503 always say when to try again.
+/// Converts an error to a response. 429 and 503 always include a retry delay.
 pub fn refuse_with(info: ErrorInfo<'_>) -> HttpResponse {
     refusal(info, None, None)
 }
@@ -55,7 +55,7 @@ struct Refusal<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     retry_after_ms: Option<u64>,
     error: &'a ErrorInfo<'a>,
-    /// The work that gets a new visitor in at once.
+    /// The proof-of-work challenge that a new visitor can solve to be admitted immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     challenge: Option<&'a altcha::Challenge>,
     /// Lets an agent continue with a second factor.
@@ -81,12 +81,12 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_that_will_pass_says_when_to_come_again() {
+    fn temporary_errors_include_retry_after() {
         for code in [ErrorCode::Overloaded, ErrorCode::Unavailable, ErrorCode::RateLimited] {
             assert_eq!(seconds(&refuse(code, "wait")), Some("1"), "{code}");
         }
         let long = ErrorInfo::retry(ErrorCode::RateLimited, "wait", Duration::from_millis(42_001));
-        assert_eq!(seconds(&refuse_with(long)), Some("43"), "never too early");
+        assert_eq!(seconds(&refuse_with(long)), Some("43"), "the delay is rounded up");
         assert_eq!(seconds(&refuse(ErrorCode::NotFound, "no such path")), None);
     }
 }

@@ -17,7 +17,7 @@ pub fn is_https(request: &HttpRequest) -> bool {
 /// `https://` with the first name of the certificate that is not a wildcard.
 static ORIGIN: OnceLock<String> = OnceLock::new();
 
-/// The start of links to this node for people, if the node knows its public name.
+/// The origin for links that people open, if the node knows its public name.
 pub fn origin() -> Option<&'static str> {
     ORIGIN.get().map(String::as_str)
 }

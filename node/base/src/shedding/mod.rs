@@ -20,7 +20,7 @@ const OVERLOADED: &str = "the server is overloaded: try again in a moment";
 
 static LEVEL: AtomicU8 = AtomicU8::new(0);
 
-/// Work that a node can do without.
+/// Optional work that a node can shed.
 #[derive(Debug, Clone, Copy)]
 pub enum Work {
     /// Typing indicators and queue positions at their full rate, and streamed bot answers.
@@ -55,7 +55,7 @@ pub fn is_shed(work: Work) -> bool {
     level() >= from_level
 }
 
-/// Checks a request, and counts its refusal.
+/// Admits a request, or counts it as refused.
 /// # Errors
 /// The work is shed now.
 pub fn admit(work: Work) -> Result<(), Shed> {
@@ -79,7 +79,7 @@ impl From<Shed> for ErrorInfo<'static> {
     }
 }
 
-/// Sets this node's level, and the warning that goes with it.
+/// Sets this node's level and the corresponding warning.
 pub fn set_level(level: u8, pinned: bool) {
     if LEVEL.swap(level, Ordering::Relaxed) > 0 && level == 0 {
         tracing::info!("load shedding has ended");

@@ -1,4 +1,4 @@
-//! Charges the CPU time of requests to their site and agent. Shared work, such as replication, is charged to nobody.
+//! Charges the CPU time of requests to their site and agent. Shared work, such as replication, is not charged.
 //! Invariant: at most `ACCOUNTS_MAX` accounts are kept, and `SHOWN_MAX` sites and agents are reported.
 
 use lru::LruCache;
@@ -50,7 +50,8 @@ pub async fn measure_future<F: Future + Unpin>(owner: Owner, mut work: F) -> F::
     std::future::poll_fn(|context| measure(owner, || std::pin::Pin::new(&mut work).poll(context))).await
 }
 
-/// The measurement of a socket frame that stands for `SAMPLE_EVERY` frames. It must end on the thread where it began.
+/// The measurement of one socket frame, which represents `SAMPLE_EVERY` frames. It must end on the thread where it
+/// began.
 pub struct FrameSample(Duration);
 
 impl FrameSample {

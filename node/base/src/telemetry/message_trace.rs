@@ -1,5 +1,6 @@
-//! Remembers the steps of the last messages that came through this node, with their times.
-//! Invariant: records have a fixed size and each ring a fixed number of them. Once the rings are full, a message allocates nothing.
+//! Records the steps of the most recent messages on this node, with timestamps.
+//! Invariant: records have a fixed size and each ring a fixed number of them. Once the rings are full, a message
+//! allocates nothing.
 
 use cluster::shard::now_ms;
 use parking_lot::Mutex;
@@ -7,12 +8,12 @@ use proto::ids::SessionId;
 use proto::log::command::Party;
 use std::time::Duration;
 
-/// Number of rings, so that threads seldom wait for the same lock.
+/// The number of rings. Several rings reduce lock contention.
 const RINGS: usize = 16;
 /// Records per ring: 16 rings of 4,096 records of 80 bytes are 5 MiB.
 const RING_LEN: usize = 4_096;
 
-/// What happened to a message on this node.
+/// A step of a message on this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
     /// The author's socket received the frame.
@@ -42,7 +43,7 @@ struct Record {
 #[derive(Default)]
 struct Ring {
     records: Vec<Record>,
-    /// Where the next record goes once the ring is full.
+    /// The index of the next record to overwrite once the ring is full.
     next: usize,
 }
 
@@ -56,7 +57,7 @@ impl Ring {
     }
 }
 
-/// The steps of the last messages.
+/// The steps of the most recent messages.
 #[derive(Default)]
 pub struct Trace {
     rings: [Mutex<Ring>; RINGS],
@@ -82,15 +83,16 @@ impl Trace {
         ring.put(Record { session, seq, at_ms: now_ms, step: Step::Acked });
     }
 
-    /// All remembered steps of a message, oldest first. Of each party's cursors, only the first that reached the message.
+    /// Returns the recorded steps of a message, oldest first. For each party, only the first cursor update that reached
+    /// the message is included.
     pub fn of(&self, session: SessionId, seq: u64) -> Vec<(u64, Step)> {
         let mut found: Vec<(u64, Step)> = {
             let ring = self.rings[ring_of(session)].lock();
-            let is_of = |record: &&Record| match record.step {
+            let is_relevant = |record: &&Record| match record.step {
                 Step::Received { .. } | Step::Read { .. } => record.seq >= seq,
                 _ => record.seq == seq,
             };
-            let records = ring.records.iter().filter(|record| record.session == session).filter(is_of);
+            let records = ring.records.iter().filter(|record| record.session == session).filter(is_relevant);
             records.map(|record| (record.at_ms, record.step)).collect()
         };
         found.sort_by_key(|(at_ms, _)| *at_ms);
@@ -131,7 +133,7 @@ mod tests {
     const SESSION: SessionId = SessionId(7);
 
     #[test]
-    fn a_message_has_its_own_steps_and_the_first_cursor_that_reached_it() {
+    fn trace_has_own_steps_and_first_cursor_to_reach_the_message() {
         let trace = Trace::default();
         trace.note(SESSION, 3, Step::Accepted);
         trace.note(SESSION, 4, Step::Accepted);
@@ -145,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ring_forgets_the_oldest_and_does_not_grow() {
+    fn full_ring_overwrites_the_oldest_record() {
         let trace = Trace::default();
         for seq in 0..=RING_LEN as u64 {
             trace.note(SESSION, seq, Step::Acked);
@@ -156,7 +158,7 @@ mod tests {
         assert!(size_of::<Record>() <= 80, "{}", size_of::<Record>());
     }
 
-    /// Prints the cost of a record. The quickest of many short runs counts, because other work on the machine interrupts the others.
+    /// Prints the cost of a record. It uses the fastest of many short runs, because other processes interrupt the rest.
     #[test]
     fn a_record_costs_well_under_a_microsecond() {
         let trace = Trace::default();

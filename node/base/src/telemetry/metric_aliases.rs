@@ -1,9 +1,10 @@
-//! Shows renamed metrics under their old names, too, because dashboards and alerts of operators use them.
-//! Invariant: an old name has the same figures as the new one.
+//! Also exports renamed metrics under their old names, which existing dashboards and alerts use.
+//! Invariant: an old name has the same values as the new one.
 
 use std::fmt::Write;
 
-/// New and old names. Gauges and histograms must not end in `_count`, which monitoring tools take for the count of a histogram.
+/// Pairs of new and old names. Gauges and histograms must not end in `_count`, which monitoring tools mistake for the
+/// count of a histogram.
 const ALIASES: [(&str, &str); 18] = [
     ("chat_agent_actors", "chat_agent_actors_count"),
     ("chat_cluster_lag_max", "chat_cluster_lag_max_count"),
@@ -34,7 +35,7 @@ pub fn with_aliases(mut text: String) -> String {
             let Some(rest) = line[comment.len()..].strip_prefix(name).filter(|rest| is_whole_name(rest)) else {
                 continue;
             };
-            // The old histograms end in `_count` already, and have no second one on the series that counts.
+            // The old histogram names already end in `_count`, so their count series does not repeat the suffix.
             let rest = rest.strip_prefix("_count").unwrap_or(rest);
             // Writing to a string cannot fail.
             let _ = writeln!(added, "{comment}{old}{rest}");
@@ -44,7 +45,7 @@ pub fn with_aliases(mut text: String) -> String {
     text
 }
 
-/// False when a line is about a metric with a longer name.
+/// Returns false if the line belongs to a metric with a longer name.
 fn is_whole_name(rest: &str) -> bool {
     let rest = ["_bucket", "_sum", "_count"].into_iter().find_map(|series| rest.strip_prefix(series)).unwrap_or(rest);
     rest.starts_with([' ', '{'])
@@ -68,9 +69,9 @@ chat_storage_sync_appends_bucket{le=\"+Inf\"} 6
 chat_storage_sync_appends_sum 9
 chat_storage_sync_appends_count 6
 ";
-        let told = with_aliases(text.to_owned());
-        let added = told.strip_prefix(text).unwrap();
-        let wanted = "# HELP chat_cluster_shards_count Shards of the cluster
+        let output = with_aliases(text.to_owned());
+        let added = output.strip_prefix(text).unwrap();
+        let expected = "# HELP chat_cluster_shards_count Shards of the cluster
 # TYPE chat_cluster_shards_count gauge
 chat_cluster_shards_count 7
 # TYPE chat_cluster_shards_led_count gauge
@@ -80,6 +81,6 @@ chat_storage_batch_appends_count_bucket{le=\"+Inf\"} 6
 chat_storage_batch_appends_count_sum 9
 chat_storage_batch_appends_count 6
 ";
-        assert_eq!(added, wanted);
+        assert_eq!(added, expected);
     }
 }

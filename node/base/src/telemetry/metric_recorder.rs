@@ -1,6 +1,6 @@
 //! Records metrics and writes them in the text format of Prometheus.
-//! Invariant: a declared histogram counts each value in its bucket at once. The exporter would keep every value with a timestamp until the next
-//! rendering, which took 3 % of a busy node's CPU.
+//! Invariant: a declared histogram counts each value in its bucket at once. The exporter would keep every value with a
+//! timestamp until the next rendering, which took 3 % of a busy node's CPU.
 
 use metrics::{Counter, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, SharedString, Unit};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
@@ -34,15 +34,16 @@ impl Buckets {
 
     fn render(&self, out: &mut String) -> std::fmt::Result {
         let (name, label) = (self.name, self.label.map(|(label, value)| format!("{label}=\"{value}\"")));
-        let (first, alone) = label.map(|label| (format!("{label},"), format!("{{{label}}}"))).unwrap_or_default();
+        let (label_prefix, label_set) =
+            label.map(|label| (format!("{label},"), format!("{{{label}}}"))).unwrap_or_default();
         let bounds = self.bounds.iter().map(f64::to_string).chain(["+Inf".to_owned()]);
         let mut total = 0;
         for (bound, count) in bounds.zip(&self.counts) {
             total += count.load(Ordering::Relaxed);
-            writeln!(out, "{name}_bucket{{{first}le=\"{bound}\"}} {total}")?;
+            writeln!(out, "{name}_bucket{{{label_prefix}le=\"{bound}\"}} {total}")?;
         }
         let sum = f64::from_bits(self.sum.load(Ordering::Relaxed));
-        writeln!(out, "{name}_sum{alone} {sum}\n{name}_count{alone} {total}")
+        writeln!(out, "{name}_sum{label_set} {sum}\n{name}_count{label_set} {total}")
     }
 }
 
@@ -53,7 +54,7 @@ impl HistogramFn for Buckets {
     }
 }
 
-/// Holds all metrics of the process: the declared histograms itself, everything else in the exporter.
+/// Holds all metrics of the process. It stores the declared histograms and delegates the rest to the exporter.
 pub struct Recorder {
     histograms: Vec<Arc<Buckets>>,
     exporter: PrometheusRecorder,
@@ -128,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_histogram_reads_as_one_of_the_exporter() {
+    fn histogram_renders_like_the_exporter() {
         let (ours, exporter) = (recorder(), PrometheusBuilder::new().set_buckets(&BOUNDS).unwrap().build_recorder());
         let both = [histogram_of(&ours), histogram_of(&exporter)];
         assert_eq!(ours.render(), exporter.handle().render());

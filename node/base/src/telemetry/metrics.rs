@@ -27,7 +27,7 @@ enum Kind {
     Histogram,
 }
 
-/// Kind, name, unit and meaning of each metric, in the order in which a message passes.
+/// The kind, name, unit and description of each metric, ordered along the path of a message.
 const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_active_connections", Unit::Count, "Open client connections on this node"),
     (Counter, "chat_connections_opened_total", Unit::Count, "Client connections that sent hello"),
@@ -184,8 +184,8 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     ),
 ];
 
-/// Counters with a label. Each value of the label exists from the start. Otherwise a rate misses the first fault, and an alert that compares two
-/// series does not fire while one of them is missing.
+/// Counters with a label. Every label value is registered at startup. Otherwise a rate misses the first failure, and an
+/// alert that compares two series does not fire while one of them is missing.
 fn labeled_counters() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
     let codes = ErrorCode::ALL.iter().map(|code| code.as_str());
     vec![
@@ -203,7 +203,7 @@ fn labeled_counters() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
     ]
 }
 
-/// Handles for each message's metrics: looking up a name each time would cost more than recording the value.
+/// Cached handles for the per-message metrics, because a lookup by name costs more than recording the value.
 pub struct StageMetrics {
     pub decode: metrics::Histogram,
     pub route: metrics::Histogram,
@@ -259,7 +259,7 @@ fn register() {
                 metrics::describe_gauge!(*name, *unit, *help);
                 metrics::gauge!(*name).set(0.0);
             }
-            // The recorder has them from the start.
+            // The recorder is created with all histograms.
             Histogram => {}
         }
     }

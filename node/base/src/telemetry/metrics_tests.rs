@@ -4,7 +4,7 @@ use super::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Names in the sources below `dir`, each with the macros that emit it.
+/// Collects the metric names in the sources under `dir`, each with the macros that emit it.
 fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>>) {
     for entry in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if entry.is_dir() {
@@ -27,7 +27,7 @@ fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>
                     );
                     continue;
                 };
-                // These names stand for the next release in tests, and are never shipped.
+                // These names simulate the next release in tests and are never shipped.
                 if !name.starts_with("chat_next_") {
                     names.entry(name.to_owned()).or_default().insert(mark);
                 }
@@ -49,7 +49,7 @@ fn emitted() -> BTreeMap<String, BTreeSet<&'static str>> {
 }
 
 #[test]
-fn every_emitted_name_is_declared_as_what_it_is() {
+fn every_emitted_metric_is_declared_with_its_kind() {
     let declared: BTreeMap<&str, &str> = METRICS
         .iter()
         .map(|(kind, name, ..)| match kind {
@@ -69,16 +69,16 @@ fn every_declared_name_is_emitted_and_explained() {
     let emitted = emitted();
     for (_, name, _, help) in METRICS {
         assert!(emitted.contains_key(*name), "{name} is in METRICS and nothing emits it");
-        assert!(help.len() > 10 && !help.ends_with('.'), "{name}: say what it means: {help}");
+        assert!(help.len() > 10 && !help.ends_with('.'), "{name}: add a description without a final period: {help}");
     }
 }
 
 #[test]
-fn names_tell_part_and_unit() {
+fn metric_names_follow_the_conventions() {
     for (kind, name, ..) in METRICS {
         assert!(name.starts_with("chat_"), "{name}");
         assert_eq!(matches!(kind, Counter), name.ends_with("_total"), "{name}");
-        assert!(!name.ends_with("_count"), "{name}: tools take it for the count of a histogram");
+        assert!(!name.ends_with("_count"), "{name}: tools mistake it for the count of a histogram");
         let has_buckets = name.ends_with("_seconds") || WITH_COUNTS.contains(name);
         assert!(!matches!(kind, Histogram) || has_buckets, "{name} has no buckets");
     }
@@ -87,7 +87,7 @@ fn names_tell_part_and_unit() {
 }
 
 #[test]
-fn figures_with_a_label_are_shown_before_the_first_fault() {
+fn labeled_counters_are_exported_before_their_first_increment() {
     let recorder = recorder();
     metrics::with_local_recorder(&recorder, register);
     let text = recorder.render();
@@ -112,7 +112,7 @@ fn every_label_that_is_emitted_is_registered() {
     assert_eq!(found, known);
 }
 
-/// Counters with a label in the sources below `dir`, each with the label's name.
+/// Collects the labeled counters in the sources under `dir`, each with the label's name.
 fn calls_below(dir: &Path, found: &mut BTreeSet<(String, String)>) {
     for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {

@@ -1,5 +1,5 @@
-//! Writes the log of this process: to standard error, filtered, as text or JSON.
-//! Invariant: an event is one line, whatever text it contains. Standard output is kept for what the user asked for.
+//! Logs, metrics, warnings and message traces. This file sets up the log: filtered text or JSON on standard error.
+//! Invariant: an event is one line, whatever text it contains. Standard output is reserved for command output.
 
 pub mod copy_progress;
 pub mod cpu_time;
@@ -23,19 +23,19 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
-/// What is logged by default.
+/// The default log filter.
 const FILTER_DEFAULT: &str = "info,openraft=error";
-/// Libraries that write much for their own developers, each with the level that a filter gives them unless it names them.
+/// Verbose libraries, each with the level that applies unless the filter names the library.
 /// At `info`, ractor gives each actor a span, which is entered for every message and whose memory is never freed.
 const QUIET: [(&str, &str); 3] = [("openraft", "error"), ("actix_server", "warn"), ("ractor", "warn")];
 
-/// Longest value of a field in a text line, in bytes before escaping.
+/// The maximum length of a field value in a text line, in bytes before escaping.
 const FIELD_BYTES_MAX: usize = 4_096;
-/// Longest text from a client in a log line, in bytes.
+/// The maximum length of client-supplied text in a log line, in bytes.
 const EXCERPT_BYTES_MAX: usize = 64;
 
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
-/// Crates whose name alone may stand in a filter: it means everything that they log.
+/// Crate names that are valid in a filter without a level. Such a name enables all logs of the crate.
 const TARGETS: [&str; 6] = ["node", "cluster", "storage", "chat", "proto", "openraft"];
 
 /// Logging.
@@ -58,7 +58,7 @@ pub enum LogFormat {
 
 /// Starts logging. Call it once per process.
 /// # Errors
-/// The filter cannot be read. The text names the flag.
+/// The filter is invalid. The error names the flag.
 pub fn init(config: &LogConfig) -> Result<(), String> {
     let filter = parse(&config.filter).map_err(|error| format!("--log {}: {error}", config.filter))?;
     let (filter, handle) = reload::Layer::new(filter);
@@ -81,12 +81,13 @@ pub fn init(config: &LogConfig) -> Result<(), String> {
     Ok(())
 }
 
-/// The start of a text that a client chose, for a log field.
+/// Truncates client-supplied text for a log field.
 pub fn excerpt(text: &str) -> &str {
     &text[..text.floor_char_boundary(EXCERPT_BYTES_MAX)]
 }
 
-/// Formats the fields of a text line. Errors quote what clients, mail servers and peers sent, so every value is escaped and limited, also those of libraries.
+/// Formats the fields of a text line. Errors quote what clients, mail servers and peers sent, so every value is escaped
+/// and truncated, including values that libraries log.
 fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
     let write = |writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug| {
         if field.name() != "message" {
@@ -106,7 +107,7 @@ fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
     debug_fn(write).delimited(" ")
 }
 
-/// The process has one log. This is its filter, and the text of the filter at the start.
+/// The reload handle of the process-wide filter, and the filter's text at startup.
 static FILTER: OnceLock<(reload::Handle<EnvFilter, Registry>, String)> = OnceLock::new();
 
 /// The text of the current filter.
@@ -117,9 +118,10 @@ pub fn filter() -> Option<String> {
     FILTER.get().map(|_| CURRENT.lock().clone())
 }
 
-/// Reads a filter. A plain level leaves the libraries in `QUIET` as quiet as by default: at `info`, openraft writes megabytes a minute.
+/// Parses a filter. A plain level does not apply to the libraries in `QUIET`, because at `info` openraft writes
+/// megabytes a minute.
 /// # Errors
-/// It cannot be read, or a word is neither a level nor a crate: such a filter would silence everything.
+/// The filter is malformed, or a word is neither a level nor a crate. Such a filter would silence all logs.
 pub fn parse(text: &str) -> Result<EnvFilter, String> {
     let parts: Vec<&str> = text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
     let is_level = |word: &str| LEVELS.iter().any(|level| level.eq_ignore_ascii_case(word));
@@ -136,9 +138,9 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
     EnvFilter::try_new(format!("{}{moved}{quiet}", parts.join(","))).map_err(|error| error.to_string())
 }
 
-/// Changes the filter from now on. `None` restores the one from the start.
+/// Replaces the filter. `None` restores the filter from startup.
 /// # Errors
-/// The filter cannot be read, or logging was not started.
+/// The filter is invalid, or logging was not started.
 pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
     let (handle, first) = FILTER.get().ok_or("logging is not initialized")?;
     let text = filter.unwrap_or(first);
@@ -147,7 +149,7 @@ pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
     Ok(())
 }
 
-/// Longest filter, in bytes.
+/// The maximum length of a filter, in bytes.
 pub const FILTER_BYTES_MAX: usize = 256;
 
 #[cfg(test)]
@@ -169,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_in_a_level_is_refused_and_a_plain_level_keeps_openraft_quiet() {
+    fn filter_rejects_typos_and_plain_level_keeps_openraft_quiet() {
         for wrong in ["wran", "node=debug,inf", "debugg"] {
             assert!(parse(wrong).is_err_and(|error| error.contains("is not a log level")), "{wrong}");
         }

@@ -1,6 +1,6 @@
-//! Keeps log filters working that name the modules of released builds, in which `node` was one crate.
+//! Maps the log targets of earlier releases, in which `node` was one crate, so that existing filters keep working.
 
-/// Each old target, and a target that it stands for now.
+/// Pairs of an old target and a current target that replaces it.
 const MOVED: &[(&str, &str)] = &[
     ("node::admin", "node_admin::api"),
     ("node::alerts", "node_admin::alerts"),
@@ -31,7 +31,7 @@ const MOVED: &[(&str, &str)] = &[
     ("node::webhooks", "node_services::webhooks"),
 ];
 
-/// Returns the directives that do for the current targets what `directive` did for the old ones.
+/// Returns the equivalents of `directive` for the current targets.
 pub(super) fn for_current_targets(directive: &str) -> impl Iterator<Item = String> {
     let (target, rest) = directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
     // A filter matches every target that starts with it, so `node` needs no mapping.

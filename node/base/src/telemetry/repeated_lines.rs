@@ -1,5 +1,6 @@
-//! Holds back log lines that repeat, so that one lasting fault does not fill the disk.
-//! Invariant: another line says how often a line was held back. Lines at `debug` and `trace` always pass, because somebody asked for them.
+//! Suppresses repeated log lines, so that a persistent failure does not fill the disk.
+//! Invariant: a later line reports how often a line was suppressed. Lines at `debug` and `trace` always pass, because
+//! an operator enabled them.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -11,12 +12,12 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// How often the same line is written within a `WINDOW`.
+/// The maximum number of identical lines within a `WINDOW`.
 const SAME_MAX: u32 = 60;
 const WINDOW: Duration = Duration::from_secs(60);
-/// Most different lines that are counted. Further ones pass.
+/// The maximum number of distinct lines that are tracked. Further lines always pass.
 const LINES_MAX: usize = 1_024;
-/// How much of a line is shown again with its count, in characters.
+/// How many characters of a suppressed line are logged with its count.
 const SHOWN_MAX: usize = 200;
 
 static LINES: Mutex<Lines> = Mutex::new(Lines(BTreeMap::new()));
@@ -32,7 +33,7 @@ struct Line {
 }
 
 impl Lines {
-    /// Counts a line. False when it was written often enough.
+    /// Counts a line. Returns false if it should be suppressed.
     fn admit(&mut self, level: Level, text: &str, now: Instant) -> bool {
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
@@ -48,21 +49,21 @@ impl Lines {
         true
     }
 
-    /// Forgets the lines whose window is over. Returns those that were held back, and how often.
+    /// Removes the lines whose window has ended. Returns those that were suppressed, with their counts.
     fn forget(&mut self, now: Instant) -> Vec<(Level, u32, String)> {
-        let mut held_back = Vec::new();
+        let mut suppressed = Vec::new();
         self.0.retain(|_, line| {
             let is_over = now.duration_since(line.since) >= WINDOW;
             if is_over && line.times > SAME_MAX {
-                held_back.push((line.level, line.times - SAME_MAX, std::mem::take(&mut line.shown)));
+                suppressed.push((line.level, line.times - SAME_MAX, std::mem::take(&mut line.shown)));
             }
             !is_over
         });
-        held_back
+        suppressed
     }
 }
 
-/// Stands between the filter and the layer that writes lines.
+/// A layer between the filter and the layer that writes lines.
 pub struct RepeatLimit;
 
 impl<S: Subscriber> Layer<S> for RepeatLimit {
@@ -90,10 +91,10 @@ impl Visit for Text {
     }
 }
 
-/// Logs how often lines were held back. Call it every few seconds.
+/// Logs how often lines were suppressed. Call it every few seconds.
 pub fn report() {
-    let held_back = LINES.lock().forget(Instant::now());
-    for (level, times, line) in held_back {
+    let suppressed = LINES.lock().forget(Instant::now());
+    for (level, times, line) in suppressed {
         match level {
             Level::ERROR => tracing::error!(times, line, "suppressed a repeated log line"),
             Level::WARN => tracing::warn!(times, line, "suppressed a repeated log line"),
@@ -107,19 +108,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_repeats_is_held_back_and_counted() {
-        let (mut lines, begun) = (Lines(BTreeMap::new()), Instant::now());
-        let written = (0..1_000).filter(|_| lines.admit(Level::ERROR, "n2 does not answer", begun)).count();
+    fn repeated_line_is_suppressed_and_counted() {
+        let (mut lines, start) = (Lines(BTreeMap::new()), Instant::now());
+        let written = (0..1_000).filter(|_| lines.admit(Level::ERROR, "n2 does not answer", start)).count();
         assert_eq!(written, SAME_MAX as usize);
-        assert!(lines.admit(Level::ERROR, "n3 does not answer", begun), "another line");
-        assert!(lines.forget(begun + WINDOW / 2).is_empty());
-        let held_back = lines.forget(begun + WINDOW);
-        assert_eq!(held_back, [(Level::ERROR, 1_000 - SAME_MAX, "n2 does not answer".to_owned())]);
-        assert!(lines.admit(Level::ERROR, "n2 does not answer", begun + WINDOW), "once more in the next minute");
+        assert!(lines.admit(Level::ERROR, "n3 does not answer", start), "another line");
+        assert!(lines.forget(start + WINDOW / 2).is_empty());
+        let suppressed = lines.forget(start + WINDOW);
+        assert_eq!(suppressed, [(Level::ERROR, 1_000 - SAME_MAX, "n2 does not answer".to_owned())]);
+        assert!(lines.admit(Level::ERROR, "n2 does not answer", start + WINDOW), "once more in the next minute");
     }
 
     #[test]
-    fn more_lines_than_are_counted_pass() {
+    fn lines_beyond_the_tracking_limit_pass() {
         let (mut lines, now) = (Lines(BTreeMap::new()), Instant::now());
         assert!((0..2 * LINES_MAX).all(|number| lines.admit(Level::INFO, &format!("line {number}"), now)));
         assert_eq!(lines.0.len(), LINES_MAX);

@@ -1,4 +1,5 @@
-//! Keeps the warnings for this node's operator until their cause is gone. `everdesk status` and the cluster page show those of all nodes.
+//! Keeps the warnings for this node's operator until their cause is gone. `everdesk status` and the cluster page show
+//! those of all nodes.
 //! Invariant: there is one warning per subject, so there are never more warnings than subjects.
 
 use crate::telemetry::copy_progress::CopyView;
@@ -14,7 +15,7 @@ use utoipa::ToSchema;
 /// Measurements vary, so a warning ends only this long after the last bad one.
 const CLEAR_AFTER: Duration = Duration::from_secs(5);
 
-/// How soon a second bad measurement confirms the first.
+/// A second bad measurement within this time confirms the first.
 const CONFIRM_WINDOW: Duration = Duration::from_secs(2);
 
 /// A problem that needs an operator's attention. The fields allow clients to localize the message.
@@ -131,11 +132,11 @@ impl fmt::Display for Warning {
         match self {
             Warning::Clock { ahead_ms, of_two } => {
                 let by = jiff::SignedDuration::from_secs(ahead_ms.abs() / 1_000);
-                let way = if *ahead_ms > 0 { "ahead of" } else { "behind" };
-                let whom = if *of_two { "the other node (either clock may be wrong)" } else { "the other nodes" };
+                let direction = if *ahead_ms > 0 { "ahead of" } else { "behind" };
+                let others = if *of_two { "the other node (either clock may be wrong)" } else { "the other nodes" };
                 write!(
                     out,
-                    "the clock is {by:#} {way} {whom}: message timestamps depend on it, so synchronize it with NTP"
+                    "the clock is {by:#} {direction} {others}: message timestamps depend on it, so synchronize it with NTP"
                 )
             }
             Warning::SlowDisk { sync_ms } => {
@@ -213,7 +214,7 @@ fn names<T: ToString>(items: &[T]) -> String {
 
 static CURRENT: Mutex<Vec<Warning>> = Mutex::new(Vec::new());
 
-/// Sets a warning in the place of an earlier one about the same subject. True if there was none.
+/// Sets a warning, replacing an earlier one about the same subject. Returns true if there was none.
 pub fn set(warning: Warning) -> bool {
     let mut current = CURRENT.lock();
     match current.iter_mut().find(|known| std::mem::discriminant(*known) == std::mem::discriminant(&warning)) {
@@ -226,7 +227,7 @@ pub fn set(warning: Warning) -> bool {
     false
 }
 
-/// Removes the warnings that `is_over` names. True if there was one.
+/// Removes the warnings that match `is_over`. Returns true if any was removed.
 pub fn clear(is_over: impl Fn(&Warning) -> bool) -> bool {
     let mut current = CURRENT.lock();
     let before = current.len();
@@ -234,7 +235,7 @@ pub fn clear(is_over: impl Fn(&Warning) -> bool) -> bool {
     current.len() < before
 }
 
-/// Sets a warning, or ends the one that `is_about` names. The first and the end are logged.
+/// Sets a warning, or clears the one that matches `is_about`. Logs when the warning starts and ends.
 pub fn update(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool, over: &str) {
     match current {
         Some(warning) => {
@@ -256,12 +257,12 @@ pub fn replace(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool) {
     }
 }
 
-/// Keeps a warning steady while measurements vary.
+/// Keeps a warning from flapping while measurements vary.
 pub struct Debounce {
-    /// One bad measurement proves nothing: a second one soon after it begins the warning.
+    /// If true, the warning starts only when a second bad measurement follows soon after the first.
     needs_second: bool,
     last_bad: Option<Instant>,
-    /// The warning that stands.
+    /// The active warning.
     current: Option<Warning>,
 }
 
@@ -274,7 +275,7 @@ impl Debounce {
         Debounce { needs_second: true, ..Debounce::after_one() }
     }
 
-    /// Takes the warning that a measurement calls for, if any. Returns the one that stands.
+    /// Takes the warning that a measurement calls for, if any, and returns the active warning.
     pub fn measured(&mut self, warning: Option<Warning>, now: Instant) -> Option<Warning> {
         let since_bad = self.last_bad.map_or(Duration::MAX, |last| now.duration_since(last));
         match warning {
@@ -296,7 +297,7 @@ pub fn all() -> Vec<Warning> {
     CURRENT.lock().clone()
 }
 
-/// Whether this node's disk was almost full at the last look.
+/// Whether this node's disk was almost full at the last check.
 pub fn is_disk_almost_full() -> bool {
     warnings::all().iter().any(|warning| matches!(warning, Warning::DiskSpace { .. }))
 }
@@ -306,22 +307,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_is_off_is_told_in_words() {
+    fn clock_warning_shows_the_offset() {
         let text = Warning::Clock { ahead_ms: 3 * 3_600_000, of_two: false }.to_string();
         assert!(text.contains("3h ahead of the other nodes"), "{text}");
     }
 
     #[test]
-    fn one_bad_measurement_begins_no_warning_and_one_good_measurement_ends_none() {
-        let (begun, mut steady) = (Instant::now(), Debounce::after_two());
+    fn single_measurement_neither_starts_nor_ends_a_warning() {
+        let (start, mut debounce) = (Instant::now(), Debounce::after_two());
         let measured = [(0, 9), (1, 0), (3, 8), (4, 0), (5, 7), (6, 0), (8, 6), (12, 0), (13, 0)];
-        let stands = measured.map(|(at_s, sync_ms)| {
+        let active = measured.map(|(at_s, sync_ms)| {
             let warning = (sync_ms > 0).then_some(Warning::SlowDisk { sync_ms });
-            match steady.measured(warning, begun + Duration::from_secs(at_s)) {
+            match debounce.measured(warning, start + Duration::from_secs(at_s)) {
                 Some(Warning::SlowDisk { sync_ms }) => sync_ms,
                 _ => 0,
             }
         });
-        assert_eq!(stands, [0, 0, 0, 0, 7, 7, 6, 6, 0]);
+        assert_eq!(active, [0, 0, 0, 0, 7, 7, 6, 6, 0]);
     }
 }

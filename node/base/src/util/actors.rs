@@ -1,5 +1,5 @@
-//! Keeps the actors of one kind that this node runs: those of sessions, or those of agents.
-//! Invariant: an id has at most one actor here. One that fails is forgotten, and the next call starts another.
+//! Tracks this node's actors of one kind: session actors or agent actors.
+//! Invariant: an ID has at most one actor here. A failed actor is removed, and the next call starts a new one.
 
 use super::sparse_map::shrink_if_sparse;
 use parking_lot::Mutex;
@@ -11,11 +11,11 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Instant;
 use tokio::runtime::Handle;
 
-/// What differs between kinds of actors.
+/// The name and metric callbacks of one kind of actor.
 pub struct Kind {
     /// For log lines.
     pub name: &'static str,
-    /// Told how many run, after each change.
+    /// Called with the number of running actors after each change.
     pub counted: fn(usize),
     pub failed: fn(),
 }
@@ -23,7 +23,7 @@ pub struct Kind {
 pub struct Active<Message> {
     pub actor: ActorRef<Message>,
     pub shard: ShardId,
-    /// When a call last asked for it.
+    /// When a call last used the actor.
     pub used: Instant,
 }
 
@@ -45,7 +45,8 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         actors
     }
 
-    /// The actor of `id`. If there is none, `start` starts it below the supervisor that it gets. `None`: it does not start.
+    /// Returns the actor of `id`. If there is none, calls `start` with the supervisor to start it. Returns `None` if it
+    /// fails to start.
     pub fn get(
         &self,
         id: Id,
@@ -74,12 +75,12 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         self.active.lock().len()
     }
 
-    /// What `look` says of each.
-    pub fn map<T>(&self, look: impl FnMut(&Active<Message>) -> T) -> Vec<T> {
-        self.active.lock().values().map(look).collect()
+    /// Applies `inspect` to each actor and collects the results.
+    pub fn map<T>(&self, inspect: impl FnMut(&Active<Message>) -> T) -> Vec<T> {
+        self.active.lock().values().map(inspect).collect()
     }
 
-    /// Forgets the actors for which `is_due` holds, and returns them.
+    /// Removes and returns the actors that match `is_due`.
     pub fn take(&self, is_due: impl Fn(&Active<Message>) -> bool) -> Vec<ActorRef<Message>> {
         let mut active = self.active.lock();
         let due = active.extract_if(|_, one| is_due(one)).map(|(_, one)| one.actor).collect();
@@ -88,7 +89,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         due
     }
 
-    /// Forgets the actor of `id`, unless another one has taken its place.
+    /// Removes the actor of `id`, unless another one has replaced it.
     pub fn forget(&self, id: Id, actor: ActorId) {
         let mut active = self.active.lock();
         if active.get(&id).is_some_and(|one| one.actor.get_id() == actor) {
@@ -111,20 +112,20 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actor for 
         Ok(())
     }
 
-    /// Only a failure matters: actors that were told to leave are forgotten already.
+    /// Only failures matter, because actors that were asked to stop have already been removed.
     async fn handle_supervisor_evt(
         &self,
         _: ActorRef<()>,
         event: SupervisionEvent,
         (): &mut (),
     ) -> Result<(), ActorProcessingErr> {
-        if let SupervisionEvent::ActorFailed(who, error) = event
+        if let SupervisionEvent::ActorFailed(cell, error) = event
             && let Some(actors) = self.actors.upgrade()
         {
             (actors.kind.failed)();
             let kind = actors.kind.name;
-            tracing::error!(actor = %who.get_id(), kind, %error, "an actor failed; the next call restarts it");
-            actors.take(|one| one.actor.get_id() == who.get_id());
+            tracing::error!(actor = %cell.get_id(), kind, %error, "an actor failed; the next call restarts it");
+            actors.take(|one| one.actor.get_id() == cell.get_id());
         }
         Ok(())
     }

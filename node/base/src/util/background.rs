@@ -1,6 +1,8 @@
-//! Runs CPU-heavy work for a request, such as hashing a password or decoding an image, at a lower priority than messages.
+//! Runs CPU-heavy work for a request, such as hashing a password or decoding an image, at a lower priority than
+//! messages.
 
-/// Runs `work` on a new thread. Callers limit how many run at once. Returns `None` if it panics or no thread can be started.
+/// Runs `work` on a new thread. Callers limit how many run at once. Returns `None` if it panics or no thread can be
+/// started.
 ///
 /// The thread is not pooled, because an unprivileged thread cannot raise its priority again.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
@@ -13,8 +15,9 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
     result.await.ok()
 }
 
-/// One thread for every two cores. Clients and replicas have as many threads each, so together there is one per core. On two cores this took 15 %
-/// less CPU per message than one thread per core each, with one message in flight (`make bench`).
+/// Returns one thread for every two cores. Clients and replicas each get that many, so together there is one per core.
+/// On two cores with one message in flight, this took 15 % less CPU per message than a thread per core for each
+/// (`make bench`).
 pub fn half_the_cores() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2))
 }

@@ -1,4 +1,4 @@
-//! Keeps the values that were used last. Invariant: it holds a limited number of bytes.
+//! An LRU cache that is limited by the total size of its values in bytes.
 
 use lru::LruCache;
 use std::hash::Hash;
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_used_last_stays_and_the_rest_goes_when_it_is_full() {
+    fn full_cache_evicts_the_least_recently_used_value() {
         let mut cache = Cache::new(3_000);
         for n in 0..3 {
             cache.put(n, 1_000, ());
@@ -50,6 +50,6 @@ mod tests {
         assert!(cache.get(&1).is_none());
         assert!(cache.get(&0).is_some());
         cache.put(3, 1_000, ());
-        assert_eq!(cache.bytes, 3_000, "the same is counted once");
+        assert_eq!(cache.bytes, 3_000, "a replaced value is counted once");
     }
 }

@@ -1,5 +1,5 @@
 //! A circuit breaker: it stops calls to a receiver that does not answer.
-//! Invariant: while it is open, only one call at a time tries whether the receiver is back.
+//! Invariant: while it is open, only one call at a time probes whether the receiver has recovered.
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 /// Only calls within this time count.
 const WINDOW: Duration = Duration::from_secs(30);
-/// Most calls that are remembered.
+/// The maximum number of recorded calls.
 const CALLS_MAX: usize = 256;
 /// With fewer calls in the window, the breaker stays closed.
 const CALLS_MIN: usize = 8;
@@ -19,7 +19,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// When a breaker of each name last opened or failed its trial.
 static LAST_OPENED: Mutex<BTreeMap<&str, Instant>> = Mutex::new(BTreeMap::new());
 
-/// The names of the breakers that opened or failed a trial in the last two minutes. A receiver that nobody calls anymore drops out.
+/// The names of the breakers that opened or failed a trial in the last two minutes. A receiver that is no longer called
+/// drops out of the list.
 pub fn failing() -> Vec<String> {
     LAST_OPENED
         .lock()
@@ -49,9 +50,9 @@ struct Open {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
     Closed,
-    /// One call, to see whether the receiver is back.
+    /// One call may probe whether the receiver has recovered.
     Trial,
-    /// No call for this long.
+    /// No calls are allowed for this long.
     Open(Duration),
 }
 
@@ -74,7 +75,7 @@ impl Breaker {
         }
     }
 
-    /// Takes the trial call of an open breaker. For the time `call`, nobody else gets one.
+    /// Claims the trial call of an open breaker. No other trial is allowed for the duration `call`.
     pub fn try_once(&mut self, now: Instant, call: Duration) -> bool {
         match &mut self.open {
             Some(open) if open.until <= now => {
@@ -85,21 +86,21 @@ impl Breaker {
         }
     }
 
-    /// Gives the trial call back, because it was not made.
+    /// Releases a trial call that was not made.
     pub fn release_trial(&mut self, now: Instant) {
         if let Some(open) = &mut self.open {
             open.until = now;
         }
     }
 
-    /// Records the result of a call. `is_trial`: the call came from `try_once`. While the breaker is open, other calls began earlier and do not
-    /// count.
-    pub fn record_result(&mut self, now: Instant, is_well: bool, is_trial: bool) {
+    /// Records the result of a call. `is_trial` is true if the call came from `try_once`. While the breaker is open,
+    /// other calls are ignored, because they began before it opened.
+    pub fn record_result(&mut self, now: Instant, is_success: bool, is_trial: bool) {
         if let Some(open) = &mut self.open {
             if !is_trial {
                 return;
             }
-            if is_well {
+            if is_success {
                 self.open = None;
                 self.calls.clear();
             } else {
@@ -109,12 +110,12 @@ impl Breaker {
             }
             return;
         }
-        self.calls.push_back((now, is_well));
+        self.calls.push_back((now, is_success));
         while self.calls.len() > CALLS_MAX || self.calls.front().is_some_and(|(at, _)| now - *at > WINDOW) {
             self.calls.pop_front();
         }
-        let failed = self.calls.iter().filter(|(_, is_well)| !is_well).count();
-        let in_a_row = self.calls.iter().rev().take_while(|(_, is_well)| !is_well).count();
+        let failed = self.calls.iter().filter(|(_, is_success)| !is_success).count();
+        let in_a_row = self.calls.iter().rev().take_while(|(_, is_success)| !is_success).count();
         if self.calls.len() >= CALLS_MIN && failed * 2 >= self.calls.len()
             || self.failures_max.is_some_and(|max| in_a_row >= max)
         {
@@ -133,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_opens_when_half_of_the_calls_fail_and_closes_when_one_goes_well() {
+    fn opens_when_half_the_calls_fail_and_closes_after_a_success() {
         let start = Instant::now();
         let at = |ms: u64| start + Duration::from_millis(ms);
         let mut breaker = Breaker::default();
@@ -143,22 +144,22 @@ mod tests {
         }
         assert_eq!(breaker.state(at(7)), State::Open(PAUSE_MIN));
         breaker.record_result(at(8), false, false);
-        assert_eq!(breaker.state(at(8)), State::Open(PAUSE_MIN - Duration::from_millis(1)), "it had begun before");
+        assert_eq!(breaker.state(at(8)), State::Open(PAUSE_MIN - Duration::from_millis(1)), "the call began earlier");
         assert!(!breaker.try_once(at(500), PAUSE_MAX));
         assert_eq!(breaker.state(at(1_007)), State::Trial);
         assert!(breaker.try_once(at(1_007), Duration::from_secs(10)));
-        assert!(!breaker.try_once(at(1_008), Duration::from_secs(10)), "somebody is trying");
+        assert!(!breaker.try_once(at(1_008), Duration::from_secs(10)), "a trial is in progress");
         breaker.record_result(at(1_100), false, true);
         assert_eq!(breaker.state(at(1_100)), State::Open(PAUSE_MIN * 2));
         assert!(breaker.try_once(at(3_100), Duration::from_secs(10)));
         breaker.record_result(at(3_200), true, true);
         assert_eq!(breaker.state(at(3_200)), State::Closed);
         breaker.record_result(at(3_201), false, false);
-        assert_eq!(breaker.state(at(3_201)), State::Closed, "what failed before is forgotten");
+        assert_eq!(breaker.state(at(3_201)), State::Closed, "earlier failures are cleared");
     }
 
     #[test]
-    fn what_failed_long_ago_and_a_few_failures_do_not_open_it() {
+    fn old_or_rare_failures_do_not_open_the_breaker() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         for n in 0..100 {
@@ -171,12 +172,12 @@ mod tests {
             let now = start + Duration::from_secs(1_000) + Duration::from_millis(n);
             breaker.record_result(now, n % 3 != 0, false);
             assert!(breaker.calls.len() <= CALLS_MAX);
-            assert_eq!(breaker.state(now), State::Closed, "a third of them");
+            assert_eq!(breaker.state(now), State::Closed, "only a third of the calls fail");
         }
     }
 
     #[test]
-    fn pauses_grow_to_their_bound() {
+    fn pause_grows_up_to_the_maximum() {
         let mut now = Instant::now();
         let mut breaker = Breaker::default();
         (0..8).for_each(|_| breaker.record_result(now, false, false));

@@ -1,5 +1,5 @@
 //! Finds the address of the client that sent a request.
-//! Invariant: `X-Forwarded-For` is believed only as far as it was written by proxies that the operator named.
+//! Invariant: an `X-Forwarded-For` entry is trusted only if one of the operator's trusted proxies wrote it.
 
 use actix_web::HttpRequest;
 use ipnet::IpNet;
@@ -8,14 +8,14 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 /// The header in which proxies write the address of their client.
 const FORWARDED: &str = "x-forwarded-for";
 
-/// The client's address. `trusted`: networks of the operator's proxies.
+/// The client's address. `trusted` holds the networks of the operator's proxies.
 pub fn of(request: &HttpRequest, trusted: &[IpNet]) -> Option<IpAddr> {
     let values = request.headers().get_all(FORWARDED).filter_map(|value| value.to_str().ok());
     let hops: Vec<&str> = values.flat_map(|value| value.split(',')).collect();
     Some(first_untrusted(request.peer_addr()?.ip(), &hops, trusted))
 }
 
-/// Whether the request says that a proxy forwarded it.
+/// Whether the request has an `X-Forwarded-For` header.
 pub fn is_forwarded(request: &HttpRequest) -> bool {
     request.headers().contains_key(FORWARDED)
 }
@@ -23,17 +23,18 @@ pub fn is_forwarded(request: &HttpRequest) -> bool {
 /// The part of an address that counts for limits. Each customer with IPv6 has at least a whole /64.
 pub fn network_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
-        IpAddr::V6(six) => IpAddr::V6(Ipv6Addr::from_bits(six.to_bits() >> 64 << 64)),
-        four => four,
+        IpAddr::V6(v6) => IpAddr::V6(Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64)),
+        v4 => v4,
     }
 }
 
-/// The network by which a client is limited. Private addresses have none: they are often a proxy that was not named.
+/// The network by which a client is rate limited. Private addresses have none, because they are often a proxy that was
+/// not configured as trusted.
 pub fn public_network(address: IpAddr) -> Option<IpAddr> {
     crate::util::geo::is_public(address.to_canonical()).then(|| network_of(address))
 }
 
-/// The nearest address that is not a trusted proxy. `hops`: the addresses as they were written, the nearest last.
+/// The nearest address that is not a trusted proxy. `hops` holds the header's entries, with the nearest last.
 fn first_untrusted(peer: IpAddr, hops: &[&str], trusted: &[IpNet]) -> IpAddr {
     let mut address = peer.to_canonical();
     for hop in hops.iter().rev() {
@@ -60,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_is_believed_as_far_as_our_own_proxies_wrote_it() {
+    fn forwarded_header_is_trusted_only_from_trusted_proxies() {
         let ours: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap()];
         for (peer, hops, client) in [
             ("192.0.2.1", vec!["198.51.100.7"], "192.0.2.1"),

@@ -1,5 +1,6 @@
 //! Sends HTTP requests to addresses that users chose, such as webhooks and the push services of browsers.
-//! Invariant: it connects only to an address that was checked, whatever a name resolves to later and wherever a receiver redirects to.
+//! Invariant: it connects only to validated addresses, even if a name resolves differently later or a receiver
+//! redirects.
 
 use actix_web::http::header::HttpDate;
 use host::FetchError;
@@ -14,22 +15,22 @@ use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
 use url::Host;
 
-/// Longest wait for a connection.
-const CONNECT_WITHIN: Duration = Duration::from_secs(3);
-/// Longest wait for a complete answer: the shortest time that Standard Webhooks allows.
+/// The connect timeout.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The timeout for a complete response. It is the shortest that Standard Webhooks allows.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(15);
-/// Most bytes of an answer that are read, so that the connection can be reused. The content is ignored.
+/// At most this many bytes of a response are read, so that the connection can be reused. The content is ignored.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// Most redirects that are followed.
+/// The maximum number of redirects to follow.
 const REDIRECTS_MAX: usize = 3;
-/// Most idle connections to one receiver.
+/// The maximum number of idle connections per receiver.
 const IDLE_MAX: usize = 8;
 /// The longest pause that a receiver may ask for.
 const WAIT_MAX: Duration = Duration::from_secs(3_600);
 
-/// Networks that do not belong to the internet, beside everything outside of 2000::/3.
+/// Networks that are not public, in addition to all IPv6 addresses outside 2000::/3.
 /// Source: IANA's registries of special-purpose addresses, November 2026.
-const CLOSED: [&str; 24] = [
+const BLOCKED: [&str; 24] = [
     "0.0.0.0/8",
     "10.0.0.0/8",
     "100.64.0.0/10",
@@ -47,7 +48,7 @@ const CLOSED: [&str; 24] = [
     "198.51.100.0/24",
     "203.0.113.0/24",
     "224.0.0.0/3",
-    // Azure keeps machine metadata here, beside 169.254.169.254.
+    // Azure serves machine metadata here, in addition to 169.254.169.254.
     "168.63.129.16/32",
     "2001::/23",
     "2001:db8::/32",
@@ -58,10 +59,10 @@ const CLOSED: [&str; 24] = [
     "5f00::/16",
 ];
 
-static CLOSED_NETS: LazyLock<Vec<IpNet>> =
-    LazyLock::new(|| CLOSED.iter().map(|net| net.parse().expect("the list holds networks")).collect());
+static BLOCKED_NETS: LazyLock<Vec<IpNet>> =
+    LazyLock::new(|| BLOCKED.iter().map(|net| net.parse().expect("the list holds networks")).collect());
 
-/// A network that webhooks may call beside the internet: `10.1.0.0/16` for all sites, `shop=10.1.0.0/16` for one.
+/// A private network that webhooks may call: `10.1.0.0/16` for all sites, `shop=10.1.0.0/16` for one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AllowedNet {
     site: Option<String>,
@@ -80,7 +81,7 @@ impl std::str::FromStr for AllowedNet {
     }
 }
 
-/// The networks that may be called: those of all sites, and those of single sites.
+/// The private networks that may be called: those for all sites, and those for individual sites.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Allowed(Vec<IpNet>, Vec<AllowedNet>);
 
@@ -99,7 +100,7 @@ impl Allowed {
         Arc::new(Allowed(of_all.into_iter().map(|one| one.net).collect(), of_sites))
     }
 
-    /// What the webhooks of one site may call; `None` when the site has no networks of its own.
+    /// The networks that one site's webhooks may call. Returns `None` if the site has no networks of its own.
     pub fn of_site(&self, site: &str) -> Option<Arc<Allowed>> {
         let own = self.1.iter().filter(|one| one.site.as_deref() == Some(site)).map(|one| one.net);
         let all: Vec<IpNet> = self.0.iter().copied().chain(own).collect();
@@ -111,7 +112,8 @@ impl Allowed {
         self.0.iter().any(|net| net.contains(&address)) || is_public(address)
     }
 
-    /// Resolves a host, for protocols other than HTTP. Connect to the result, because the name may resolve differently later.
+    /// Resolves a host, for protocols other than HTTP. Connect to the result, because the name may resolve differently
+    /// later.
     /// # Errors
     /// The host has no address that may be called.
     pub async fn resolve(&self, host: &str, port: u16) -> Result<Checked, &'static str> {
@@ -124,7 +126,7 @@ impl Allowed {
 
     /// Checks a URL, without resolving its name.
     /// # Errors
-    /// What is wrong with it, as the end of a sentence.
+    /// Why the URL is rejected, as a phrase for an error message.
     pub fn check(&self, url: &Url) -> Result<(), &'static str> {
         if !matches!(url.scheme(), "http" | "https") {
             return Err("the URL must use http or https");
@@ -141,7 +143,7 @@ impl Allowed {
         if self.has(address) { Ok(()) } else { Err(NOT_ALLOWED) }
     }
 
-    /// Like `check`, for a receiver that must be asked by https. Only an address in a network that the operator named may do without.
+    /// Like `check`, but requires HTTPS unless the host is an IP address in a network that the operator allowed.
     /// # Errors
     /// Those of `check`.
     pub fn check_secure(&self, url: &Url) -> Result<(), &'static str> {
@@ -156,18 +158,19 @@ impl Allowed {
     }
 }
 
-/// The IPv4 address inside an IPv6 one, if there is one. On machines with IPv6 alone, DNS64 writes every IPv4 receiver this way.
+/// Extracts the IPv4 address embedded in an IPv6 one, if any. On IPv6-only hosts, DNS64 maps every IPv4 receiver this
+/// way.
 /// Source: RFC 6052, section 2.1, the well-known prefix `64:ff9b::/96`.
 fn plain(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
-        IpAddr::V6(six) if six.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {
-            IpAddr::V4(Ipv4Addr::from_bits(six.to_bits() as u32))
+        IpAddr::V6(v6) if v6.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {
+            IpAddr::V4(Ipv4Addr::from_bits(v6.to_bits() as u32))
         }
         plain => plain,
     }
 }
 
-/// Bytes of an error response that are kept.
+/// How many bytes of an error response are kept.
 const KEPT_BYTES_MAX: usize = 512;
 
 const NOT_ALLOWED: &str = "the address is not public and is not allowed by --webhook-allow";
@@ -177,7 +180,7 @@ fn is_public(address: IpAddr) -> bool {
         IpAddr::V4(address) => address != Ipv4Addr::BROADCAST,
         IpAddr::V6(address) => Ipv6Addr::segments(&address)[0] & 0xe000 == 0x2000,
     };
-    is_routed && !CLOSED_NETS.iter().any(|net| net.contains(&address))
+    is_routed && !BLOCKED_NETS.iter().any(|net| net.contains(&address))
 }
 
 /// Resolves names, and returns only addresses that may be called.
@@ -188,11 +191,11 @@ impl Resolve for GuardedResolver {
         let allowed = self.0.clone();
         Box::pin(async move {
             let found: Vec<SocketAddr> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
-            let may: Vec<SocketAddr> = found.into_iter().filter(|address| allowed.has(address.ip())).collect();
-            if may.is_empty() {
+            let permitted: Vec<SocketAddr> = found.into_iter().filter(|address| allowed.has(address.ip())).collect();
+            if permitted.is_empty() {
                 return Err(NOT_ALLOWED.into());
             }
-            Ok(Box::new(may.into_iter()) as Addrs)
+            Ok(Box::new(permitted.into_iter()) as Addrs)
         })
     }
 }
@@ -203,14 +206,14 @@ pub struct Egress {
     allowed: Arc<Allowed>,
 }
 
-/// Why a request failed, and what the receiver asks for.
+/// Why a request failed, and whether and when to retry it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Failed {
-    /// The reason, for people. It is constant except for numbers and names of the receiver.
+    /// A human-readable reason. It is constant except for numbers and names of the receiver.
     pub why: String,
-    /// How long the receiver asks for a pause.
+    /// The retry delay that the receiver requested.
     pub wait: Duration,
-    /// The receiver is gone for good (410), and nothing should be sent again.
+    /// The receiver is permanently gone (410), and nothing should be sent again.
     pub is_gone: bool,
     /// The status of the answer, if there was one.
     pub status: Option<u16>,
@@ -218,10 +221,10 @@ pub struct Failed {
     pub body: String,
 }
 
-/// The HTTP clients for what users chose. A site with its own list of allowed addresses has its own client.
+/// The HTTP clients for user-supplied URLs. A site with its own allowed networks has its own client.
 #[derive(Default)]
 pub struct Senders {
-    usual: Option<Arc<Egress>>,
+    shared: Option<Arc<Egress>>,
     of_sites: BTreeMap<String, Arc<Egress>>,
     ignores_redirects: bool,
 }
@@ -232,10 +235,10 @@ impl Senders {
         Senders { ignores_redirects: true, ..Senders::default() }
     }
 
-    /// `None`: the client could not be created.
+    /// Returns the site's client, or `None` if it could not be created.
     pub fn of_site(&mut self, site: &str, allowed: &Arc<Allowed>) -> Option<Arc<Egress>> {
         let own = allowed.of_site(site);
-        let known = if own.is_some() { self.of_sites.get(site) } else { self.usual.as_ref() };
+        let known = if own.is_some() { self.of_sites.get(site) } else { self.shared.as_ref() };
         if let Some(known) = known {
             return Some(known.clone());
         }
@@ -244,8 +247,8 @@ impl Senders {
         let egress =
             if self.ignores_redirects { Egress::with_policy(allowed, Policy::none()) } else { Egress::new(allowed) };
         match egress.map(Arc::new) {
-            Ok(made) if is_own => Some(self.of_sites.entry(site.to_owned()).or_insert(made).clone()),
-            Ok(made) => Some(self.usual.insert(made).clone()),
+            Ok(created) if is_own => Some(self.of_sites.entry(site.to_owned()).or_insert(created).clone()),
+            Ok(created) => Some(self.shared.insert(created).clone()),
             Err(error) => {
                 tracing::error!(error, "webhooks and push services cannot be called from this node");
                 None
@@ -269,7 +272,8 @@ impl Egress {
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
     }
 
-    /// Creates a client that sends everything to an HTTP proxy. The proxy resolves names, so use it only for URLs that no user chose.
+    /// Creates a client that sends everything to an HTTP proxy. The proxy resolves names, so use it only for URLs that
+    /// no user chose.
     /// # Errors
     /// The proxy's URL is invalid.
     pub fn through_proxy(url: &str) -> Result<Egress, String> {
@@ -280,7 +284,7 @@ impl Egress {
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed: Arc::default() })
     }
 
-    /// Whether this receiver may be asked, by https.
+    /// Checks that this URL may be called and uses HTTPS.
     /// # Errors
     /// Those of `Allowed::check_secure`.
     pub fn check_secure(&self, url: &Url) -> Result<(), &'static str> {
@@ -335,7 +339,7 @@ fn client_builder() -> reqwest::ClientBuilder {
         .no_proxy()
         // A webhook's address may hold a secret, which must not reach the target of a redirect.
         .referer(false)
-        .connect_timeout(CONNECT_WITHIN)
+        .connect_timeout(CONNECT_TIMEOUT)
         .timeout(ANSWER_WITHIN)
         .pool_max_idle_per_host(IDLE_MAX)
 }
@@ -368,7 +372,7 @@ pub async fn is_private(url: &str) -> bool {
         Some(Host::Ipv4(address)) => vec![address.into()],
         Some(Host::Ipv6(address)) => vec![address.into()],
         Some(Host::Domain(name)) => {
-            let found = tokio::time::timeout(CONNECT_WITHIN, tokio::net::lookup_host((name, 0))).await;
+            let found = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::lookup_host((name, 0))).await;
             found.into_iter().flatten().flatten().map(|address| address.ip()).collect()
         }
         None => Vec::new(),
@@ -378,8 +382,8 @@ pub async fn is_private(url: &str) -> bool {
 
 /// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.
 fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Action {
-    let keeps = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
-    if !keeps {
+    let keeps_method = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
+    if !keeps_method {
         return attempt.stop();
     }
     if attempt.previous().len() > REDIRECTS_MAX {
@@ -395,14 +399,15 @@ fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Act
     }
 }
 
-/// How long a busy receiver asks for a pause (`Retry-After`), in seconds or until a date. Source: RFC 9110, section 10.2.3.
+/// The retry delay that a busy receiver requests in `Retry-After`, as seconds or a date. Source: RFC 9110, section
+/// 10.2.3.
 fn retry_after_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Duration {
-    let asks = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
+    let is_busy = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
     let text =
-        headers.get(RETRY_AFTER).filter(|_| asks).and_then(|value| value.to_str().ok()).unwrap_or_default().trim();
+        headers.get(RETRY_AFTER).filter(|_| is_busy).and_then(|value| value.to_str().ok()).unwrap_or_default().trim();
     let wait = match (text.parse(), text.parse::<HttpDate>()) {
         (Ok(seconds), _) => Duration::from_secs(seconds),
-        // A date in the past asks for no pause.
+        // A date in the past means no delay.
         (_, Ok(date)) => SystemTime::from(date).duration_since(now).unwrap_or_default(),
         _ => Duration::ZERO,
     };

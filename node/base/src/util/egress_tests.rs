@@ -8,7 +8,7 @@ fn check(url: &str) -> Result<(), String> {
 }
 
 #[test]
-fn disguises_of_addresses_within_are_refused() {
+fn disguised_private_addresses_are_rejected() {
     for url in [
         "http://127.0.0.1/",
         "http://127.1/",
@@ -51,7 +51,7 @@ fn disguises_of_addresses_within_are_refused() {
 }
 
 #[test]
-fn other_ways_to_mean_another_place_are_refused_too() {
+fn other_schemes_and_credentials_in_urls_are_rejected() {
     for url in [
         "file:///etc/passwd",
         "gopher://example.com/",
@@ -67,7 +67,7 @@ fn other_ways_to_mean_another_place_are_refused_too() {
 }
 
 #[test]
-fn the_internet_is_allowed_and_so_is_what_the_operator_names() {
+fn public_addresses_and_configured_networks_are_allowed() {
     let public =
         ["https://example.com/hook", "http://8.8.8.8/", "http://[2606:4700::1]:8443/", "http://1.1.1.1:80/x?y"];
     // DNS64 writes 8.8.8.8 like this for machines without IPv4.
@@ -75,21 +75,29 @@ fn the_internet_is_allowed_and_so_is_what_the_operator_names() {
         assert_eq!(check(url), Ok(()), "{url}");
     }
     let intranet = Allowed::new(vec!["10.20.0.0/16".parse().unwrap(), "fd12::/16".parse().unwrap()]);
-    let may = |url: &str| intranet.check(&url.parse().unwrap()).is_ok();
-    assert!(may("http://10.20.3.4/") && may("http://[::ffff:10.20.3.4]/") && may("http://[fd12::1]/"));
-    assert!(!may("http://10.21.3.4/") && !may("http://127.0.0.1/") && !may("http://[fd13::1]/"));
+    let is_allowed = |url: &str| intranet.check(&url.parse().unwrap()).is_ok();
+    assert!(
+        is_allowed("http://10.20.3.4/") && is_allowed("http://[::ffff:10.20.3.4]/") && is_allowed("http://[fd12::1]/")
+    );
+    assert!(!is_allowed("http://10.21.3.4/") && !is_allowed("http://127.0.0.1/") && !is_allowed("http://[fd13::1]/"));
 }
 
 #[test]
-fn a_push_service_is_asked_by_https_unless_the_operator_names_its_network() {
+fn https_is_required_outside_configured_networks() {
     let allowed = Allowed::new(vec!["127.0.0.0/8".parse().unwrap()]);
-    let may = |url: &str| allowed.check_secure(&url.parse().unwrap()).is_ok();
-    assert!(may("https://push.example.com/a") && may("http://127.0.0.1:8080/a") && may("https://8.8.8.8/"));
-    assert!(!may("http://push.example.com/a") && !may("http://8.8.8.8/") && !may("https://10.0.0.1/"));
+    let is_allowed = |url: &str| allowed.check_secure(&url.parse().unwrap()).is_ok();
+    assert!(
+        is_allowed("https://push.example.com/a")
+            && is_allowed("http://127.0.0.1:8080/a")
+            && is_allowed("https://8.8.8.8/")
+    );
+    assert!(
+        !is_allowed("http://push.example.com/a") && !is_allowed("http://8.8.8.8/") && !is_allowed("https://10.0.0.1/")
+    );
 }
 
 #[tokio::test]
-async fn a_name_that_leads_within_is_not_dialled() {
+async fn name_that_resolves_to_loopback_is_not_dialed() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let egress = Egress::new(Allowed::new(Vec::new())).unwrap();
@@ -99,12 +107,12 @@ async fn a_name_that_leads_within_is_not_dialled() {
         // The name with the dot is resolved by DNS, which a machine need not have.
         assert!(failed.why == NOT_ALLOWED || host.ends_with('.'), "{host}: {}", failed.why);
     }
-    let nobody = tokio::time::timeout(Duration::from_millis(50), listener.accept()).await;
-    assert!(nobody.is_err(), "somebody dialled");
+    let accepted = tokio::time::timeout(Duration::from_millis(50), listener.accept()).await;
+    assert!(accepted.is_err(), "the listener received a connection");
 }
 
 #[test]
-fn a_receiver_that_is_busy_says_for_how_long() {
+fn retry_after_is_parsed_and_capped() {
     let headers = |value: &str| HeaderMap::from_iter([(RETRY_AFTER, value.parse().unwrap())]);
     let now = SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_777);
     let wait = |status: u16, value: &str| {
@@ -116,7 +124,7 @@ fn a_receiver_that_is_busy_says_for_how_long() {
 }
 
 #[test]
-fn a_network_may_be_opened_to_one_site_alone() {
+fn network_can_be_allowed_for_a_single_site() {
     let allowed = Allowed::new(vec!["shop=10.1.0.0/16".parse().unwrap(), "10.2.0.7".parse().unwrap()]);
     let (inner, one) = ("http://10.1.0.1/".parse().unwrap(), "http://10.2.0.7/".parse().unwrap());
     assert!(allowed.check(&inner).is_err() && allowed.check(&one).is_ok() && allowed.of_site("other").is_none());

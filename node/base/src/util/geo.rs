@@ -1,5 +1,6 @@
 //! Finds the country and city of an address in a file in the MaxMind DB format.
-//! Invariant: the file is read into memory as a whole, never mapped. A file that is cut off while it is replaced cannot end the process or be used.
+//! Invariant: the file is read into memory, never mapped. A file that is truncated during a replacement cannot crash
+//! the process and is not used.
 
 use maxminddb::Reader;
 use parking_lot::{Mutex, RwLock};
@@ -12,15 +13,15 @@ use std::time::{Duration, SystemTime};
 
 /// How often the file is checked for changes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Largest file, in bytes. The largest on sale have a few hundred MiB.
+/// The maximum file size in bytes. The largest commercial databases have a few hundred MiB.
 const FILE_BYTES_MAX: u64 = 1 << 30;
-/// Longest name of a city that is used, in bytes.
+/// The maximum length of a city name, in bytes.
 const CITY_BYTES_MAX: usize = 128;
 
-/// The place of a client, as far as the file knows it.
+/// The location of a client, as far as the database knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Place {
-    /// The code of ISO 3166-1, e.g. `NZ`.
+    /// The ISO 3166-1 code, such as `NZ`.
     pub country: Option<Box<str>>,
     pub city: Option<Box<str>>,
 }
@@ -32,11 +33,11 @@ struct FileStamp {
     bytes: u64,
 }
 
-/// The file of places. Without one, no place is known.
+/// The GeoIP database. Without a file, every location is unknown.
 pub struct Geo {
     path: Option<PathBuf>,
     reader: RwLock<Option<Arc<Reader<Vec<u8>>>>>,
-    mark: Mutex<Option<FileStamp>>,
+    stamp: Mutex<Option<FileStamp>>,
 }
 
 /// Why the file cannot be used.
@@ -80,19 +81,19 @@ impl Geo {
     /// The file does not exist, is too large, or has another format.
     pub fn open(path: Option<&Path>) -> Result<Geo, GeoError> {
         let Some(path) = path else { return Ok(Geo::none()) };
-        let (mark, reader) = (stamp_of(path)?, read(path)?);
+        let (stamp, reader) = (stamp_of(path)?, read(path)?);
         Ok(Geo {
             path: Some(path.to_owned()),
             reader: RwLock::new(Some(Arc::new(reader))),
-            mark: Mutex::new(Some(mark)),
+            stamp: Mutex::new(Some(stamp)),
         })
     }
 
     pub fn none() -> Geo {
-        Geo { path: None, reader: RwLock::new(None), mark: Mutex::new(None) }
+        Geo { path: None, reader: RwLock::new(None), stamp: Mutex::new(None) }
     }
 
-    /// The place of an address. Private addresses have none, whatever the file says.
+    /// Looks up the location of an address. Private addresses have none, even if the database lists them.
     pub fn place(&self, address: Option<IpAddr>) -> Place {
         let reader = self.reader.read().clone();
         let address = address.map(|address| address.to_canonical()).filter(|address| is_public(*address));
@@ -121,12 +122,12 @@ impl Geo {
         }
     }
 
-    /// Reads the file again if it has changed. If that fails, the last one stays in use.
+    /// Reloads the file if it has changed. If that fails, the previous version stays in use.
     fn reload_if_changed(&self) {
         let Some(path) = &self.path else { return };
         // While the file is being replaced, there may be none.
-        let Ok(mark) = stamp_of(path) else { return };
-        if self.mark.lock().replace(mark) == Some(mark) {
+        let Ok(stamp) = stamp_of(path) else { return };
+        if self.stamp.lock().replace(stamp) == Some(stamp) {
             return;
         }
         match read(path) {
@@ -140,8 +141,8 @@ impl Geo {
 }
 
 fn stamp_of(path: &Path) -> std::io::Result<FileStamp> {
-    let about = std::fs::metadata(path)?;
-    Ok(FileStamp { modified: about.modified()?, bytes: about.len() })
+    let metadata = std::fs::metadata(path)?;
+    Ok(FileStamp { modified: metadata.modified()?, bytes: metadata.len() })
 }
 
 fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
@@ -149,14 +150,14 @@ fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
         return Err(GeoError::TooLarge);
     }
     let bytes = std::fs::read(path)?;
-    // Files of places are sold as .gz, .tar.gz and .zip.
+    // GeoIP databases are distributed as .gz, .tar.gz and .zip.
     if bytes.starts_with(b"\x1f\x8b") || bytes.starts_with(b"PK\x03\x04") {
         return Err(GeoError::Compressed);
     }
     Ok(Reader::from_source(bytes)?)
 }
 
-/// Checks the file for changes until the node is gone.
+/// Checks the file for changes until `geo` is dropped.
 pub async fn watch(geo: Weak<Geo>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
@@ -171,7 +172,7 @@ pub async fn watch(geo: Weak<Geo>) {
     }
 }
 
-/// Whether an address belongs to the internet. Addresses of private networks, links and machines are in no country.
+/// Whether an address is public. Private, link-local and loopback addresses have no country.
 pub(crate) fn is_public(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => {
@@ -181,7 +182,7 @@ pub(crate) fn is_public(address: IpAddr) -> bool {
                 || address.is_unspecified()
                 || address.is_broadcast()
                 || address.is_multicast()
-                // Addresses that a provider's customers share: RFC 6598.
+                // Carrier-grade NAT addresses (RFC 6598).
                 || (address.octets()[0] == 100 && address.octets()[1] & 0xc0 == 64))
         }
         IpAddr::V6(address) => {
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_says_in_which_country_and_city_an_address_is() {
+    fn lookup_returns_country_and_city() {
         let (_dir, path) = in_file(SAMPLE);
         let geo = Geo::open(Some(&path)).unwrap();
         for (address, country, city) in [
@@ -232,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_of_houses_and_machines_are_in_no_country() {
+    fn private_and_loopback_addresses_are_not_public() {
         for (address, public) in [
             ("10.1.2.3", false),
             ("192.168.0.1", false),
@@ -253,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_missing_or_broken_is_told_and_without_one_nobody_is_anywhere() {
+    fn bad_file_is_an_error_and_no_file_means_no_locations() {
         let (_dir, path) = in_file(&SAMPLE[..SAMPLE.len() / 2]);
         assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Broken(_))));
         std::fs::write(&path, b"\x1f\x8b\x08places").unwrap();
@@ -265,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_file_is_taken_and_a_broken_one_is_not() {
+    fn changed_file_is_reloaded_unless_it_is_broken() {
         let (_dir, path) = in_file(SAMPLE);
         let geo = Geo::open(Some(&path)).unwrap();
         let at = SAMPLE.windows(2).position(|pair| pair == b"NZ").unwrap();

@@ -1,11 +1,13 @@
-//! Reads texts that people saved with an editor: as UTF-8 or UTF-16, with or without a byte order mark, and with line breaks of any system.
+//! Reads texts that people saved with an editor: as UTF-8 or UTF-16, with or without a byte order mark, and with line
+//! breaks of any system.
 //! Invariant: a text in another encoding is refused with the reason. It is never guessed.
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, Read};
 use std::path::Path;
 
-/// A text in an old encoding such as Windows-1252 or GBK, or no text at all. The sentence begins with what was read.
+/// The input is binary or in a legacy encoding such as Windows-1252 or GBK. Callers prefix the message with the input's
+/// name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("is not UTF-8: save the file with UTF-8 encoding")]
 pub struct NotUnicode;
@@ -13,9 +15,9 @@ pub struct NotUnicode;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Encoding {
     Utf8,
-    /// With the lower byte first, as Windows writes it.
-    Utf16Low,
-    Utf16High,
+    /// Little-endian, as Windows writes it.
+    Utf16Le,
+    Utf16Be,
 }
 
 impl Encoding {
@@ -23,11 +25,12 @@ impl Encoding {
     fn of(start: &[u8]) -> (Encoding, usize) {
         match start {
             [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
-            [0xff, 0xfe, ..] => (Encoding::Utf16Low, 2),
-            [0xfe, 0xff, ..] => (Encoding::Utf16High, 2),
-            // Without a mark, a first letter of two bytes shows the encoding: no text in UTF-8 has a zero byte.
-            [1..=255, 0, ..] => (Encoding::Utf16Low, 0),
-            [0, 1..=255, ..] => (Encoding::Utf16High, 0),
+            [0xff, 0xfe, ..] => (Encoding::Utf16Le, 2),
+            [0xfe, 0xff, ..] => (Encoding::Utf16Be, 2),
+            // Without a byte order mark, a zero byte in the first character indicates UTF-16, because UTF-8 text has
+            // none.
+            [1..=255, 0, ..] => (Encoding::Utf16Le, 0),
+            [0, 1..=255, ..] => (Encoding::Utf16Be, 0),
             _ => (Encoding::Utf8, 0),
         }
     }
@@ -35,8 +38,8 @@ impl Encoding {
     fn decode(self, bytes: &[u8]) -> Result<Cow<'_, str>, NotUnicode> {
         let number: fn([u8; 2]) -> u16 = match self {
             Encoding::Utf8 => return std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|_| NotUnicode),
-            Encoding::Utf16Low => u16::from_le_bytes,
-            Encoding::Utf16High => u16::from_be_bytes,
+            Encoding::Utf16Le => u16::from_le_bytes,
+            Encoding::Utf16Be => u16::from_be_bytes,
         };
         if !bytes.len().is_multiple_of(2) {
             return Err(NotUnicode);
@@ -64,7 +67,7 @@ pub fn secret(bytes: &[u8]) -> Result<String, NotUnicode> {
     Ok(text[..line_end].to_owned())
 }
 
-/// What to tell the person who saved this password, if it may not be the one they meant.
+/// Returns a hint for the user if the password may not be the one they intended.
 pub fn password_hint(password: &str) -> Option<&'static str> {
     let has_blanks = password.trim().len() != password.len();
     has_blanks.then_some("the password starts or ends with whitespace, which is treated as part of it")
@@ -72,7 +75,7 @@ pub fn password_hint(password: &str) -> Option<&'static str> {
 
 /// Reads a secret from a file.
 /// # Errors
-/// The text begins with the name of the file.
+/// The file cannot be read or decoded. The message begins with its name.
 pub fn secret_of_file(file: &Path) -> Result<String, String> {
     let bytes = std::fs::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
     secret(&bytes).map_err(|error| format!("{} {error}", file.display()))
@@ -83,7 +86,7 @@ pub struct Lines<R> {
     input: R,
     /// Known once the first line was read.
     encoding: Option<Encoding>,
-    /// A longer line is cut.
+    /// Longer lines are truncated.
     line_bytes_max: usize,
 }
 
@@ -109,12 +112,12 @@ impl<R: BufRead> Lines<R> {
             // In UTF-16, the byte of a line break can be one half of another character.
             let is_whole = match encoding {
                 Encoding::Utf8 => true,
-                Encoding::Utf16Low if !line.len().is_multiple_of(2) => {
+                Encoding::Utf16Le if !line.len().is_multiple_of(2) => {
                     self.input.by_ref().take(1).read_to_end(&mut line)?;
                     line.ends_with(&[b'\n', 0])
                 }
-                Encoding::Utf16Low => false,
-                Encoding::Utf16High => line.len().is_multiple_of(2) && line.ends_with(&[0, b'\n']),
+                Encoding::Utf16Le => false,
+                Encoding::Utf16Be => line.len().is_multiple_of(2) && line.ends_with(&[0, b'\n']),
             };
             if is_whole || count == 0 {
                 if line.is_empty() {
@@ -134,7 +137,7 @@ impl<R: BufRead> Lines<R> {
 mod tests {
     use super::*;
 
-    /// A text as the editors of Windows save it: UTF-8 with a mark, and UTF-16 in both orders, with and without a mark.
+    /// Encodes a text in each way that editors save it: UTF-8 and both UTF-16 byte orders, with and without a mark.
     fn saved(text: &str) -> Vec<Vec<u8>> {
         let low: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let high: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
@@ -144,20 +147,20 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_the_same_however_an_editor_saved_it() {
+    fn text_decodes_the_same_in_every_unicode_encoding() {
         for bytes in saved("pässwörd 退款\r\n") {
             assert_eq!(decoded(&bytes).unwrap(), "pässwörd 退款\r\n", "{bytes:?}");
             assert_eq!(secret(&bytes).unwrap(), "pässwörd 退款");
         }
         assert_eq!(decoded(b""), Ok(Cow::Borrowed("")));
-        assert_eq!(secret(b" a b \n").unwrap(), " a b ", "blanks belong to a password");
-        assert_eq!(secret(b"a b\r\n  \r\n\n").unwrap(), "a b", "blank lines do not");
+        assert_eq!(secret(b" a b \n").unwrap(), " a b ", "spaces are part of a password");
+        assert_eq!(secret(b"a b\r\n  \r\n\n").unwrap(), "a b", "blank lines are removed");
         assert_eq!(secret(b"\n").unwrap(), "");
         assert_eq!((password_hint("a b"), password_hint("a b ").is_some()), (None, true));
     }
 
     #[test]
-    fn an_old_encoding_is_refused_with_what_to_do() {
+    fn legacy_encoding_is_rejected_with_advice() {
         // The same word in Windows-1252 and in GBK, half a character of UTF-16, and a broken pair.
         for bytes in [&b"gr\xfc\xdfe"[..], b"\xcd\xcb\xbf\xee", b"\xff\xfea", b"\xff\xfe\x00\xd8"] {
             assert_eq!(decoded(bytes), Err(NotUnicode), "{bytes:?}");
@@ -166,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_the_same_however_an_editor_saved_them() {
+    fn lines_decode_the_same_in_every_unicode_encoding() {
         // `上` and `ਲ` have the byte of a line break in UTF-16.
         let text = "a上ਲ\r\n\r\n上\nlast";
         for bytes in saved(text) {

@@ -1,5 +1,5 @@
 //! Creates, reads and checks tokens and passwords.
-//! Invariant: a secret leaves this file once, to its owner. Only hashes are stored.
+//! Invariant: a secret is revealed once, to its owner. Only hashes are stored.
 
 use super::saved_text;
 use actix_web::http::header::{AUTHORIZATION, HeaderMap};
@@ -21,20 +21,21 @@ const PASSWORD_CHARS: usize = 20;
 /// The alphabet of base64url: 64 characters that need no quoting anywhere.
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const SALT_BYTES: usize = 16;
-/// Shortest admin token that an operator brings, in characters: 128 bits as hexadecimal digits.
+/// The minimum length of an operator-supplied admin token, in characters. It equals 128 bits in hex.
 const ADMIN_TOKEN_CHARS_MIN: usize = 32;
 
-/// Whom a token speaks for. Only the shard of its session or agent knows whether the token is valid.
+/// The holder that a token claims to belong to. Only the shard of that session or agent can validate the token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bearer {
-    /// `v1.<session>.<secret>`, or `v2.<session>.<site>.<key>.<secret>` for a visitor whose identity was proved with an identity key.
+    /// `v1.<session>.<secret>`, or `v2.<session>.<site>.<key>.<secret>` for a visitor whose identity was proved with an
+    /// identity key.
     Visitor { session: SessionId, proven_by: Option<IdentityKey> },
-    /// `a2.<agent>.<generation>.<secret>`, or `a1.<agent>.<secret>` for generation 0. When the account's generation grows, all earlier tokens stop
-    /// being valid, even where their hashes are still stored.
+    /// `a2.<agent>.<generation>.<secret>`, or `a1.<agent>.<secret>` for generation 0. When the account's generation
+    /// grows, all earlier tokens stop being valid, even where their hashes are still stored.
     Agent { agent: AgentId, generation: u32 },
 }
 
-/// Names the key with which a site signed who a visitor is.
+/// Identifies the key with which a site signed a visitor's identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct IdentityKey {
     pub site: SiteId,
@@ -44,8 +45,9 @@ pub struct IdentityKey {
 
 impl IdentityKey {
     pub fn new(site: SiteId, secret: &SecretBytes) -> IdentityKey {
-        let named = Sha256::new_with_prefix(b"identity key").chain_update(site.0.to_be_bytes()).chain_update(&secret.0);
-        let hash: [u8; 32] = named.finalize().into();
+        let digest =
+            Sha256::new_with_prefix(b"identity key").chain_update(site.0.to_be_bytes()).chain_update(&secret.0);
+        let hash: [u8; 32] = digest.finalize().into();
         IdentityKey { site, hash: u64::from_be_bytes(hash[..8].try_into().expect("a SHA-256 hash has 32 bytes")) }
     }
 
@@ -70,13 +72,13 @@ pub struct Secret(String);
 /// Why a secret could not be made or checked.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthError {
-    /// The system gives no random bytes. The caller can only report it.
+    /// The system provides no random bytes. The caller can only report it.
     #[error("failed to generate random bytes: {0}")]
     NoRandomness(String),
     /// The hash could not be computed. The password is not at fault.
     #[error("password hash: {0}")]
     Hash(String),
-    /// The file given as admin token cannot be used; the text says why.
+    /// The admin token file cannot be used. The text gives the reason.
     #[error("admin token file {0}")]
     TokenFile(String),
 }
@@ -123,23 +125,23 @@ pub fn mint_token(bearer: Bearer) -> Result<Secret, AuthError> {
     }))
 }
 
-/// Creates a token that names nobody, e.g. for joining or administration. `kind` tells people who find it what it is.
+/// Creates a token without a bearer, such as a join or admin token. The prefix `kind` makes its purpose recognizable.
 /// # Errors
 /// `NoRandomness`.
 pub fn mint_plain_token(kind: &str) -> Result<Secret, AuthError> {
     Ok(Secret(format!("{kind}.{}", random_text(SECRET_CHARS)?)))
 }
 
-/// Reads an admin token that an operator brought. Blanks around it are ignored.
+/// Reads an operator-supplied admin token. Surrounding whitespace is ignored.
 /// # Errors
 /// `TokenFile`.
 pub fn read_admin_token(file: &Path) -> Result<Secret, AuthError> {
-    let wrong = |why: &str| AuthError::TokenFile(format!("{}: {why}", file.display()));
+    let to_error = |why: &str| AuthError::TokenFile(format!("{}: {why}", file.display()));
     let mut bytes = Vec::new();
-    let opened = std::fs::File::open(file).map_err(|error| wrong(&error.to_string()))?;
-    opened.take(4 << 10).read_to_end(&mut bytes).map_err(|error| wrong(&error.to_string()))?;
-    let text = saved_text::decoded(&bytes).map_err(|error| wrong(&format!("the token {error}")))?;
-    checked_admin_token(&text).map_err(|why| wrong(&why))
+    let opened = std::fs::File::open(file).map_err(|error| to_error(&error.to_string()))?;
+    opened.take(4 << 10).read_to_end(&mut bytes).map_err(|error| to_error(&error.to_string()))?;
+    let text = saved_text::decoded(&bytes).map_err(|error| to_error(&format!("the token {error}")))?;
+    checked_admin_token(&text).map_err(|why| to_error(&why))
 }
 
 /// Checks the admin token in a file's text.
@@ -154,7 +156,8 @@ pub fn checked_admin_token(text: &str) -> Result<Secret, String> {
     Ok(Secret::new(token.to_owned()))
 }
 
-/// What a request proves by the scheme `Bearer` or `Basic`. Letter case has no meaning in a scheme (RFC 9110, section 11.1).
+/// Returns the request's credential for the scheme `Bearer` or `Basic`. Schemes are case-insensitive (RFC 9110, section
+/// 11.1).
 pub fn credential<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
     let (given, credential) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     given.eq_ignore_ascii_case(scheme).then(|| credential.trim_start())
@@ -167,7 +170,8 @@ pub fn mint_password() -> Result<Secret, AuthError> {
     random_text(PASSWORD_CHARS).map(Secret)
 }
 
-/// Whom the token claims to speak for, and the hash by which the shard checks it. `None` when it is not one of our tokens.
+/// Returns the token's claimed bearer and the hash by which the shard validates it, or `None` if the token is
+/// malformed.
 pub fn parse_token(text: &str) -> Option<(Bearer, TokenHash)> {
     if text.len() > TOKEN_BYTES_MAX {
         return None;
@@ -199,7 +203,7 @@ pub fn hash_token(text: &str) -> TokenHash {
     Sha256::digest(text.as_bytes()).into()
 }
 
-/// Compares in a time that does not depend on where the hashes differ.
+/// Compares two hashes in constant time.
 pub fn same_hash(one: &TokenHash, other: &TokenHash) -> bool {
     let differing = one.iter().zip(other).fold(0, |differing, (a, b)| differing | (a ^ b));
     std::hint::black_box(differing) == 0
@@ -211,25 +215,25 @@ pub fn same_hash(one: &TokenHash, other: &TokenHash) -> bool {
 pub fn hash_password(password: &str) -> Result<String, AuthError> {
     let mut salt = [0; SALT_BYTES];
     getrandom::fill(&mut salt).map_err(|error| AuthError::NoRandomness(error.to_string()))?;
-    let wrong = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
-    let salt = SaltString::encode_b64(&salt).map_err(wrong)?;
-    Ok(hasher().hash_password(password.as_bytes(), &salt).map_err(wrong)?.to_string())
+    let to_error = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
+    let salt = SaltString::encode_b64(&salt).map_err(to_error)?;
+    Ok(hasher().hash_password(password.as_bytes(), &salt).map_err(to_error)?.to_string())
 }
 
-/// Checks a password. Without a stored hash it takes the same time and returns false, so that time does not tell which names exist. Never call it
-/// on an async thread.
+/// Checks a password. Without a stored hash it takes the same time and returns false, so that timing does not reveal
+/// which accounts exist. Never call it on an async thread.
 /// # Errors
-/// `Hash` when the stored text is no argon2id hash.
+/// `Hash` if the stored text is not an argon2id hash.
 pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, AuthError> {
-    let wrong = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
-    let parsed = PasswordHash::new(stored.unwrap_or(&DUMMY_HASH)).map_err(wrong)?;
+    let to_error = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
+    let parsed = PasswordHash::new(stored.unwrap_or(&DUMMY_HASH)).map_err(to_error)?;
     if parsed.algorithm != Ident::new_unwrap("argon2id") {
         return Err(AuthError::Hash("stored hash is not argon2id".into()));
     }
     match hasher().verify_password(password.as_bytes(), &parsed) {
         Ok(()) => Ok(stored.is_some()),
         Err(argon2::password_hash::Error::Password) => Ok(false),
-        Err(error) => Err(wrong(error)),
+        Err(error) => Err(to_error(error)),
     }
 }
 
@@ -254,7 +258,7 @@ mod tests {
     const KEY: IdentityKey = IdentityKey { site: SiteId(u32::MAX), hash: 0xab };
 
     #[test]
-    fn a_scheme_is_read_in_any_letter_case() {
+    fn auth_scheme_is_case_insensitive() {
         for given in ["Bearer t.0k", "bearer t.0k", "BEARER  t.0k"] {
             let mut headers = HeaderMap::new();
             headers.insert(AUTHORIZATION, given.parse().unwrap());
@@ -268,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_names_its_bearer_and_hashes_whole() {
+    fn minted_token_parses_to_its_bearer_and_hash() {
         for bearer in [
             Bearer::Visitor { session: SessionId(7), proven_by: None },
             Bearer::Visitor { session: SessionId(u128::MAX), proven_by: Some(KEY) },
@@ -284,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn what_we_did_not_mint_is_no_token() {
+    fn malformed_tokens_are_rejected() {
         let good =
             mint_token(Bearer::Agent { agent: AgentId(12), generation: 0 }).expect("randomness").expose().to_owned();
         let secret = good.rsplit('.').next().expect("three parts").to_owned();
@@ -320,17 +324,17 @@ mod tests {
     }
 
     #[test]
-    fn a_password_fits_only_its_own_hash() {
+    fn password_matches_only_its_own_hash() {
         let hash = hash_password("correct horse").expect("hash");
         assert!(hash.starts_with("$argon2id$"), "{hash}");
         assert!(verify_password("correct horse", Some(&hash)).expect("verify"));
         assert!(!verify_password("correct horsf", Some(&hash)).expect("verify"));
-        assert!(!verify_password("", None).expect("verify"), "the stand-in is nobody's");
+        assert!(!verify_password("", None).expect("verify"), "the dummy hash never matches");
         assert!(verify_password("x", Some("plain")).is_err());
     }
 
     #[test]
-    fn an_admin_token_from_a_file_is_long_and_plain() {
+    fn admin_token_file_must_hold_a_long_ascii_token() {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("token");
         let read = |text: &str| {

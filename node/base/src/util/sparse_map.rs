@@ -1,10 +1,11 @@
 //! Frees the memory that a hash map keeps after a peak. Use it for maps with an entry per socket or session.
-//! Invariant: the cost per removed entry is constant on average, because a map must lose half of its entries between two shrinks.
+//! Invariant: the cost per removed entry is constant on average, because a map must lose half of its entries between
+//! two shrinks.
 
 use std::collections::HashMap;
 use std::hash::Hash;
 
-/// Maps with room for this many entries are small enough.
+/// Maps up to this capacity are never shrunk.
 const CAPACITY_KEPT: usize = 256;
 
 /// Shrinks a map that is less than an eighth full. Call it after removing entries.
@@ -19,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_map_that_is_emptied_shrinks_a_few_times_and_keeps_the_other_entries() {
+    fn emptied_map_shrinks_rarely_and_keeps_remaining_entries() {
         let mut map: HashMap<u32, u32> = (0..100_000).map(|key| (key, key)).collect();
         let mut shrinks = 0;
         for key in 3..100_000 {

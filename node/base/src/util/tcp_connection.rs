@@ -1,4 +1,4 @@
-//! Reads from the kernel how a TCP connection is doing, as `ss -ti` does.
+//! Reads the statistics of a TCP connection from the kernel, as `ss -ti` does.
 
 use netlink_packet_core::{NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload};
 use netlink_packet_sock_diag::SockDiagMessage;
@@ -10,26 +10,26 @@ use netlink_sys::{Socket, SocketAddr as KernelAddress};
 use std::io;
 use std::net::SocketAddr;
 
-/// Room for what the kernel tells of one connection.
+/// The buffer size for the kernel's response about one connection.
 const ANSWER_BYTES_MAX: usize = 4 << 10;
 
-/// The addresses of this end of a connection and the other.
+/// The local and the remote address of a connection.
 pub type Ends = (SocketAddr, SocketAddr);
 
-/// What the kernel knows of a connection.
+/// The kernel's statistics for a connection.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Connection {
-    /// How many packets with data were sent, those sent again included.
+    /// The number of data packets sent, including retransmissions.
     pub sent: u32,
-    /// How many were sent again, without those of which the other side has said that it had them already.
+    /// The number of retransmissions, excluding those that the peer reported as duplicates.
     pub lost: u32,
-    /// Data was sent again, and the other side has still not acknowledged it.
+    /// Data was retransmitted, and the peer has still not acknowledged it.
     pub is_stuck: bool,
-    /// How long ago the other side last acknowledged something, in milliseconds.
+    /// The time since the peer's last acknowledgment, in milliseconds.
     pub heard_ms: u32,
-    /// How many packets with data have come.
+    /// The number of data packets received.
     pub received: u32,
-    /// How long ago the last of them came, in milliseconds.
+    /// The time since the last data packet arrived, in milliseconds.
     pub spoke_ms: u32,
 }
 
@@ -46,14 +46,14 @@ impl From<TcpInfo> for Connection {
     }
 }
 
-/// Asks the kernel.
+/// A netlink socket for querying the kernel.
 pub struct Kernel {
     socket: Socket,
 }
 
 impl Kernel {
     /// # Errors
-    /// The system allows no such questions, e.g. in a sandbox.
+    /// The system does not allow socket diagnostics, for example in a sandbox.
     pub fn open() -> io::Result<Kernel> {
         let mut socket = Socket::new(NETLINK_SOCK_DIAG)?;
         socket.bind_auto()?;
@@ -61,13 +61,13 @@ impl Kernel {
         Ok(Kernel { socket })
     }
 
-    /// How the connection is doing; `None` when it has ended.
+    /// Returns the connection's statistics, or `None` if it is closed.
     pub fn connection(&self, ends: Ends) -> Option<Connection> {
-        self.socket.send(&question(ends), 0).ok()?;
+        self.socket.send(&encode_request(ends), 0).ok()?;
         let mut answer = Vec::with_capacity(ANSWER_BYTES_MAX);
         self.socket.recv(&mut answer, 0).ok()?;
         match NetlinkMessage::<SockDiagMessage>::deserialize(&answer).ok()?.payload {
-            // In the place of a connection that has ended, the kernel tells of the socket that listens there.
+            // For a closed connection, the kernel returns the listening socket on that address instead.
             NetlinkPayload::InnerMessage(SockDiagMessage::InetResponse(response))
                 if response.header.state == TCP_ESTABLISHED =>
             {
@@ -81,7 +81,7 @@ impl Kernel {
     }
 }
 
-fn question((local, remote): Ends) -> Vec<u8> {
+fn encode_request((local, remote): Ends) -> Vec<u8> {
     let request = InetRequest {
         family: if local.is_ipv6() { AF_INET6 } else { AF_INET },
         protocol: IPPROTO_TCP,
@@ -93,7 +93,7 @@ fn question((local, remote): Ends) -> Vec<u8> {
             source_address: local.ip(),
             destination_address: remote.ip(),
             interface_id: 0,
-            // Any.
+            // This cookie matches any socket.
             cookie: [0xff; 8],
         },
     };
@@ -113,7 +113,7 @@ mod tests {
     use std::net::{TcpListener, TcpStream};
 
     #[test]
-    fn the_kernel_tells_of_a_connection_until_it_ends() {
+    fn connection_has_statistics_until_it_closes() {
         let kernel = Kernel::open().unwrap();
         for address in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(listener) = TcpListener::bind(address) else { continue };
@@ -129,7 +129,7 @@ mod tests {
             one.read_exact(&mut [0]).unwrap_err();
             drop(one);
             for ends in [(from, at), (at, from)] {
-                assert!(kernel.connection(ends).is_none(), "it has ended: {ends:?}");
+                assert!(kernel.connection(ends).is_none(), "the connection is closed: {ends:?}");
             }
         }
     }
