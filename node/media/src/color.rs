@@ -1,14 +1,14 @@
-//! Converts the colours of an image to sRGB, which screens show without a profile. Photos from phones often use other colours and would look
-//! dull.
+//! Converts the colours of an image to sRGB, which screens show without a profile. Phone photos often use other colour
+//! spaces and would look dull.
 //! Invariant: an image stays unchanged if its profile is not understood.
 
 use image::DynamicImage;
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
-/// Largest colour profile that is read, in bytes. Those of cameras and screens have some kilobytes.
+/// The maximum size of a colour profile, in bytes. Camera and screen profiles have a few kilobytes.
 const PROFILE_BYTES_MAX: usize = 1 << 20;
 
-/// `profile`: the ICC profile that was stored in the image file.
+/// Converts `image` from the ICC `profile` that was stored in its file.
 pub fn to_srgb(image: &mut DynamicImage, profile: &[u8]) {
     if profile.len() > PROFILE_BYTES_MAX {
         return;
@@ -35,10 +35,10 @@ pub fn to_srgb(image: &mut DynamicImage, profile: &[u8]) {
         return;
     };
     // Convert row by row: a second copy of a large image would take half of the decoder's memory limit.
-    let mut turned = vec![0; row_bytes];
+    let mut converted = vec![0; row_bytes];
     for row in pixels.chunks_exact_mut(row_bytes) {
-        if transform.transform(row, &mut turned).is_ok() {
-            row.copy_from_slice(&turned);
+        if transform.transform(row, &mut converted).is_ok() {
+            row.copy_from_slice(&converted);
         }
     }
 }

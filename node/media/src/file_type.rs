@@ -1,11 +1,12 @@
-//! Recognizes the audio and video files that browsers can play. Invariant: no type here can contain scripts or be shown as a document.
+//! Recognizes the audio and video files that browsers can play. Invariant: no type here can contain scripts or be shown
+//! as a document.
 //! Sources: RFC 9559 (Matroska), RFC 3533 (Ogg), ISO/IEC 14496-12 (MP4).
 
 use memchr::memmem;
 
 /// The track headers of WebM and Ogg are within this many bytes of the start.
 const HEADER_BYTES: usize = 4 << 10;
-/// Most boxes of an MP4 that are searched for its track list.
+/// The maximum number of MP4 boxes that are searched for the track list.
 const BOXES_MAX: usize = 64;
 
 /// The type under which a stored file is played. Earlier releases stored other names for some of them.

@@ -11,7 +11,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 
 /// The name of a file that was uploaded without one.
 const DEFAULT_NAME: &str = "file";
-/// Longest part after the last dot that counts as the ending of a file's name, in bytes.
+/// The maximum length of a file extension, in bytes.
 const EXTENSION_BYTES_MAX: usize = 16;
 
 /// Whether a character is invisible or reverses the text around it. With one of them, `exe.gpj` looks like `jpg.exe`.
@@ -20,7 +20,7 @@ fn is_hidden(c: char) -> bool {
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{61c}')
 }
 
-/// Whether a character joins or separates its neighbours, as Persian, Hindi and many emoji need it.
+/// Whether a character joins or separates its neighbours. Persian, Hindi and many emoji need these.
 fn is_joiner(c: char) -> bool {
     matches!(c, '\u{200c}' | '\u{200d}')
 }
@@ -30,9 +30,9 @@ fn visible(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
-        let can_need_it = |c: char| !c.is_ascii() && !is_hidden(c);
+        let may_need_joiner = |c: char| !c.is_ascii() && !is_hidden(c);
         let is_between =
-            out.chars().next_back().is_some_and(can_need_it) && chars.peek().copied().is_some_and(can_need_it);
+            out.chars().next_back().is_some_and(may_need_joiner) && chars.peek().copied().is_some_and(may_need_joiner);
         if !is_hidden(c) || is_joiner(c) && is_between {
             out.push(c);
         }
@@ -40,24 +40,25 @@ fn visible(text: &str) -> String {
     out
 }
 
-/// The part of a name after its last dot, if it says what kind of file it is: `pdf`, but not the end of `Offer of 23.12`.
-fn ending(name: &str) -> Option<&str> {
-    let (stem, ending) = name.rsplit_once('.')?;
-    let is_ending = (1..=EXTENSION_BYTES_MAX).contains(&ending.len())
-        && ending.bytes().all(|byte| byte.is_ascii_alphanumeric())
-        && ending.bytes().any(|byte| byte.is_ascii_alphabetic());
-    (is_ending && !stem.is_empty()).then_some(ending)
+/// The part of a name after its last dot, if it looks like a file extension: `pdf`, but not the end of
+/// `Offer of 23.12`.
+fn extension(name: &str) -> Option<&str> {
+    let (stem, extension) = name.rsplit_once('.')?;
+    let is_extension = (1..=EXTENSION_BYTES_MAX).contains(&extension.len())
+        && extension.bytes().all(|byte| byte.is_ascii_alphanumeric())
+        && extension.bytes().any(|byte| byte.is_ascii_alphabetic());
+    (is_extension && !stem.is_empty()).then_some(extension)
 }
 
-/// The longest beginning of a text with at most this many bytes that splits no character, however many parts the character has.
+/// The longest prefix of at most `bytes_max` bytes that does not split a grapheme cluster.
 fn truncated(text: &str, bytes_max: usize) -> &str {
     let ends = text.grapheme_indices(true).map(|(at, character)| at + character.len());
-    // A character with hundreds of accents is split all the same.
+    // A cluster that exceeds the limit by itself, such as a letter with hundreds of accents, is split anyway.
     let end = ends.take_while(|end| *end <= bytes_max).last().unwrap_or_else(|| text.floor_char_boundary(bytes_max));
     &text[..end]
 }
 
-/// The cleaned form of a name. A name that is too long keeps its ending.
+/// Cleans a file name. A name that is too long is truncated but keeps its extension.
 pub fn clean(given: &str) -> String {
     let last = given.rsplit(['/', '\\']).next().unwrap_or_default();
     let name = visible(last);
@@ -69,29 +70,29 @@ pub fn clean(given: &str) -> String {
     if name.len() <= ATTACHMENT_NAME_BYTES_MAX {
         return name.to_owned();
     }
-    match ending(name) {
-        Some(ending) => joined(&name[..name.len() - ending.len() - 1], ending),
+    match extension(name) {
+        Some(extension) => joined(&name[..name.len() - extension.len() - 1], extension),
         None => truncated(name, ATTACHMENT_NAME_BYTES_MAX).to_owned(),
     }
 }
 
-/// The name with another ending, for a file that was converted to another format.
+/// Replaces the extension of a file that was converted to another format.
 pub fn with_extension(name: &str, new: &str) -> String {
-    let Some(old) = ending(name) else { return joined(name, new) };
+    let Some(old) = extension(name) else { return joined(name, new) };
     let is_same = old.eq_ignore_ascii_case(new) || new == "jpg" && old.eq_ignore_ascii_case("jpeg");
     if is_same { name.to_owned() } else { joined(&name[..name.len() - old.len() - 1], new) }
 }
 
-fn joined(stem: &str, ending: &str) -> String {
-    format!("{}.{ending}", truncated(stem, ATTACHMENT_NAME_BYTES_MAX - ending.len() - 1))
+fn joined(stem: &str, extension: &str) -> String {
+    format!("{}.{extension}", truncated(stem, ATTACHMENT_NAME_BYTES_MAX - extension.len() - 1))
 }
 
-/// The value of a `Content-Disposition` header. `how`: `inline` or `attachment`.
-pub fn disposition(how: &str, name: &str) -> String {
+/// The value of a `Content-Disposition` header. `kind` is `inline` or `attachment`.
+pub fn disposition(kind: &str, name: &str) -> String {
     // The plain name is for old clients: only letters, digits and harmless characters.
     let plain = |c: char| if c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | ' ') { c } else { '_' };
     let (plain, encoded) = (name.chars().map(plain).collect::<String>(), utf8_percent_encode(name, ENCODED));
-    format!("{how}; filename=\"{plain}\"; filename*=UTF-8''{encoded}")
+    format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{encoded}")
 }
 
 #[cfg(test)]
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_no_path_and_holds_nothing_that_is_not_seen() {
+    fn clean_removes_paths_and_invisible_characters() {
         for (given, kept) in [
             ("bill.pdf", "bill.pdf"),
             ("grüße 你好.png", "grüße 你好.png"),
@@ -127,10 +128,10 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_too_long_keeps_its_ending_and_whole_characters() {
+    fn long_name_keeps_its_extension_and_whole_characters() {
         assert_eq!(clean(&format!("{}.pdf", "退".repeat(84))), format!("{}.pdf", "退".repeat(83)));
         assert_eq!(clean(&format!("{}.pdf", "退".repeat(83))), format!("{}.pdf", "退".repeat(83)), "it fits");
-        // Five characters of three or four bytes are one family, and a letter stands before its accent.
+        // The family emoji consists of five code points of three or four bytes. A letter must stay with its accent.
         let family = "👨\u{200d}👩\u{200d}👧";
         assert_eq!(clean(&format!("{}.jpeg", family.repeat(20))), format!("{}.jpeg", family.repeat(13)));
         let accents = clean(&"e\u{301}".repeat(100));
@@ -141,8 +142,8 @@ mod tests {
     }
 
     #[test]
-    fn a_name_gets_another_ending_only_for_another_format() {
-        for (name, ending, kept) in [
+    fn extension_changes_only_with_the_format() {
+        for (name, extension, kept) in [
             ("a.b.webp", "png", "a.b.png"),
             ("photo.JPG", "jpg", "photo.JPG"),
             ("photo.jpeg", "jpg", "photo.jpeg"),
@@ -150,12 +151,12 @@ mod tests {
             ("photo", "jpg", "photo.jpg"),
             ("Screenshot 23.12.2026 at 10.14", "png", "Screenshot 23.12.2026 at 10.14.png"),
         ] {
-            assert_eq!(with_extension(name, ending), kept, "{name}");
+            assert_eq!(with_extension(name, extension), kept, "{name}");
         }
     }
 
     #[test]
-    fn no_name_ends_its_header_or_begins_another() {
+    fn file_name_cannot_inject_into_the_header() {
         let corpus = [
             "plain.txt",
             "quote\".txt",

@@ -1,6 +1,6 @@
 //! Detects the type of a file from its bytes, and re-encodes images.
-//! Invariant: a re-encoded image contains only pixels: no location, no camera, no second file hidden in it. No file makes this node use more
-//! memory than the limits here.
+//! Invariant: a re-encoded image contains only pixels: no location, no camera data and no hidden second file. No file
+//! makes this node exceed the memory limits defined here.
 
 use super::{color, name, shrink, strip_gps};
 use crate::file_type;
@@ -14,17 +14,18 @@ use node_base::shedding::{self, Work};
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use std::io::Cursor;
 
-/// Pixels of an image that is decoded: phones take photos of up to 50 megapixels. A larger one is stored as a file that is not decoded.
+/// The maximum pixel count for decoding. Phones take photos of up to 50 megapixels. A larger image is stored as a plain
+/// file.
 const DECODED_PIXELS_MAX: u64 = 52_000_000;
-/// Largest width and height of an image that is decoded, in pixels: the most that JPEG knows.
+/// The maximum width and height for decoding, in pixels. This is the limit of JPEG.
 const DECODED_SIDE_PIXELS_MAX: u32 = 65_535;
-/// Pixels of a stored image, counting all its frames. A larger one is made smaller.
+/// The maximum pixel count of a stored image, over all its frames. A larger image is scaled down.
 const PIXELS_MAX: u64 = 32_000_000;
-/// Largest width and height of a stored image, in pixels: the most that graphics cards show.
+/// The maximum width and height of a stored image, in pixels. Graphics cards cannot display more.
 const SIDE_PIXELS_MAX: u32 = 16_384;
 /// Memory that a decoder may use, in bytes.
 const DECODER_BYTES_MAX: u64 = 192 << 20;
-/// Frames of an animation. One with more frames is stored as a file.
+/// The maximum number of frames. A longer animation is stored as a plain file.
 const FRAMES_MAX: usize = 300;
 /// Largest width and height of a thumbnail, in pixels.
 const THUMBNAIL_PIXELS_MAX: u32 = 320;
@@ -35,7 +36,7 @@ const THUMBNAIL_QUALITY: u8 = 80;
 const GIF_SPEED: i32 = 30;
 /// The media type of a file of unknown type.
 const OCTETS: &str = "application/octet-stream";
-/// Bytes of a text that are read to detect its type.
+/// How many bytes are inspected to detect the type of a text file.
 const TEXT_SNIFF_BYTES: usize = 4 << 10;
 
 /// A file in the form in which it is stored.
@@ -66,14 +67,14 @@ pub fn is_picture(bytes: &[u8]) -> bool {
     format_of(bytes).is_some()
 }
 
-/// Prepares a file that is not re-encoded: it is stored unchanged, but for the place where a photo was taken.
+/// Prepares a file that is not re-encoded. It is stored unchanged, except that a photo loses its GPS location.
 pub fn as_file(name: String, mut bytes: Vec<u8>) -> Prepared {
     let media = sniff_media_type(&bytes).to_owned();
     strip_gps::erase(&media, &mut bytes);
     Prepared { name, media, bytes, width: 0, height: 0, thumbnail: Vec::new() }
 }
 
-/// The media type, as the bytes show it.
+/// Detects the media type from the content.
 fn sniff_media_type(bytes: &[u8]) -> &'static str {
     let start = &bytes[..bytes.len().min(TEXT_SNIFF_BYTES)];
     // The last character may be incomplete.
@@ -98,13 +99,14 @@ fn sniff_media_type(bytes: &[u8]) -> &'static str {
     }
 }
 
-/// Re-encodes an image from its pixels. One that cannot be decoded within the limits is stored as a file of unknown type.
-/// This takes long: never call it on an async thread.
+/// Re-encodes an image from its pixels. One that cannot be decoded within the limits is stored as a file of unknown
+/// type.
+/// This is slow, so never call it on an async thread.
 pub fn reencode(name: String, bytes: Vec<u8>) -> Prepared {
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let made = std::panic::catch_unwind(|| try_reencode(&name, &bytes)).ok().flatten();
-    match made {
-        Some(made) if made.bytes.len() <= ATTACHMENT_BYTES_MAX => made,
+    let reencoded = std::panic::catch_unwind(|| try_reencode(&name, &bytes)).ok().flatten();
+    match reencoded {
+        Some(reencoded) if reencoded.bytes.len() <= ATTACHMENT_BYTES_MAX => reencoded,
         _ => Prepared { media: OCTETS.into(), ..as_file(name, bytes) },
     }
 }
@@ -117,11 +119,11 @@ fn limits() -> Limits {
     limits
 }
 
-/// Decodes an image, turned upright, in sRGB and not too large to be stored, and returns its format. `None`: it is not an image, or too large
-/// to be decoded.
+/// Decodes an image, rotates it upright, converts it to sRGB and scales it to the storage limits. Also returns its
+/// format. Returns `None` if it is not an image or is too large to decode.
 pub fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
-    let form = format_of(bytes)?;
-    let mut reader = ImageReader::with_format(Cursor::new(bytes), form);
+    let format = format_of(bytes)?;
+    let mut reader = ImageReader::with_format(Cursor::new(bytes), format);
     reader.limits(limits());
     let mut decoder = reader.into_decoder().ok()?;
     let (width, height) = decoder.dimensions();
@@ -133,25 +135,25 @@ pub fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
     let exif = decoder.exif_metadata().ok()?.unwrap_or_default();
     let orientation = Orientation::from_exif_chunk(exif.strip_prefix(b"Exif\0\0").unwrap_or(&exif));
     let profile = decoder.icc_profile().ok().flatten();
-    // First of all, because the next steps need a second copy of the image.
+    // Shrink first, because the next steps need a second copy of the image.
     let mut image = shrink::fit(DynamicImage::from_decoder(decoder).ok()?, PIXELS_MAX, SIDE_PIXELS_MAX);
     image.apply_orientation(orientation.unwrap_or(Orientation::NoTransforms));
     if let Some(profile) = profile {
         color::to_srgb(&mut image, &profile);
     }
-    Some((image, form))
+    Some((image, format))
 }
 
 fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
-    let (mut image, form) = decoded(bytes)?;
-    let (kept, ending, media) = match is_animated(bytes, form) {
-        true => match moving(bytes, form, image.width(), image.height()) {
+    let (mut image, format) = decoded(bytes)?;
+    let (kept, extension, media) = match is_animated(bytes, format) {
+        true => match reencode_animation(bytes, format, image.width(), image.height()) {
             Some(frames) => (frames, "gif", "image/gif"),
-            // A still would lose the content of a recording.
+            // A still image would lose the content of a screen recording.
             None => return Some(as_file(name.to_owned(), bytes.to_vec())),
         },
         false => loop {
-            let encoded = encode_still(&image, form)?;
+            let encoded = encode_still(&image, format)?;
             if encoded.0.len() <= ATTACHMENT_BYTES_MAX {
                 break encoded;
             }
@@ -163,15 +165,15 @@ fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     let is_large = width.max(height) > THUMBNAIL_PIXELS_MAX;
     let thumbnail =
         if is_large && !shedding::is_shed(Work::Thumbnails) { thumbnail(&image, media)? } else { Vec::new() };
-    let name = name::with_extension(name, ending);
+    let name = name::with_extension(name, extension);
     Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
 }
 
 type Encoded = (Vec<u8>, &'static str, &'static str);
 
 /// Encodes a still image. PNG, GIF and images with transparency become PNG, others JPEG.
-fn encode_still(image: &DynamicImage, form: ImageFormat) -> Option<Encoded> {
-    let is_exact = matches!(form, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
+fn encode_still(image: &DynamicImage, format: ImageFormat) -> Option<Encoded> {
+    let is_exact = matches!(format, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
     if is_exact && let Some(bytes) = png(image).filter(|bytes| bytes.len() <= ATTACHMENT_BYTES_MAX) {
         return Some((bytes, "png", "image/png"));
     }
@@ -215,8 +217,8 @@ fn thumbnail(image: &DynamicImage, media: &str) -> Option<Vec<u8>> {
     if thumbnail_media(media) == "image/png" { png(&small) } else { jpeg(&small, THUMBNAIL_QUALITY) }
 }
 
-fn is_animated(bytes: &[u8], form: ImageFormat) -> bool {
-    let is_animated = match form {
+fn is_animated(bytes: &[u8], format: ImageFormat) -> bool {
+    let is_animated = match format {
         ImageFormat::Gif => gif_decoder(bytes).map(|gif| gif.into_frames().nth(1).is_some_and(|frame| frame.is_ok())),
         ImageFormat::WebP => WebPDecoder::new(Cursor::new(bytes)).ok().map(|webp| webp.has_animation()),
         ImageFormat::Png => PngDecoder::with_limits(Cursor::new(bytes), limits()).and_then(|png| png.is_apng()).ok(),
@@ -231,9 +233,10 @@ fn gif_decoder(bytes: &[u8]) -> Option<GifDecoder<Cursor<&[u8]>>> {
     Some(decoder)
 }
 
-/// Re-encodes an animation frame by frame, so that only one is in memory. `None`: it is not a GIF, or is too large.
-fn moving(bytes: &[u8], form: ImageFormat, width: u32, height: u32) -> Option<Vec<u8>> {
-    let decoder = (form == ImageFormat::Gif).then(|| gif_decoder(bytes)).flatten()?;
+/// Re-encodes an animation frame by frame, so that only one is in memory. Returns `None` if it is not a GIF or is too
+/// large.
+fn reencode_animation(bytes: &[u8], format: ImageFormat, width: u32, height: u32) -> Option<Vec<u8>> {
+    let decoder = (format == ImageFormat::Gif).then(|| gif_decoder(bytes)).flatten()?;
     if decoder.dimensions() != (width, height) {
         // The image was made smaller, and its frames would not fit.
         return None;

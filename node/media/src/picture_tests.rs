@@ -3,14 +3,14 @@
 use super::*;
 use image::{Frame, ImageEncoder, Rgb, RgbImage, Rgba, RgbaImage};
 
-/// Decodes an image by the format that its bytes show.
+/// Decodes an image in the format detected from its content.
 fn decoded(bytes: &[u8]) -> DynamicImage {
     image::load_from_memory(bytes).unwrap()
 }
 
-fn encoded(image: &DynamicImage, form: ImageFormat) -> Vec<u8> {
+fn encoded(image: &DynamicImage, format: ImageFormat) -> Vec<u8> {
     let mut out = Cursor::new(Vec::new());
-    image.write_to(&mut out, form).unwrap();
+    image.write_to(&mut out, format).unwrap();
     out.into_inner()
 }
 
@@ -20,7 +20,7 @@ fn halves(width: u32, height: u32) -> DynamicImage {
     DynamicImage::ImageRgb8(RgbImage::from_fn(width, height, color))
 }
 
-/// Adds EXIF data to a JPEG: turned by 90 degrees, and with the location where it was taken.
+/// Adds EXIF data to a JPEG: a rotation by 90 degrees and a GPS location.
 fn with_exif(jpeg: &[u8]) -> Vec<u8> {
     let mut tiff = b"MM\0\x2a\0\0\0\x08".to_vec();
     // Two entries: orientation 6, and the offset of the directory with the GPS location.
@@ -36,39 +36,39 @@ fn with_exif(jpeg: &[u8]) -> Vec<u8> {
     out
 }
 
-fn has(bytes: &[u8], what: &[u8]) -> bool {
-    bytes.windows(what.len()).any(|at| at == what)
+fn has(bytes: &[u8], needle: &[u8]) -> bool {
+    bytes.windows(needle.len()).any(|at| at == needle)
 }
 
 #[test]
-fn an_image_is_turned_upright_and_loses_where_it_was_taken() {
+fn image_is_rotated_upright_and_loses_its_location() {
     let sent = with_exif(&encoded(&halves(64, 32), ImageFormat::Jpeg));
     assert!(has(&sent, b"GPS-52") && has(&sent, b"Exif"));
     let kept = reencode("photo.JPG".into(), sent);
     assert_eq!((kept.media.as_str(), kept.name.as_str()), ("image/jpeg", "photo.JPG"));
-    assert_eq!((kept.width, kept.height), (32, 64), "turned by a quarter");
+    assert_eq!((kept.width, kept.height), (32, 64), "rotated by 90 degrees");
     assert!(!has(&kept.bytes, b"GPS-52") && !has(&kept.bytes, b"Exif"));
     let image = decoded(&kept.bytes).to_rgb8();
     assert_eq!(image.dimensions(), (32, 64));
-    assert!(image.get_pixel(16, 5)[0] > 200 && image.get_pixel(16, 60)[2] > 200, "what was left is above");
+    assert!(image.get_pixel(16, 5)[0] > 200 && image.get_pixel(16, 60)[2] > 200, "the left half is on top");
 }
 
 #[test]
-fn nothing_stays_of_what_stands_behind_or_beside_the_pixels() {
-    for form in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Gif, ImageFormat::WebP] {
-        let mut sent = encoded(&halves(40, 40), form);
+fn data_appended_to_an_image_is_removed() {
+    for format in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Gif, ImageFormat::WebP] {
+        let mut sent = encoded(&halves(40, 40), format);
         sent.extend(b"<script>alert(1)</script>PK\x03\x04 another file");
         let kept = reencode("x.bin".into(), sent);
-        assert!(kept.width == 40 && kept.media.starts_with("image/"), "{form:?} {}", kept.media);
-        assert!(!has(&kept.bytes, b"<script>"), "{form:?}");
-        assert!(decoded(&kept.bytes).width() == 40, "{form:?}");
+        assert!(kept.width == 40 && kept.media.starts_with("image/"), "{format:?} {}", kept.media);
+        assert!(!has(&kept.bytes, b"<script>"), "{format:?}");
+        assert!(decoded(&kept.bytes).width() == 40, "{format:?}");
     }
 }
 
 #[test]
-fn forms_become_what_every_browser_shows_and_keep_what_one_can_see_through() {
+fn images_become_png_or_jpeg_and_keep_transparency() {
     let clear = DynamicImage::ImageRgba8(RgbaImage::from_pixel(500, 20, Rgba([1, 2, 3, 90])));
-    for (image, form, media, name) in [
+    for (image, format, media, name) in [
         (halves(50, 20), ImageFormat::Png, "image/png", "a.png"),
         (halves(50, 20), ImageFormat::Jpeg, "image/jpeg", "a.jpg"),
         (halves(50, 20), ImageFormat::WebP, "image/jpeg", "a.jpg"),
@@ -76,11 +76,11 @@ fn forms_become_what_every_browser_shows_and_keep_what_one_can_see_through() {
         (clear.clone(), ImageFormat::Png, "image/png", "a.png"),
         (halves(50, 20), ImageFormat::Gif, "image/png", "a.png"),
     ] {
-        let kept = reencode("a.whatever".into(), encoded(&image, form));
-        assert_eq!((kept.media.as_str(), kept.name.as_str()), (media, name), "{form:?}");
+        let kept = reencode("a.whatever".into(), encoded(&image, format));
+        assert_eq!((kept.media.as_str(), kept.name.as_str()), (media, name), "{format:?}");
         assert_eq!(
             decoded(&kept.bytes).color().has_alpha(),
-            media == "image/png" && form != ImageFormat::Png || image == clear
+            media == "image/png" && format != ImageFormat::Png || image == clear
         );
     }
     let kept = reencode("a".into(), encoded(&clear, ImageFormat::Png));
@@ -91,11 +91,11 @@ fn forms_become_what_every_browser_shows_and_keep_what_one_can_see_through() {
 }
 
 #[test]
-fn thumbnails_are_small_and_only_of_what_is_large() {
-    for form in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::WebP, ImageFormat::Gif] {
-        let kept = reencode("a.png".into(), encoded(&halves(1_600, 800), form));
-        let told = ImageFormat::from_mime_type(thumbnail_media(&kept.media)).unwrap();
-        assert_eq!(image::guess_format(&kept.thumbnail).unwrap(), told, "{form:?}");
+fn only_large_images_get_a_thumbnail() {
+    for format in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::WebP, ImageFormat::Gif] {
+        let kept = reencode("a.png".into(), encoded(&halves(1_600, 800), format));
+        let expected = ImageFormat::from_mime_type(thumbnail_media(&kept.media)).unwrap();
+        assert_eq!(image::guess_format(&kept.thumbnail).unwrap(), expected, "{format:?}");
         let small = decoded(&kept.thumbnail).to_rgb8();
         assert_eq!(small.dimensions(), (320, 160));
         assert!(small.get_pixel(10, 80)[0] > 200 && small.get_pixel(310, 80)[2] > 200);
@@ -104,10 +104,10 @@ fn thumbnails_are_small_and_only_of_what_is_large() {
 }
 
 #[test]
-fn a_photo_of_48_megapixels_is_made_smaller_and_loses_where_it_was_taken() {
+fn photo_of_48_megapixels_is_shrunk_and_loses_its_location() {
     let kept = reencode("photo.jpg".into(), with_exif(&encoded(&halves(8_064, 6_048), ImageFormat::Jpeg)));
     assert_eq!((kept.media.as_str(), has(&kept.bytes, b"GPS-52")), ("image/jpeg", false));
-    assert!((6_000..8_064).contains(&kept.height) && (4_500..6_048).contains(&kept.width), "turned, and smaller");
+    assert!((6_000..8_064).contains(&kept.height) && (4_500..6_048).contains(&kept.width), "rotated and shrunk");
     assert_eq!(decoded(&kept.thumbnail).height(), THUMBNAIL_PIXELS_MAX);
 }
 
@@ -131,7 +131,7 @@ fn animated(width: u32, height: u32, frames: usize) -> Vec<u8> {
 }
 
 #[test]
-fn what_moves_goes_on_moving_within_limits() {
+fn animation_within_the_limits_stays_animated() {
     let kept = reencode("a.gif".into(), animated(400, 300, 5));
     assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/gif", 400, 300));
     let frames = GifDecoder::new(Cursor::new(&kept.bytes)).unwrap().into_frames().count();
@@ -176,7 +176,7 @@ fn crc32(bytes: &[u8]) -> u32 {
 }
 
 #[test]
-fn a_bomb_is_kept_as_a_file_that_nobody_looks_into() {
+fn decompression_bomb_is_stored_without_decoding() {
     for (width, height) in [(60_000, 60_000), (DECODED_SIDE_PIXELS_MAX + 1, 1), (8_000, 8_000), (u32::MAX, u32::MAX)] {
         let sent = bomb(width, height);
         let kept = reencode("bomb.png".into(), sent.clone());
@@ -186,7 +186,7 @@ fn a_bomb_is_kept_as_a_file_that_nobody_looks_into() {
 }
 
 #[test]
-fn what_only_looks_like_an_image_is_a_file_of_no_known_type() {
+fn corrupt_image_is_stored_as_a_file_of_unknown_type() {
     let png = encoded(&halves(64, 64), ImageFormat::Png);
     let gif = encoded(&halves(64, 64), ImageFormat::Gif);
     for sent in [
@@ -204,7 +204,7 @@ fn what_only_looks_like_an_image_is_a_file_of_no_known_type() {
 }
 
 #[test]
-fn the_type_is_what_the_bytes_say() {
+fn media_type_is_detected_from_the_content() {
     for (bytes, media) in [
         (&b"%PDF-1.7 ..."[..], "application/pdf"),
         (b"PK\x03\x04..............................", "application/zip"),
@@ -232,14 +232,14 @@ fn the_type_is_what_the_bytes_say() {
 }
 
 #[test]
-fn colours_of_a_phone_look_the_same_without_its_profile() {
+fn phone_colours_look_the_same_without_their_profile() {
     let kept = |profile: moxcms::ColorProfile| {
         let (pixels, mut sent) = (RgbImage::from_pixel(8, 8, Rgb([200, 100, 100])), Vec::new());
         let mut encoder = image::codecs::png::PngEncoder::new(&mut sent);
         encoder.set_icc_profile(profile.encode().unwrap()).unwrap();
         encoder.write_image(&pixels, 8, 8, ExtendedColorType::Rgb8).unwrap();
         let kept = reencode("photo.png".into(), sent);
-        assert!(!has(&kept.bytes, b"iCCP"), "nothing stays but pixels");
+        assert!(!has(&kept.bytes, b"iCCP"), "the profile is removed");
         decoded(&kept.bytes).to_rgb8().get_pixel(4, 4).0
     };
     let near = |[r, g, b]: [u8; 3], [red, green, blue]: [u8; 3]| {

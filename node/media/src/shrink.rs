@@ -1,8 +1,8 @@
-//! Makes large images smaller. Invariant: beside the image and its result, only two rows are in memory.
+//! Scales large images down. Invariant: apart from the image and the result, only two rows are in memory.
 
 use image::{DynamicImage, ImageBuffer, Pixel};
 
-/// The image, made smaller if it has more pixels than this or a longer side.
+/// Scales the image down if it exceeds `pixels_max` or `side_pixels_max`.
 pub fn fit(image: DynamicImage, pixels_max: u64, side_pixels_max: u32) -> DynamicImage {
     let (width, height) = (f64::from(image.width()), f64::from(image.height()));
     let scale = (pixels_max as f64 / (width * height)).sqrt().min(f64::from(side_pixels_max) / width.max(height));
@@ -12,17 +12,17 @@ pub fn fit(image: DynamicImage, pixels_max: u64, side_pixels_max: u32) -> Dynami
     let scaled = |side: f64| (side * scale).round().max(1.0) as u32;
     let (width, height) = (scaled(width), scaled(height));
     match image {
-        DynamicImage::ImageLuma8(image) => DynamicImage::ImageLuma8(smaller(&image, width, height)),
-        DynamicImage::ImageRgb8(image) => DynamicImage::ImageRgb8(smaller(&image, width, height)),
-        DynamicImage::ImageRgba8(image) => DynamicImage::ImageRgba8(smaller(&image, width, height)),
+        DynamicImage::ImageLuma8(image) => DynamicImage::ImageLuma8(downscale(&image, width, height)),
+        DynamicImage::ImageRgb8(image) => DynamicImage::ImageRgb8(downscale(&image, width, height)),
+        DynamicImage::ImageRgba8(image) => DynamicImage::ImageRgba8(downscale(&image, width, height)),
         // Stored images have 8 bits per colour.
-        other if other.color().has_alpha() => DynamicImage::ImageRgba8(smaller(&other.into_rgba8(), width, height)),
-        other => DynamicImage::ImageRgb8(smaller(&other.into_rgb8(), width, height)),
+        other if other.color().has_alpha() => DynamicImage::ImageRgba8(downscale(&other.into_rgba8(), width, height)),
+        other => DynamicImage::ImageRgb8(downscale(&other.into_rgb8(), width, height)),
     }
 }
 
 /// Each new pixel is the mean of the area that it covers, so that small text in a screenshot stays readable.
-fn smaller<P: Pixel<Subpixel = u8>>(
+fn downscale<P: Pixel<Subpixel = u8>>(
     image: &ImageBuffer<P, Vec<u8>>,
     width: u32,
     height: u32,
@@ -52,7 +52,8 @@ fn smaller<P: Pixel<Subpixel = u8>>(
     out
 }
 
-/// The rows or columns that a new one covers, each with the covered part. `step`: how many it covers.
+/// The source rows or columns that the output row or column `at` covers, each with the covered fraction. `step` is the
+/// scale factor.
 fn covered(at: usize, step: f64, count: u32) -> impl Iterator<Item = (usize, f32)> {
     let (from, to) = (at as f64 * step, (at + 1) as f64 * step);
     let end = (to.ceil() as usize).min(count as usize);
@@ -68,16 +69,16 @@ mod tests {
     use image::{GrayImage, RgbImage};
 
     #[test]
-    fn a_new_pixel_is_the_mean_of_what_it_covers() {
+    fn output_pixel_is_the_mean_of_the_covered_area() {
         let row = |pixels: &[u8]| GrayImage::from_raw(pixels.len() as u32, 1, pixels.to_vec()).unwrap();
-        assert_eq!(smaller(&row(&[0, 100, 200, 40]), 2, 1).into_raw(), [50, 120]);
-        assert_eq!(smaller(&row(&[0, 90, 180]), 2, 1).into_raw(), [30, 150], "the middle belongs to both");
+        assert_eq!(downscale(&row(&[0, 100, 200, 40]), 2, 1).into_raw(), [50, 120]);
+        assert_eq!(downscale(&row(&[0, 90, 180]), 2, 1).into_raw(), [30, 150], "the middle belongs to both");
         let column = RgbImage::from_raw(1, 3, vec![0, 3, 6, 90, 3, 6, 180, 3, 6]).unwrap();
-        assert_eq!(smaller(&column, 1, 2).into_raw(), [30, 3, 6, 150, 3, 6]);
+        assert_eq!(downscale(&column, 1, 2).into_raw(), [30, 3, 6, 150, 3, 6]);
     }
 
     #[test]
-    fn only_what_is_too_large_is_made_smaller_and_keeps_its_form() {
+    fn only_oversized_images_shrink_and_keep_their_aspect_ratio() {
         let size = |width, height, pixels_max, side_pixels_max| {
             let image = fit(DynamicImage::new_rgb8(width, height), pixels_max, side_pixels_max);
             (image.width(), image.height())

@@ -1,26 +1,30 @@
-//! Erases where a photo was taken from images that are kept as they were sent, such as HEIC, AVIF and TIFF. Others are encoded anew and lose it thereby.
-//! Invariant: the size of the file and everything else in it stay the same. Sources: TIFF 6.0, section 2; Exif 2.32, section 4.6.
+//! Erases the GPS location from images that are stored without re-encoding, such as HEIC, AVIF and TIFF. Other images
+//! lose it when they are re-encoded.
+//! Invariant: the size of the file and everything else in it stay the same. Sources: TIFF 6.0, section 2; Exif 2.32,
+//! section 4.6.
 
 use std::ops::Range;
 
-/// The TIFF header, with which Exif data begins. Containers put different things before it, or nothing, so it is searched for.
+/// The TIFF header, with which Exif data begins. Containers put different things before it, or nothing, so it is
+/// searched for.
 const TIFF_HEADERS: [&[u8]; 2] = [b"II*\0", b"MM\0*"];
 /// Brands of HEIF and AVIF. Type detection does not know all of them as images.
 const IMAGE_BRANDS: [&[u8]; 9] = [b"heic", b"heix", b"heim", b"heis", b"hevc", b"mif1", b"msf1", b"avif", b"avis"];
 const PNG_HEADER: &[u8] = b"\x89PNG\r\n\x1a\n";
-/// The tag of the entry that says where the place is written.
+/// The tag of the entry that points to the GPS directory.
 const GPS: u16 = 0x8825;
-/// Bytes of a value by its type. Type 0 does not exist.
+/// The size of a value in bytes, indexed by its type. Type 0 does not exist.
 const TYPE_BYTES: [usize; 14] = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4];
 const ENTRY_BYTES: usize = 12;
-/// Directories of one photo. Real ones have two or three.
+/// The maximum number of directories per photo. Real photos have two or three.
 const DIRECTORIES_MAX: usize = 16;
-/// The first so many headers, entries and bytes are looked at, so that no file keeps a node busy. Real photos have fewer.
+/// These limit the headers, entries and bytes that are examined, so that no file can keep a node busy. Real photos stay
+/// below them.
 const HEADERS_MAX: usize = 64;
 const ENTRIES_MAX: usize = 1_024;
 const GPS_ENTRIES_MAX: usize = 64;
 const GPS_VALUE_BYTES_MAX: usize = 4 << 10;
-/// Names of the same in XMP, which is XML.
+/// The names of the location fields in XMP, which is XML.
 const XMP_NAMES: [&[u8]; 7] = [
     b"GPSLatitude",
     b"GPSLongitude",
@@ -32,7 +36,7 @@ const XMP_NAMES: [&[u8]; 7] = [
 ];
 const XMP_VALUE_BYTES_MAX: usize = 64;
 
-/// Erases the place, if the file is an image that has one.
+/// Erases the GPS location, if the file is an image that has one.
 pub fn erase(media: &str, bytes: &mut [u8]) {
     let is_heif =
         bytes.get(4..8) == Some(b"ftyp") && bytes.get(8..12).is_some_and(|brand| IMAGE_BRANDS.contains(&brand));
@@ -41,7 +45,7 @@ pub fn erase(media: &str, bytes: &mut [u8]) {
     }
     let intact_chunks = png_metadata(bytes);
     for at in TIFF_HEADERS.map(|header| find_offsets(bytes, header, HEADERS_MAX)).concat() {
-        // `None`: this is no TIFF header, or it ends early.
+        // `None` means that this is not a TIFF header or that the data is truncated.
         let _ = erase_tiff(&mut bytes[at..]);
     }
     for name in XMP_NAMES {
@@ -134,7 +138,7 @@ fn erase_tiff(bytes: &mut [u8]) -> Option<()> {
         let entries = directory + 2;
         let end = entries + usize::from(tiff.short(directory)?) * ENTRY_BYTES;
         for entry in (entries..end).step_by(ENTRY_BYTES).take(ENTRIES_MAX) {
-            // The count of 1 tells a real entry from pixels that follow a header by chance.
+            // The count of 1 distinguishes a real entry from pixels that happen to follow a header.
             if tiff.short(entry)? == GPS && tiff.long(entry + 4)? == 1 {
                 tiff.empty(tiff.long(entry + 8)?)?;
                 break;
@@ -158,13 +162,13 @@ mod tests {
         };
         let head: &[u8] = if is_big_endian { b"MM\0*" } else { b"II*\0" };
         let first = [&short(2)[..], &entry(0x10f, 2, 3, 0x4142_4300), &entry(GPS, 4, 1, 38), &long(0)].concat();
-        let place = [&short(1)[..], &entry(2, 5, 3, 56), &long(0)].concat();
+        let gps_directory = [&short(1)[..], &entry(2, 5, 3, 56), &long(0)].concat();
         let latitude: Vec<u8> = [52, 1, 31, 1, 12, 1].into_iter().flat_map(long).collect();
-        [head, &long(8), &first, &place, &latitude].concat()
+        [head, &long(8), &first, &gps_directory, &latitude].concat()
     }
 
     #[test]
-    fn the_place_is_gone_and_the_rest_stays() {
+    fn location_is_erased_and_other_data_is_kept() {
         for is_big_endian in [true, false] {
             let tiff = tiff(is_big_endian);
             let photo = [b"ftypheic....Exif\0\0", &tiff[..], b"pixels"].concat();
@@ -207,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn xmp_loses_its_numbers() {
+    fn xmp_coordinates_are_zeroed() {
         let mut photo = *br#"<x exif:GPSLatitude="52,31.2N" n="1"><GPSLongitude>13,24.0E</GPSLongitude> <b>7"#;
         erase("image/avif", &mut photo);
         let text = std::str::from_utf8(&photo).unwrap();
@@ -215,15 +219,15 @@ mod tests {
     }
 
     #[test]
-    fn a_place_of_many_large_values_costs_little() {
+    fn work_is_limited_for_many_large_gps_values() {
         let entry = |tag: u16, kind: u16, count: u32, value: u32| {
             [&tag.to_le_bytes()[..], &kind.to_le_bytes(), &count.to_le_bytes(), &value.to_le_bytes()].concat()
         };
         let first = [&1_u16.to_le_bytes()[..], &entry(GPS, 4, 1, 26), &[0; 4]].concat();
-        // 65,535 values of 8 MiB each, which are all in one place.
+        // 65,535 values of 8 MiB each, all at the same offset.
         let value = entry(1, 1, 8 << 20, 1 << 20);
-        let place = [&u16::MAX.to_le_bytes()[..], &value.repeat(usize::from(u16::MAX))].concat();
-        let mut photo = [b"II*\0", &8_u32.to_le_bytes()[..], &first, &place].concat();
+        let gps_directory = [&u16::MAX.to_le_bytes()[..], &value.repeat(usize::from(u16::MAX))].concat();
+        let mut photo = [b"II*\0", &8_u32.to_le_bytes()[..], &first, &gps_directory].concat();
         photo.resize(10 << 20, 7);
         erase("image/tiff", &mut photo);
         let end = (1 << 20) + GPS_VALUE_BYTES_MAX;
@@ -236,7 +240,7 @@ mod tests {
         for end in 0..whole.len() {
             erase("image/heic", &mut whole[..end].to_vec());
         }
-        // Directories that name each other, and sizes that no file has.
+        // These bytes produce directory cycles and impossible sizes.
         for at in 6..whole.len() {
             for byte in [0, 8, 0x7f, 0xff] {
                 let mut wrong = whole.clone();
