@@ -1,6 +1,6 @@
-//! Answers a search at the leader of a shard: the index names candidates, and their texts are read from the shard.
-//! Invariant: a result belongs to the site that asks, and its text is what the serving shard has now. So a recalled text is never shown,
-//! even if the index does not know yet that it was recalled.
+//! Answers a search at the leader of a shard. The index returns candidates, and their texts are read from the shard.
+//! Invariant: a result belongs to the requesting site, and its text is the current one in the serving shard. So a
+//! recalled text is never shown, even if the index has not processed the recall yet.
 
 use super::collect::Candidate;
 use super::index::{IndexError, Search};
@@ -20,17 +20,17 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// Results in one answer.
+/// The maximum number of results per page.
 pub const HITS_MAX: u32 = 100;
-/// Candidates that are checked when a search also filters by facts of their conversations.
+/// How many candidates are checked when a search also filters by conversation properties.
 const CANDIDATES_MAX: usize = 1_000;
-/// Further candidates that are checked, because some may have been removed since.
+/// Extra candidates to check, because some may have been removed since they were indexed.
 const SPARE: usize = 16;
 /// Candidates that are read at a time while the state is locked.
 const SLICE: usize = 32;
 /// How long a search waits for other searches to end.
 const WAIT_MAX: Duration = Duration::from_secs(2);
-/// The retry time in the answer when a search is refused, in milliseconds.
+/// The retry delay for a refused search, in milliseconds.
 const RETRY_AFTER_MS: u32 = 1_000;
 
 const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: RETRY_AFTER_MS };
@@ -40,22 +40,22 @@ pub async fn answer(
     shard: &Arc<Shard>,
     searchable: Option<Arc<Searchable>>,
     permits: &Semaphore,
-    ask: &SearchRequest,
+    request: &SearchRequest,
 ) -> ShardReply {
     if shard.serving().is_none() {
         return shard.not_leader();
     }
     let Some(searchable) = searchable else { return BUSY };
     let Some((index, known)) = searchable.index() else { return BUSY };
-    let limit = ask.limit.clamp(1, HITS_MAX) as usize;
-    let looked_at = if needs_facts(ask) { CANDIDATES_MAX } else { limit + SPARE };
+    let limit = request.limit.clamp(1, HITS_MAX) as usize;
+    let candidates_max = if has_conversation_filters(request) { CANDIDATES_MAX } else { limit + SPARE };
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
-    let for_index = ask.clone();
+    let for_index = request.clone();
     let found = cluster::blocking(move || {
         let SearchRequest { site, text, by, from_ms, to_ms, after, .. } = for_index;
         let Ok(wanted) = ParsedQuery::read(&text) else { return Ok(None) };
         // One candidate more than needed shows whether there is a next page.
-        let limit = looked_at + 1;
+        let limit = candidates_max + 1;
         let search = Search { site, wanted: wanted.as_ref(), by, from_ms, to_ms, after, limit };
         index.search(&search).map(|found| Some((found, wanted)))
     });
@@ -74,13 +74,13 @@ pub async fn answer(
         }
     };
     drop(permit);
-    let has_more = found.len() > looked_at;
-    let mut page = CandidateFilter { ask, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
-    // This proves that the node leads. The reads follow so soon that they need no proof of their own.
+    let has_more = found.len() > candidates_max;
+    let mut page = CandidateFilter { request, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
+    // This read confirms leadership. The following reads come so soon that they need no confirmation of their own.
     if let Err(reply) = shard.read(|_, _| ()).await {
         return reply;
     }
-    for slice in found[..found.len().min(looked_at)].chunks(SLICE) {
+    for slice in found[..found.len().min(candidates_max)].chunks(SLICE) {
         let read = shard.peek_without_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
         match read {
             Err(reply) => return reply,
@@ -108,26 +108,27 @@ fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
     BUSY
 }
 
-fn needs_facts(ask: &SearchRequest) -> bool {
-    ask.agent.is_some()
-        || ask.team.is_some()
-        || ask.label.is_some()
-        || ask.standing.is_some()
-        || ask.rating.is_some()
-        || ask.channel.is_some()
+fn has_conversation_filters(request: &SearchRequest) -> bool {
+    request.agent.is_some()
+        || request.team.is_some()
+        || request.label.is_some()
+        || request.standing.is_some()
+        || request.rating.is_some()
+        || request.channel.is_some()
 }
 
 /// Reads the candidates from the shard, and keeps those that still match.
 struct CandidateFilter<'a> {
-    ask: &'a SearchRequest,
+    request: &'a SearchRequest,
     limit: usize,
     /// The sessions read so far; `None` for one that the filters exclude.
     known: BTreeMap<SessionId, Option<SessionView>>,
     /// The results, each with its whole text.
     hits: Vec<(SearchHit, String)>,
-    /// The place of the last candidate that was checked.
+    /// The position of the last candidate that was checked.
     at: Option<proto::peer::search::SearchPosition>,
-    /// Candidates of the current slice that were checked. If one is in the archive, the slice is read again from here.
+    /// How many candidates of the current slice were checked. If one is in the archive, the slice is read again from
+    /// here.
     done: usize,
 }
 
@@ -171,7 +172,7 @@ impl CandidateFilter<'_> {
         };
         let Some(view) = view else { return Ok(None) };
         let Some(event) = state.event(rows, session, found.text_seq)? else { return Ok(None) };
-        let Some((from, by, text)) = said(&event, found) else { return Ok(None) };
+        let Some((from, by, text)) = author_and_text(&event, found) else { return Ok(None) };
         let hit = SearchHit {
             place: found.place,
             visitor: view.visitor,
@@ -186,10 +187,10 @@ impl CandidateFilter<'_> {
     }
 
     fn matches_filters(&self, view: &SessionView) -> bool {
-        let SearchRequest { site, agent, team, label, standing: wanted, rating, channel, .. } = self.ask;
-        let had_by = view.open.map_or(view.last_agent, |open| open.agent);
+        let SearchRequest { site, agent, team, label, standing: wanted, rating, channel, .. } = self.request;
+        let assignee = view.open.map_or(view.last_agent, |open| open.agent);
         view.site == *site
-            && agent.is_none_or(|agent| had_by == Some(agent))
+            && agent.is_none_or(|agent| assignee == Some(agent))
             && team.is_none_or(|team| view.team == Some(team))
             && label.as_ref().is_none_or(|label| view.labels.iter().any(|known| is_same(known, label)))
             && wanted.is_none_or(|wanted| view.standing == wanted)
@@ -199,7 +200,7 @@ impl CandidateFilter<'_> {
 }
 
 /// The author, kind and text of a candidate, if the event still has them.
-fn said<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
+fn author_and_text<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
     let (from, text): (_, &str) = match (&event.body, event.body.act()) {
         (EventBody::Message { from, text, .. }, _) => (*from, text),
         (_, Some((from, Act::Note { text, .. } | Act::Ask { text, .. }))) => (from, text),

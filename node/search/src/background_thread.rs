@@ -1,13 +1,13 @@
 //! The thread that writes the search indexes.
-//! Invariant: it and the threads that it starts have a lower priority, and it never holds a lock of the state. So messages never wait for
-//! an index.
+//! Invariant: it and the threads that it starts have a lower priority, and it never locks the shard's state. So
+//! messages never wait for an index.
 
 use crate::throttle::Pace;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-/// Jobs that may wait. One task hands them over and waits for each, so more are never needed.
+/// The length of the job queue. A single task submits jobs and waits for each, so more are never needed.
 const JOBS_MAX: usize = 1;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -52,15 +52,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jobs_have_a_lower_priority_and_a_panic_does_not_end_the_next() {
-        let aside = BackgroundThread::start();
+    fn jobs_run_at_lower_priority_and_survive_a_panic() {
+        let worker = BackgroundThread::start();
         let nice = || rustix::process::getpriority_process(None).unwrap();
         let own = nice();
         let lower = (own + storage::BACKGROUND_NICE).min(19);
-        assert_eq!(aside.run(nice), Ok(lower));
-        assert_eq!(aside.run(move || std::thread::spawn(nice).join().unwrap()), Ok(lower), "so have those it starts");
-        assert_eq!(aside.run(|| -> u8 { panic!("on purpose") }), Err(JobFailed));
-        assert_eq!(aside.run(|| 7), Ok(7));
-        assert_eq!(nice(), own, "nobody else has");
+        assert_eq!(worker.run(nice), Ok(lower));
+        assert_eq!(
+            worker.run(move || std::thread::spawn(nice).join().unwrap()),
+            Ok(lower),
+            "inherited by child threads"
+        );
+        assert_eq!(worker.run(|| -> u8 { panic!("on purpose") }), Err(JobFailed));
+        assert_eq!(worker.run(|| 7), Ok(7));
+        assert_eq!(nice(), own, "the caller keeps its priority");
     }
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// The change that an event makes to the index.
 pub enum Change {
-    Put { said: IndexedMessage<'static>, again: bool },
+    Put { message: IndexedMessage<'static>, again: bool },
     Remove { session: SessionId, seq: u64 },
     Forget { session: SessionId },
 }
@@ -20,7 +20,7 @@ pub enum Change {
 impl Change {
     pub fn write(&self, writer: &Writer) -> Result<(), IndexError> {
         match self {
-            Change::Put { said, again } => return writer.put(said, *again),
+            Change::Put { message, again } => return writer.put(message, *again),
             Change::Remove { session, seq } => writer.remove(*session, *seq),
             Change::Forget { session } => writer.remove_session(*session),
         }
@@ -37,8 +37,8 @@ pub fn push_changes(
     event: &Event,
 ) -> Result<(), IndexError> {
     let put = |place: SearchPosition, by, text: &str, again| {
-        let said = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
-        Change::Put { said, again }
+        let message = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
+        Change::Put { message, again }
     };
     let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
     let change = match &event.body {
@@ -56,8 +56,8 @@ pub fn push_changes(
             match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
                 Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
                     let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
-                    let said = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
-                    Change::Put { said, again: true }
+                    let message = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
+                    Change::Put { message, again: true }
                 }
                 _ => Change::Remove { session, seq },
             }

@@ -18,7 +18,7 @@ pub struct Newest {
     /// The lowest and the highest order that may match, both included.
     pub orders: (u64, u64),
     pub by: Option<SaidBy>,
-    /// Only matches that are older than this place.
+    /// Restricts the matches to those older than this position.
     pub after: Option<SearchPosition>,
 }
 
@@ -39,7 +39,7 @@ pub struct SegmentMatches {
     columns: Columns,
     kept: Vec<(u64, DocId)>,
     /// The number of matches that may be kept before the oldest are dropped.
-    room: usize,
+    capacity: usize,
 }
 
 struct Columns {
@@ -86,7 +86,7 @@ impl Collector for Newest {
             after: self.after.map(|after| (order(after), after)),
             columns,
             kept: Vec::new(),
-            room: (2 * self.limit).max(CAPACITY_MIN),
+            capacity: (2 * self.limit).max(CAPACITY_MIN),
         })
     }
 
@@ -116,12 +116,13 @@ impl SegmentMatches {
             return;
         }
         self.kept.push((order, doc));
-        if self.kept.len() >= self.room {
+        if self.kept.len() >= self.capacity {
             self.shrink();
         }
     }
 
-    /// Drops matches beyond the limit. Those with the same order as the last one that fits stay, because their seq may be newer.
+    /// Drops matches beyond the limit. It keeps those with the same order as the last one that fits, because their seq
+    /// may be newer.
     fn shrink(&mut self) {
         let at = self.limit.saturating_sub(1);
         if self.kept.len() <= self.limit {
@@ -131,7 +132,7 @@ impl SegmentMatches {
         let oldest = last.0;
         self.kept.retain(|(order, _)| *order >= oldest);
         self.orders.0 = oldest;
-        self.room = (2 * self.kept.len()).max(CAPACITY_MIN);
+        self.capacity = (2 * self.kept.len()).max(CAPACITY_MIN);
     }
 }
 

@@ -1,5 +1,6 @@
-//! One search index on the disk (tantivy): opening, writing, committing and searching it.
-//! Invariant: the documents and the progress come from the same commit, so they always match, whenever the process ends.
+//! Opens, writes, commits and searches one on-disk tantivy index.
+//! Invariant: the documents and the progress come from the same commit, so they always match, whenever the process
+//! ends.
 
 use super::collect::{Candidate, Newest};
 use super::disk::Unsynced;
@@ -16,7 +17,7 @@ use tantivy::query::{EnableScoring, Query, TermQuery};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{Index as Tantivy, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError};
 
-/// Memory that a writer may use before it writes a segment, in bytes.
+/// The memory that a writer may use before it writes a segment, in bytes.
 const WRITER_BYTES: usize = 16 << 20;
 /// This many segments of similar size are merged into one.
 const MERGE_SEGMENTS_MIN: usize = 8;
@@ -29,7 +30,7 @@ pub enum IndexError {
     /// Delete the index and build it again.
     #[error("the index is damaged: {0}")]
     Damaged(String),
-    /// An event is in the archive, which cannot be read now. Continue later from the same place.
+    /// An event is in the archive, which is unavailable. Resume later from the same position.
     #[error("failed to read events from the archive for indexing")]
     ArchiveUnavailable,
     /// Try again.
@@ -56,10 +57,11 @@ impl From<TantivyError> for IndexError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Progress {
-    /// The index is catching up from the sessions' histories, and has those up to session `after`. Afterwards the feed is read from `from`.
-    /// `seen`: the feed's newest number when the last history was read, or a later one.
-    /// `known`: about how many events are indexed.
-    // Released builds assume that later sessions have no documents. They do not know the new name, so they rebuild the index.
+    /// The index is catching up from the session histories and has read those up to session `after`. Afterwards it
+    /// reads the feed from `from`. `seen` is at least the feed's head at the time when the last history was read.
+    /// `known` is the approximate number of indexed events.
+    // Earlier releases assume that later sessions have no documents. They cannot parse the name `histories`, so they
+    // rebuild the index.
     #[serde(rename = "histories", alias = "walk")]
     Walk {
         after: Option<u128>,
@@ -119,8 +121,8 @@ impl Index {
         }
         inner.tokenizers().register(TOKENIZER, WordList);
         // After a power loss a file may have its full length but not its content.
-        let harmed = super::disk::damaged_files(&inner, dir)?;
-        if let Some(first) = harmed.iter().next() {
+        let damaged = super::disk::damaged_files(&inner, dir)?;
+        if let Some(first) = damaged.iter().next() {
             return Err(IndexError::Damaged(format!("checksum mismatch in {}", first.display())));
         }
         let reader = inner.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
@@ -164,7 +166,7 @@ impl Index {
         Ok(self.reader.reload()?)
     }
 
-    /// The newest matches that the index knows.
+    /// Returns the newest matches in the index.
     /// # Errors
     /// `IndexError`.
     pub fn search(&self, search: &Search<'_>) -> Result<Vec<Candidate>, IndexError> {
@@ -230,14 +232,14 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Adds a document. `again`: first removes the document with the same session and seq.
+    /// Adds a document. If `again` is true, it first removes the document with the same session and seq.
     /// # Errors
     /// `IndexError`.
-    pub fn put(&self, said: &IndexedMessage<'_>, again: bool) -> Result<(), IndexError> {
+    pub fn put(&self, message: &IndexedMessage<'_>, again: bool) -> Result<(), IndexError> {
         if again {
-            self.remove(said.place.session, said.place.seq);
+            self.remove(message.place.session, message.place.seq);
         }
-        self.inner.add_document(self.fields.document(said))?;
+        self.inner.add_document(self.fields.document(message))?;
         Ok(())
     }
 
@@ -245,7 +247,7 @@ impl Writer {
         self.inner.delete_term(self.fields.place(session, seq));
     }
 
-    /// Removes everything that was said in a session.
+    /// Removes all documents of a session.
     pub fn remove_session(&self, session: SessionId) {
         self.inner.delete_term(self.fields.session(session));
     }
@@ -269,7 +271,7 @@ impl Writer {
 
     /// Rewrites these segments without their deleted documents, and removes the old files.
     /// # Errors
-    /// `IndexError`, e.g. when one of them is just being merged, which has the same effect.
+    /// `IndexError`, for example when one of them is being merged, which has the same effect.
     pub fn purge(&mut self, segments: &[SegmentId]) -> Result<(), IndexError> {
         for segment in segments {
             self.inner.merge(std::slice::from_ref(segment)).wait()?;

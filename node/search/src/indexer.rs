@@ -16,18 +16,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// Sessions that are looked up at a time when an index is built from histories.
+/// The number of sessions that are looked up at a time when an index is built from histories.
 const SESSIONS_AT_ONCE: usize = 16;
-/// Sessions whose position in the index is cached.
+/// The maximum number of sessions whose position in the index is cached.
 const POSITIONS_MAX: usize = 4_096;
-/// Events of a session that are read at a time while the state is locked, and their approximate bytes.
+/// The number and approximate size of the events of a session that are read while the state is locked.
 const HISTORY_EVENTS: usize = 64;
 const HISTORY_BYTES: usize = 64 << 10;
-/// Time between two commits while there are changes, and so the delay until a message can be found. It is longer on a loaded node.
+/// The interval between commits while there are changes, and thus the delay until a message is searchable. It is longer
+/// on a loaded node.
 const COMMIT_EVERY: Duration = Duration::from_secs(1);
 /// After this many events an index is committed without waiting for that time.
 const COMMIT_EVENTS_MAX: u64 = 20_000;
-/// Changes that are handed to the writer at a time.
+/// The number of changes that are passed to the writer at a time.
 const CHANGES_MAX: usize = 512;
 /// A writer without work is closed after this time, because it holds threads.
 const WRITER_IDLE: Duration = Duration::from_secs(30);
@@ -35,7 +36,7 @@ const WRITER_IDLE: Duration = Duration::from_secs(30);
 const PURGE_AFTER: Duration = Duration::from_secs(600);
 /// The base and the longest pause after a failure. The n-th failure in a row pauses 2^n times the base.
 const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
-/// Pause before the archive is asked again for events that it could not give.
+/// The delay before events are requested again from an unavailable archive.
 const ARCHIVE_RETRY_AFTER: Duration = Duration::from_secs(10);
 /// After this many failures in a row the index is deleted and rebuilt.
 const FAILURES_MAX: u32 = 3;
@@ -53,11 +54,11 @@ pub struct Follower {
     dir: PathBuf,
     /// The replica that the index must belong to; see `Payload::of`.
     of: String,
-    aside: Arc<BackgroundThread>,
+    worker: Arc<BackgroundThread>,
     searchable: Arc<Searchable>,
     open: Option<Open>,
     /// The index must be deleted before it is opened again.
-    is_bad: bool,
+    needs_rebuild: bool,
     failures: u32,
     retry_at: Option<Instant>,
     /// An index that is more events behind than this catches up from the histories.
@@ -65,17 +66,17 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// `aside`: the thread that writes the index.
-    pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
+    /// `worker` is the thread that writes the index.
+    pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> Follower {
         let searchable = Arc::default();
         Follower {
             shard,
             dir,
             of,
-            aside,
+            worker,
             searchable,
             open: None,
-            is_bad: false,
+            needs_rebuild: false,
             failures: 0,
             retry_at: None,
             feed_kept: FEED_KEPT,
@@ -83,8 +84,8 @@ impl Follower {
     }
 
     /// Replaces a follower that panicked, and deletes its index.
-    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
-        let mut follower = Follower::new(shard, dir, of, aside);
+    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, worker: Arc<BackgroundThread>) -> Follower {
+        let mut follower = Follower::new(shard, dir, of, worker);
         follower.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
         follower
     }
@@ -101,9 +102,9 @@ impl Follower {
         self.open.is_some()
     }
 
-    /// Whether [`Follower::turn`] would do nothing. Reads no file, so async tasks may ask.
+    /// Whether [`Follower::turn`] would do nothing. It reads no file, so async tasks may call it.
     pub fn is_idle(&self) -> bool {
-        !self.searchable.is_harmed.load(Ordering::Acquire)
+        !self.searchable.is_damaged.load(Ordering::Acquire)
             && self.open.as_ref().is_some_and(|open| open.is_idle(self.shard.feed_head()))
     }
 
@@ -118,7 +119,7 @@ impl Follower {
                 turn
             }
             Err(IndexError::ArchiveUnavailable) => {
-                // The index itself is fine: it stays, and can be searched.
+                // The index itself is intact, so it stays open and searchable.
                 self.retry_at = Some(now + ARCHIVE_RETRY_AFTER);
                 Turn::Idle
             }
@@ -134,7 +135,7 @@ impl Follower {
         let pause = RETRY_AFTER.0.saturating_mul(1 << self.failures.min(16)).min(RETRY_AFTER.1);
         metrics::counter!("chat_search_errors_total").increment(1);
         tracing::warn!(shard = %self.shard.id, %error, pause_ms = pause.as_millis() as u64, "search indexing is paused after an error");
-        self.is_bad |= matches!(error, IndexError::Damaged(_)) || self.failures >= FAILURES_MAX;
+        self.needs_rebuild |= matches!(error, IndexError::Damaged(_)) || self.failures >= FAILURES_MAX;
         self.retry_at = Some(now + pause);
         self.close();
     }
@@ -147,15 +148,15 @@ impl Follower {
     }
 
     fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {
-        if self.searchable.is_harmed.swap(false, Ordering::AcqRel) {
+        if self.searchable.is_damaged.swap(false, Ordering::AcqRel) {
             return Err(IndexError::Damaged("a search failed to read it".to_owned()));
         }
-        if self.is_bad {
+        if self.needs_rebuild {
             match std::fs::remove_dir_all(&self.dir) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     return Err(IndexError::Failed(error.to_string()));
                 }
-                _ => self.is_bad = false,
+                _ => self.needs_rebuild = false,
             }
             metrics::counter!("chat_search_rebuilds_total").increment(1);
             tracing::info!(shard = %self.shard.id, "rebuilding the search index");
@@ -164,7 +165,7 @@ impl Follower {
             Some(open) => open,
             None => {
                 let (index, progress) = Index::open(&self.dir, &self.of)?;
-                let open = Open::new((index, progress), self.aside.clone(), &self.shard, self.feed_kept, now)?;
+                let open = Open::new((index, progress), self.worker.clone(), &self.shard, self.feed_kept, now)?;
                 *self.searchable.index.write() = Some(open.index.clone());
                 self.open.insert(open)
             }
@@ -179,9 +180,9 @@ impl Follower {
 /// An open index and its progress.
 struct Open {
     index: Arc<Index>,
-    aside: Arc<BackgroundThread>,
+    worker: Arc<BackgroundThread>,
     writer: Option<Writer>,
-    /// Changes that the writer has not got yet.
+    /// Changes that have not been passed to the writer yet.
     changes: Vec<Change>,
     progress: Progress,
     /// The progress that searches see.
@@ -194,12 +195,12 @@ struct Open {
     committed_at: Instant,
     changed_at: Instant,
     /// Since when segments contain deleted documents.
-    holds_gone_since: Option<Instant>,
+    has_deletions_since: Option<Instant>,
     /// Searches can find what the shard had when the index was opened.
     has_caught_up: bool,
     /// See `Follower::feed_kept`.
     feed_kept: u64,
-    /// The log says that the index is far behind, and not yet that it has caught up.
+    /// The log has reported that the index is far behind, but not yet that it has caught up.
     is_far_behind: bool,
     /// The sessions of the walk's current page that are not completely read.
     unread: Option<SessionsPage>,
@@ -210,7 +211,7 @@ struct Open {
 impl Open {
     fn new(
         (index, progress): (Index, Option<Progress>),
-        aside: Arc<BackgroundThread>,
+        worker: Arc<BackgroundThread>,
         shard: &Shard,
         feed_kept: u64,
         now: Instant,
@@ -221,10 +222,10 @@ impl Open {
             None if ends.first == 1 => Progress::Feed { after: 0, again: 0 },
             None => Progress::Walk { after: None, from: ends.head, seen: ends.head, known: 0 },
         };
-        let holds_gone_since = (!index.segments_to_purge()?.is_empty()).then_some(now);
+        let has_deletions_since = (!index.segments_to_purge()?.is_empty()).then_some(now);
         Ok(Open {
             index: Arc::new(index),
-            aside,
+            worker,
             writer: None,
             changes: Vec::new(),
             progress,
@@ -234,7 +235,7 @@ impl Open {
             is_changed: false,
             committed_at: now,
             changed_at: now,
-            holds_gone_since,
+            has_deletions_since,
             has_caught_up: false,
             feed_kept,
             is_far_behind: false,
@@ -254,11 +255,11 @@ impl Open {
     /// Whether searches find all events up to `head`, with no writer left to close and nothing to purge.
     fn is_idle(&self, head: u64) -> bool {
         let has_all = matches!(self.found, Progress::Feed { after, .. } if after == head) && self.head == head;
-        has_all && self.has_caught_up && self.writer.is_none() && self.holds_gone_since.is_none()
+        has_all && self.has_caught_up && self.writer.is_none() && self.has_deletions_since.is_none()
     }
 
     fn turn(&mut self, shard: &Shard, now: Instant) -> Result<Turn, IndexError> {
-        let (length, slice) = self.aside.pace.turn();
+        let (length, slice) = self.worker.pace.turn();
         let is_behind = loop {
             let is_behind = self.step(shard, slice)?;
             if self.changes.len() >= CHANGES_MAX {
@@ -272,8 +273,8 @@ impl Open {
         if !self.is_changed {
             self.found = self.progress;
         }
-        let is_due = now.duration_since(self.committed_at) >= COMMIT_EVERY && self.aside.pace.may_commit(now);
-        // People may search as soon as the node is up, so an index that has just caught up waits for no other one.
+        let is_due = now.duration_since(self.committed_at) >= COMMIT_EVERY && self.worker.pace.may_commit(now);
+        // People may search as soon as the node is up, so an index that has just caught up skips the commit back-off.
         let is_new = !is_behind && !self.has_caught_up;
         self.has_caught_up |= is_new;
         if self.is_changed && (is_due || is_new) || self.events >= COMMIT_EVENTS_MAX {
@@ -285,7 +286,7 @@ impl Open {
         self.purge(now)?;
         if self.writer.is_some() && !self.is_changed && now.duration_since(self.changed_at) >= WRITER_IDLE {
             let writer = self.writer.take();
-            self.aside.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
+            self.worker.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
         }
         Ok(if is_behind { Turn::Busy } else { Turn::Idle })
     }
@@ -294,17 +295,17 @@ impl Open {
         let (progress, began) = (self.progress, Instant::now());
         self.with_writer(move |writer| writer.commit(progress))?;
         self.index.reload()?;
-        self.aside.pace.committed(Instant::now(), began.elapsed());
+        self.worker.pace.committed(Instant::now(), began.elapsed());
         (self.found, self.events, self.is_changed, self.committed_at) = (progress, 0, false, now);
-        if self.holds_gone_since.is_none() && !self.index.segments_to_purge()?.is_empty() {
-            self.holds_gone_since = Some(now);
+        if self.has_deletions_since.is_none() && !self.index.segments_to_purge()?.is_empty() {
+            self.has_deletions_since = Some(now);
         }
         Ok(())
     }
 
     /// Removes recalled and erased texts from the files, too.
     fn purge(&mut self, now: Instant) -> Result<(), IndexError> {
-        if self.holds_gone_since.is_none_or(|since| now.duration_since(since) < PURGE_AFTER) {
+        if self.has_deletions_since.is_none_or(|since| now.duration_since(since) < PURGE_AFTER) {
             return Ok(());
         }
         let segments = self.index.segments_to_purge()?;
@@ -315,7 +316,7 @@ impl Open {
         }
         self.index.reload()?;
         self.changed_at = now;
-        self.holds_gone_since = (!self.index.segments_to_purge()?.is_empty()).then_some(now);
+        self.has_deletions_since = (!self.index.segments_to_purge()?.is_empty()).then_some(now);
         Ok(())
     }
 
@@ -328,13 +329,14 @@ impl Open {
         self.with_writer(move |writer| changes.iter().try_for_each(|change| change.write(writer)))
     }
 
-    /// Runs `work` with the writer. If it fails, the writer and everything uncommitted are dropped, and the caller closes the index.
+    /// Runs `work` with the writer. If it fails, the writer and everything uncommitted are dropped, and the caller
+    /// closes the index.
     fn with_writer<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Writer) -> Result<T, IndexError> + Send + 'static,
     ) -> Result<T, IndexError> {
         let (writer, index) = (self.writer.take(), self.index.clone());
-        let worked = self.aside.run(move || {
+        let worked = self.worker.run(move || {
             let mut writer = writer.map_or_else(|| index.writer(), Ok)?;
             work(&mut writer).map(|done| (writer, done))
         });
@@ -364,7 +366,8 @@ impl Open {
         let page = shard.peek_in_place(|state, rows| state.feed_of_all(rows, after, slice)).map_err(unreadable)?;
         self.head = page.head;
         if after > page.head {
-            // After a crash the replica may still have to apply its log. A leader that serves has applied it, so there the index is wrong.
+            // After a crash the replica may still have to apply its log. A serving leader has applied it, so in that
+            // case the index is wrong.
             let is_ahead = serves && after > shard.feed_head();
             return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
         }
@@ -453,7 +456,7 @@ impl Open {
         Ok(events.len() as u64)
     }
 
-    /// Changes between the feed and the histories. It commits, because `position` sees only committed documents.
+    /// Switches between the feed and the histories. It commits, because `position` sees only committed documents.
     fn switch_to(&mut self, progress: Progress) -> Result<bool, IndexError> {
         self.progress = progress;
         self.positions.clear();

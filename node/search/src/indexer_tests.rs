@@ -1,4 +1,4 @@
-//! Tests of an index next to a running replica.
+//! Tests of an indexer that follows a running replica.
 
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};
@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 const OTHER: SiteId = SiteId(2);
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// An archive that has lost every object, once it can be read.
+/// An archive that reports every object as lost once it is available.
 struct EmptyArchive {
     is_available: Arc<AtomicBool>,
 }
@@ -60,7 +60,7 @@ impl Node {
         assert!(matches!(reply, ShardReply::Done | ShardReply::Sent { .. }), "{reply:?}");
     }
 
-    async fn say(&self, session: u128, n: u64, text: &str) {
+    async fn send_message(&self, session: u128, n: u64, text: &str) {
         let (device, cid, text) = ("d".into(), format!("c{n}").into(), text.into());
         let (session, from) = (SessionId(session), Party::Visitor);
         self.propose(Command::Send { session, from, device, n, cid, text, reply_to: None, attachments: Vec::new() })
@@ -85,7 +85,7 @@ impl Node {
     }
 }
 
-/// Gives the follower turns until everything can be found.
+/// Runs the follower until all events are searchable.
 fn catch_up(follower: &mut Follower) -> Arc<Index> {
     let mut now = Instant::now();
     for _ in 0..100 {
@@ -103,24 +103,24 @@ fn catch_up(follower: &mut Follower) -> Arc<Index> {
 }
 
 /// Creates an index with this progress, as an earlier run would have left it.
-fn left_behind(dir: &Path, progress: Progress) {
+fn create_index_with(dir: &Path, progress: Progress) {
     let (index, _) = Index::open(dir, "test").unwrap();
     index.writer().unwrap().commit(progress).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_said_edited_and_recalled_is_followed_from_commit_to_commit() {
+async fn index_follows_messages_edits_and_recalls() {
     let node = Node::start().await;
-    node.say(1, 1, "我想申请退款").await;
-    node.say(2, 1, "foreign parcel").await;
+    node.send_message(1, 1, "我想申请退款").await;
+    node.send_message(2, 1, "foreign parcel").await;
     let mut follower = node.follower();
     let index = catch_up(&mut follower);
     assert_eq!((found(&index, SITE, "退款"), found(&index, SITE, "parcel")), (vec![1], vec![]));
     assert_eq!(found(&index, OTHER, "parcel"), [1]);
     assert_eq!(follower.turn(Instant::now()), Turn::Idle, "nothing more to do");
 
-    node.say(1, 2, "wrong words").await;
-    node.say(1, 3, "never mind").await;
+    node.send_message(1, 2, "wrong words").await;
+    node.send_message(1, 3, "never mind").await;
     node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
     let index = catch_up(&mut follower);
     assert_eq!((found(&index, SITE, "wrong"), found(&index, SITE, "right")), (vec![], vec![2]));
@@ -146,7 +146,7 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
     let mut follower = node.follower();
     assert!(!follower.is_idle(), "the index is not open");
     let mut now = Instant::now();
-    // Gives turns as the node does, and returns how many documents can then be found.
+    // Runs the follower as the node does, and returns the number of searchable documents.
     let mut settle = |follower: &mut Follower| {
         for _ in 0..100 {
             if follower.is_idle() {
@@ -157,9 +157,9 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
         }
         panic!("the follower does not become idle");
     };
-    node.say(1, 1, "a parcel").await;
+    node.send_message(1, 1, "a parcel").await;
     assert_eq!(settle(&mut follower), 1);
-    node.say(1, 2, "another parcel").await;
+    node.send_message(1, 2, "another parcel").await;
     assert_eq!(settle(&mut follower), 2);
     node.act(3, Act::Recall { seq: 1 }).await;
     assert_eq!(settle(&mut follower), 1);
@@ -174,12 +174,12 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
 async fn a_small_index_is_ready_as_soon_as_it_was_read() {
     let node = Node::start().await;
     for n in 1..=70 {
-        node.say(1, n, "a parcel").await;
+        node.send_message(1, n, "a parcel").await;
     }
-    let (aside, now) = (BackgroundThread::start(), Instant::now());
-    // Another index was committed just now, and that took long.
-    aside.pace.committed(now, DEADLINE);
-    let mut follower = Follower::new(node.shard(), node.dir(), "test".into(), aside);
+    let (worker, now) = (BackgroundThread::start(), Instant::now());
+    // Another index has just finished a slow commit.
+    worker.pace.committed(now, DEADLINE);
+    let mut follower = Follower::new(node.shard(), node.dir(), "test".into(), worker);
     while follower.turn(now) == Turn::Busy {}
     let (index, _) = follower.searchable().index().unwrap();
     assert_eq!((index.documents(), follower.searchable().behind()), (70, 0));
@@ -188,12 +188,12 @@ async fn a_small_index_is_ready_as_soon_as_it_was_read() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_erased_leaves_the_index_and_what_came_later_stays() {
+async fn erased_messages_leave_the_index_and_later_ones_stay() {
     let node = Node::start().await;
     let (session, by) = (SessionId(1), Party::Visitor);
-    node.say(1, 1, "old parcel").await;
+    node.send_message(1, 1, "old parcel").await;
     node.propose(Command::Close { session, by }).await;
-    node.say(1, 2, "new parcel").await;
+    node.send_message(1, 2, "new parcel").await;
     node.propose(Command::Close { session, by }).await;
     let mut follower = node.follower();
     assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 2);
@@ -203,27 +203,27 @@ async fn what_is_erased_leaves_the_index_and_what_came_later_stays() {
     node.propose(Command::Erase { session, upto: u64::MAX, forget: true }).await;
     let index = catch_up(&mut follower);
     assert_eq!((found(&index, SITE, "parcel"), index.documents()), (vec![], 0));
-    node.say(1, 3, "another parcel").await;
+    node.send_message(1, 3, "another parcel").await;
     assert_eq!(found(&catch_up(&mut follower), SITE, "parcel").len(), 1);
     drop((follower, index));
     node.cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doubles() {
+async fn index_switches_from_histories_to_feed_without_duplicates() {
     let node = Node::start().await;
     for n in 1..=150 {
-        node.say(1, n, &format!("parcel {n}")).await;
-        node.say(2, n, "foreign parcel").await;
+        node.send_message(1, n, &format!("parcel {n}")).await;
+        node.send_message(2, n, "foreign parcel").await;
     }
     node.act(151, Act::Edit { seq: 150, text: "letter 150".into() }).await;
     node.act(152, Act::Recall { seq: 149 }).await;
     // The build began when the feed was at 100. Later events are in the histories and in the feed.
-    left_behind(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100, known: 0 });
+    create_index_with(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100, known: 0 });
     let mut follower = node.follower();
     let index = catch_up(&mut follower);
     assert_eq!(index.documents(), 149 + 150);
-    assert_eq!(found(&index, SITE, "parcel").len(), 100, "as many as were asked for");
+    assert_eq!(found(&index, SITE, "parcel").len(), 100, "the search limit");
     assert_eq!((found(&index, SITE, "letter"), found(&index, SITE, "149")), (vec![150], vec![]));
     assert_eq!((found(&index, SITE, "\"parcel 7\""), found(&index, SITE, "foreign")), (vec![7], vec![]));
     drop((follower, index));
@@ -234,9 +234,9 @@ async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doub
 async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     let node = Node::start().await;
     for (n, text) in (1..).zip(["early parcel", "wrong words", "never mind"]) {
-        node.say(1, n, text).await;
+        node.send_message(1, n, text).await;
     }
-    node.say(2, 1, "erased parcel").await;
+    node.send_message(2, 1, "erased parcel").await;
     let start = || {
         let mut follower = node.follower();
         follower.feed_kept = 10;
@@ -249,7 +249,7 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     node.propose(Command::Close { session: SessionId(2), by: Party::Visitor }).await;
     node.propose(Command::Erase { session: SessionId(2), upto: u64::MAX, forget: true }).await;
     for n in 6..156 {
-        node.say(1, n, "late parcel").await;
+        node.send_message(1, n, "late parcel").await;
     }
 
     // A turn that began a second ago reads only one slice.
@@ -268,7 +268,7 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     assert!(matches!(Index::open(&node.dir(), "test").unwrap().1, Some(Progress::Walk { known: 50.., .. })));
 
     // This message is in the history and in the feed.
-    node.say(1, 156, "last parcel").await;
+    node.send_message(1, 156, "last parcel").await;
     let index = catch_up(&mut start());
     assert_eq!(index.documents(), 2 + 150 + 1);
     assert_eq!((found(&index, SITE, "right"), found(&index, SITE, "last")), (vec![2], vec![156]));
@@ -285,11 +285,11 @@ fn walk_of_a_released_build_is_continued() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_read_before_the_archive_failed_is_found_once() {
+async fn events_read_before_an_archive_failure_are_indexed_once() {
     let is_available = Arc::new(AtomicBool::new(false));
     let node = Node::start_with(EmptyArchive { is_available: is_available.clone() }).await;
-    node.say(1, 1, "one parcel").await;
-    node.say(2, 1, "an archived parcel").await;
+    node.send_message(1, 1, "one parcel").await;
+    node.send_message(2, 1, "an archived parcel").await;
     let archived = SessionId(2);
     node.propose(Command::Close { session: archived, by: Party::Visitor }).await;
     let page = node.shard().peek(|state, rows| state.history(rows, archived, HistoryRange::After(0), 9, usize::MAX));
@@ -300,7 +300,7 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
         node.propose(Command::Archive { session: archived, change: Box::new(change) }).await;
     }
     let head = node.shard().feed_head();
-    left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
+    create_index_with(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
 
     let (mut follower, now) = (node.follower(), Instant::now());
     assert_eq!(follower.turn(now), Turn::Idle);
@@ -312,17 +312,17 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_index_that_is_ahead_or_damaged_is_built_anew() {
+async fn index_that_is_ahead_or_damaged_is_rebuilt() {
     let node = Node::start().await;
-    node.say(1, 1, "我想申请退款").await;
-    left_behind(&node.dir(), Progress::Feed { after: 10_000, again: 0 });
+    node.send_message(1, 1, "我想申请退款").await;
+    create_index_with(&node.dir(), Progress::Feed { after: 10_000, again: 0 });
     let mut follower = node.follower();
     follower.turn(Instant::now());
-    assert!(follower.searchable().index().is_none(), "nobody searches it meanwhile");
+    assert!(follower.searchable().index().is_none(), "the index is closed until it is rebuilt");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
     follower.searchable().mark_damaged();
     assert_eq!(follower.turn(Instant::now()), Turn::Idle);
-    assert!(follower.searchable().index().is_none(), "a search fell over it");
+    assert!(follower.searchable().index().is_none(), "a search marked the index as damaged");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
     drop(follower);
     for file in std::fs::read_dir(node.dir()).unwrap().flatten() {
@@ -331,12 +331,12 @@ async fn an_index_that_is_ahead_or_damaged_is_built_anew() {
         }
     }
     assert_eq!(found(&catch_up(&mut node.follower()), SITE, "退款"), [1]);
-    // The directory cannot be written: the shard goes on without an index.
+    // If the directory is not writable, the shard continues without an index.
     std::fs::remove_dir_all(node.dir()).unwrap();
     std::fs::write(node.dir(), "a file").unwrap();
     let mut follower = node.follower();
     assert_eq!(follower.turn(Instant::now()), Turn::Idle);
-    node.say(1, 2, "still here").await;
+    node.send_message(1, 2, "still here").await;
     std::fs::remove_file(node.dir()).unwrap();
     assert_eq!(found(&catch_up(&mut follower), SITE, "here"), [2]);
     drop(follower);

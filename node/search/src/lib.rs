@@ -1,38 +1,25 @@
 //! Full-text search over messages and notes: each replica has an index that is fed from its applied state.
-//! Invariant: nothing waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts that the shard still has are shown.
+//! Invariant: nothing waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts that
+//! the shard still has are shown.
 
-/// The thread that writes the indexes.
+mod answer;
 mod background_thread;
 mod changes;
-/// Feeds an index from the applied state.
+mod collect;
+mod disk;
+mod index;
 mod indexer;
 #[cfg(test)]
 mod indexer_tests;
-mod searchable;
-mod throttle;
-mod word_list;
-/// Splits texts into words.
-pub mod words;
-
-/// The fields of the index.
-mod schema;
-
-/// Turns a search text into a query.
 mod query;
-
-mod collect;
-
-mod disk;
-
-mod index;
-
-/// Answers searches at the leader.
-mod answer;
-
+mod schema;
+mod searchable;
 mod snippet;
-
 #[cfg(test)]
 mod tests;
+mod throttle;
+mod word_list;
+pub mod words;
 
 pub use index::{Index, Progress, Search, Writer};
 pub use query::{ParsedQuery, QueryError};
@@ -60,7 +47,7 @@ use tokio::sync::Semaphore;
 const SEARCHES_MAX: usize = 4;
 /// An index is removed when its replica has been gone for this long.
 const ORPHAN_GRACE: Duration = Duration::from_secs(600);
-/// How often such indexes are looked for.
+/// The interval between checks for such indexes.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
 
 /// An index that lacks at most this many events is complete within seconds.
@@ -77,13 +64,14 @@ pub struct Indexes {
 }
 
 impl Indexes {
-    /// `data_dir`: the node's data directory. `None`: the node has no indexes and refuses searches.
+    /// If `data_dir` is `None`, the node has no indexes and refuses searches.
     pub fn new(data_dir: Option<PathBuf>) -> Arc<Indexes> {
         let dir = data_dir.map(|dir| dir.join("search"));
         Arc::new(Indexes { dir, open: RwLock::default(), permits: Semaphore::new(SEARCHES_MAX) })
     }
 
-    /// Whether the index of a replica is far behind, and has not caught up since the replica got its data or the index was opened.
+    /// Whether the index of a replica is far behind, and has not caught up since the replica got its data or the index
+    /// was opened.
     /// An index that only falls behind under load does not count, because those of the other replicas do the same.
     pub fn is_rebuilding(&self, shard: &Shard) -> bool {
         let searchable = self.of(shard).unwrap_or_default();
@@ -97,9 +85,9 @@ impl Indexes {
     }
 
     /// Searches in a shard that this node leads.
-    pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchRequest) -> ShardReply {
+    pub async fn search(&self, shard: &Arc<Shard>, request: &SearchRequest) -> ShardReply {
         let started = Instant::now();
-        let answer = answer::answer(shard, self.of(shard), &self.permits, ask).await;
+        let answer = answer::answer(shard, self.of(shard), &self.permits, request).await;
         metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
         answer
     }
@@ -108,9 +96,9 @@ impl Indexes {
 /// Updates the indexes of this node's replicas one after the other, until the node stops.
 pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
     let Some(dir) = indexes.dir.clone() else { return };
-    let aside = BackgroundThread::start();
+    let worker = BackgroundThread::start();
     let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
-    let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
+    let mut orphans: BTreeMap<PathBuf, Instant> = BTreeMap::new();
     let mut swept_at = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now(), cores));
@@ -129,50 +117,53 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
         let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
         followers.retain(|_, follower| replicas.contains(&follower.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
-        load.update(&aside.pace, || heads_of(&locals), Instant::now());
+        load.update(&worker.pace, || heads_of(&locals), Instant::now());
         report_lag(&indexes, &locals);
-        if aside.pace.is_paused() {
+        if worker.pace.is_paused() {
             continue;
         }
         for shard in locals.iter().cloned() {
             let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
-            let place = dir.join(shard.group.replica.to_string());
+            let index_dir = dir.join(shard.group.replica.to_string());
             let (id, replica) = (shard.id, shard.group.replica);
             let follower = followers
                 .remove(&id)
-                .unwrap_or_else(|| Follower::new(shard.clone(), place.clone(), of.clone(), aside.clone()));
+                .unwrap_or_else(|| Follower::new(shard.clone(), index_dir.clone(), of.clone(), worker.clone()));
             indexes.open.write().insert(id, (replica, follower.searchable()));
-            // Threads for blocking work take jobs in turns. With jobs for idle indexes, those of the last peak would never end.
+            // Blocking threads take jobs in rotation. If idle indexes submitted jobs, the threads from the last peak
+            // would never exit.
             // While indexing is shed, an index is still opened, so that it can be searched.
             if follower.is_idle() || follower.is_open() && is_shed(Work::Indexing) {
                 followers.insert(id, follower);
                 continue;
             }
-            let turned = cluster::blocking(move || {
+            let task = cluster::blocking(move || {
                 let mut follower = follower;
                 let began = Instant::now();
                 let turn = follower.turn(began);
                 (follower, turn, began.elapsed())
             });
-            match turned.await {
+            match task.await {
                 Ok((follower, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
                     followers.insert(id, follower);
-                    back_off(&indexes, &aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
+                    back_off(&indexes, &worker.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
-                Err(_) => followers.insert(id, Follower::after_panic(shard, place, of, aside.clone())).map_or((), drop),
+                Err(_) => {
+                    followers.insert(id, Follower::after_panic(shard, index_dir, of, worker.clone())).map_or((), drop)
+                }
             }
         }
         if !is_busy && swept_at.elapsed() >= SWEEP_EVERY {
             swept_at = Instant::now();
-            let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
-            gone = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
+            let (dir, known) = (dir.clone(), std::mem::take(&mut orphans));
+            orphans = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
         }
     }
 }
 
-/// Waits after a turn that `took` this long. The wait ends early when the load does.
+/// Waits after a turn that `took` this long. The wait ends early if the load drops.
 async fn back_off(
     indexes: &Indexes,
     pace: &Pace,
@@ -189,12 +180,12 @@ async fn back_off(
     }
 }
 
-/// How far the shards are.
+/// The feed heads of the shards.
 fn heads_of(shards: &[Arc<Shard>]) -> Heads {
     shards.iter().map(|shard| (shard.group.replica, shard.feed_head())).filter(|(_, head)| *head > 0).collect()
 }
 
-/// The events that this node's most lagging index has not indexed yet.
+/// The number of events that this node's most lagging index has not indexed yet.
 pub fn lag() -> u64 {
     LAG.load(Ordering::Relaxed)
 }
@@ -216,17 +207,21 @@ fn report_lag(indexes: &Indexes, shards: &[Arc<Shard>]) {
 }
 
 /// Removes the indexes of replicas that are no longer on this node.
-fn sweep(dir: &Path, here: &BTreeSet<ReplicaId>, mut gone: BTreeMap<PathBuf, Instant>) -> BTreeMap<PathBuf, Instant> {
-    let Ok(entries) = std::fs::read_dir(dir) else { return gone };
+fn sweep(
+    dir: &Path,
+    here: &BTreeSet<ReplicaId>,
+    mut orphans: BTreeMap<PathBuf, Instant>,
+) -> BTreeMap<PathBuf, Instant> {
+    let Ok(entries) = std::fs::read_dir(dir) else { return orphans };
     let names: BTreeSet<String> = here.iter().map(ReplicaId::to_string).collect();
     let is_here = |path: &PathBuf| path.file_name().is_some_and(|name| names.contains(&*name.to_string_lossy()));
     let left: BTreeSet<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(|path| !is_here(path)).collect();
-    gone.retain(|path, _| left.contains(path));
+    orphans.retain(|path, _| left.contains(path));
     for path in left {
-        let since = *gone.entry(path.clone()).or_insert_with(Instant::now);
+        let since = *orphans.entry(path.clone()).or_insert_with(Instant::now);
         if since.elapsed() >= ORPHAN_GRACE && std::fs::remove_dir_all(&path).is_ok() {
             tracing::info!(path = %path.display(), "deleted the search index of a removed replica");
         }
     }
-    gone
+    orphans
 }

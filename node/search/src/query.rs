@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use tantivy::query::{BooleanQuery, PhraseQuery, Query, TermQuery};
 use tantivy::schema::IndexRecordOption;
 
-/// Longest search text, in bytes.
+/// The maximum length of a search text, in bytes.
 pub const QUERY_BYTES_MAX: usize = 512;
-/// Most words in a search text.
+/// The maximum number of words in a search text.
 pub const QUERY_WORDS_MAX: usize = 32;
 
 /// Why a search text is refused.
@@ -30,7 +30,7 @@ pub struct ParsedQuery {
     parts: Vec<Part>,
 }
 
-/// What a result must contain: all phrases, or the whole number that they may be parts of.
+/// A part matches if the text contains all phrases, or the whole number that they form together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Part {
     /// Each phrase is one word, or the words inside quotation marks, which must follow each other.
@@ -39,7 +39,7 @@ struct Part {
 }
 
 impl ParsedQuery {
-    /// Parses a search text. `None`: it is empty, so everything matches.
+    /// Parses a search text. Returns `None` for an empty text, which matches everything.
     /// # Errors
     /// `QueryError`, for a text that the user has to change.
     pub fn read(text: &str) -> Result<Option<ParsedQuery>, QueryError> {
@@ -53,7 +53,7 @@ impl ParsedQuery {
         for text in text.split(['"', '“', '”', '＂']) {
             let mut numbers = numbers_of_query(text);
             if is_quoted && !numbers.is_empty() {
-                // A number in quotation marks is found in whatever groups it is written, too.
+                // A quoted number also matches however its digits are grouped.
                 let whole = if numbers.len() == 1 { numbers[0].1.take() } else { None };
                 let phrase = numbers.into_iter().flat_map(|(words, _)| words).collect();
                 parts.push(Part { phrases: vec![phrase], whole });
@@ -80,7 +80,7 @@ impl ParsedQuery {
     }
 }
 
-/// The query for a search text at one site. Without a text, it matches everything said there.
+/// Builds the query for a search text on one site. Without a text, it matches all documents of the site.
 pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box<dyn Query> {
     let Some(wanted) = wanted else {
         return Box::new(TermQuery::new(fields.site(site), IndexRecordOption::Basic));
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_wanted_one_by_one_and_quoted_ones_side_by_side() {
+    fn words_match_separately_and_quoted_words_as_a_phrase() {
         assert_eq!(phrases("退款 parcels"), [["退款"], ["parcel"]]);
         assert_eq!(phrases("申请退款"), [["申请"], ["退款"]], "no phrase, though no space is between them");
         assert_eq!(phrases("\"申请退款\" now"), [vec!["申请", "退款"], vec!["now"]]);
@@ -145,13 +145,15 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_looked_for_is_said_clearly() {
+    fn invalid_queries_are_rejected_with_their_limit() {
         assert_eq!(ParsedQuery::read("  "), Ok(None));
         assert_eq!(ParsedQuery::read("?!，"), Err(QueryError::NoWords));
         assert_eq!(ParsedQuery::read(&"a".repeat(513)), Err(QueryError::TooLong));
         assert_eq!(ParsedQuery::read(&"a ".repeat(33)), Err(QueryError::TooManyWords));
         assert!(ParsedQuery::read(&"a ".repeat(32)).is_ok());
-        let told = [QueryError::TooLong.to_string(), QueryError::TooManyWords.to_string()];
-        assert!(told[0].contains(&QUERY_BYTES_MAX.to_string()) && told[1].contains(&QUERY_WORDS_MAX.to_string()));
+        let messages = [QueryError::TooLong.to_string(), QueryError::TooManyWords.to_string()];
+        assert!(
+            messages[0].contains(&QUERY_BYTES_MAX.to_string()) && messages[1].contains(&QUERY_WORDS_MAX.to_string())
+        );
     }
 }

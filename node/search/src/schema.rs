@@ -1,5 +1,6 @@
 //! The fields of a search index.
-//! Invariant: each word is stored together with its site, so a search without a site finds nothing. The texts themselves are not stored.
+//! Invariant: each word is stored together with its site, so a search without a site finds nothing. The texts
+//! themselves are not stored.
 
 use super::word_list;
 use super::words::words_of_text;
@@ -12,7 +13,7 @@ use tantivy::{TantivyDocument, Term};
 /// Increase this when words are split differently or fields change: indexes with another number are rebuilt.
 pub const FORMAT_VERSION: u32 = 2;
 
-/// Bits of an order that come from the session id.
+/// The number of bits of an order key that come from the session ID.
 const ORDER_SESSION_BITS: u32 = 20;
 
 pub const ORDER: &str = "order";
@@ -67,19 +68,19 @@ impl Fields {
         Fields { schema, words, site, place, session, order, session_high, session_low, seq, text_seq, by }
     }
 
-    pub fn document(&self, said: &IndexedMessage<'_>) -> TantivyDocument {
-        let SearchPosition { session, seq, .. } = said.place;
+    pub fn document(&self, message: &IndexedMessage<'_>) -> TantivyDocument {
+        let SearchPosition { session, seq, .. } = message.place;
         let mut document = TantivyDocument::new();
-        document.add_text(self.words, word_list::encode(&of_site(said.site, ""), &words_of_text(&said.text)));
-        document.add_u64(self.site, said.site.0.into());
+        document.add_text(self.words, word_list::encode(&of_site(message.site, ""), &words_of_text(&message.text)));
+        document.add_u64(self.site, message.site.0.into());
         document.add_bytes(self.place, &place_key(session, seq));
         document.add_bytes(self.session, &session.0.to_be_bytes());
-        document.add_u64(self.order, order(said.place));
+        document.add_u64(self.order, order(message.place));
         document.add_u64(self.session_high, (session.0 >> 64) as u64);
         document.add_u64(self.session_low, session.0 as u64);
         document.add_u64(self.seq, seq);
-        document.add_u64(self.text_seq, said.text_seq);
-        document.add_u64(self.by, said.by as u64);
+        document.add_u64(self.text_seq, message.text_seq);
+        document.add_u64(self.by, message.by as u64);
         document
     }
 
@@ -112,17 +113,18 @@ fn place_key(session: SessionId, seq: u64) -> [u8; 24] {
     key
 }
 
-/// A number that sorts places by time. It never contradicts the order of places; those of one session and millisecond share a number.
+/// The order key, which sorts positions by time. It never contradicts the order of positions, but those of one session
+/// and millisecond share a key.
 pub fn order(place: SearchPosition) -> u64 {
     first_of(place.ts_ms) | (place.session.0 >> (128 - ORDER_SESSION_BITS)) as u64
 }
 
-/// The lowest order of a time.
+/// The lowest order key of a timestamp.
 pub fn first_of(ts_ms: u64) -> u64 {
     ts_ms.min(u64::MAX >> ORDER_SESSION_BITS) << ORDER_SESSION_BITS
 }
 
-/// The time of an order.
+/// The timestamp of an order key.
 pub fn time_of(order: u64) -> u64 {
     order >> ORDER_SESSION_BITS
 }
@@ -141,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn orders_sort_as_places_do() {
+    fn order_keys_sort_like_positions() {
         let place = |ts_ms, high: u128, seq| SearchPosition { ts_ms, session: SessionId(high << 108), seq };
         let places = [place(1, 9, 9), place(2, 1, 1), place(2, 1, 2), place(2, 2, 1), place(3, 0, 1)];
         assert!(places.is_sorted() && places.map(order).is_sorted());

@@ -1,4 +1,4 @@
-//! The index of one replica as searches see it, and how far it has come. The indexer keeps this up to date.
+//! The index of one replica as searches see it, with its progress. The indexer keeps it up to date.
 
 use super::index::Index;
 use parking_lot::RwLock;
@@ -16,7 +16,7 @@ pub struct Searchable {
     /// The index has caught up since it was opened and its replica got its data.
     pub(super) is_built: AtomicBool,
     /// A search found the index damaged.
-    pub(super) is_harmed: AtomicBool,
+    pub(super) is_damaged: AtomicBool,
 }
 
 impl Searchable {
@@ -27,7 +27,7 @@ impl Searchable {
 
     /// Reports that the index is damaged: it will be rebuilt.
     pub fn mark_damaged(&self) {
-        self.is_harmed.store(true, Ordering::Release);
+        self.is_damaged.store(true, Ordering::Release);
     }
 
     /// The number of the shard's newest event.

@@ -1,22 +1,22 @@
-//! Cuts out the part of a text that shows the match. Invariant: the parts are plain text, in the order of the text.
+//! Extracts the snippet of a text that shows the match. Invariant: its parts are plain text, in their original order.
 
 use super::query::ParsedQuery;
 use super::words::words_of_text;
 
-/// Longest snippet, in characters.
+/// The maximum length of a snippet, in characters.
 const SNIPPET_CHARS_MAX: usize = 200;
-/// Characters of the snippet before the first match.
+/// The maximum number of characters before the first match.
 const CHARS_BEFORE_MAX: usize = 40;
-/// Marks a place where the text was cut.
-const MORE: &str = "…";
+/// Marks where the text was truncated.
+const ELLIPSIS: &str = "…";
 
 /// A snippet around the first match, in parts. `true` marks a part that matches.
 pub fn snippet(text: &str, wanted: Option<&ParsedQuery>) -> Vec<(String, bool)> {
     let found = wanted.map(|wanted| found(text, wanted)).unwrap_or_default();
-    let (from, to) = piece(text, found.first().map_or(0, |(from, _)| *from));
+    let (from, to) = snippet_range(text, found.first().map_or(0, |(from, _)| *from));
     let mut parts = Parts::default();
     if from > 0 {
-        parts.push(MORE, false);
+        parts.push(ELLIPSIS, false);
     }
     let mut at = from;
     for (first, end) in found {
@@ -27,7 +27,7 @@ pub fn snippet(text: &str, wanted: Option<&ParsedQuery>) -> Vec<(String, bool)> 
     }
     parts.push(&text[at..to], false);
     if to < text.len() {
-        parts.push(MORE, false);
+        parts.push(ELLIPSIS, false);
     }
     parts.0
 }
@@ -54,18 +54,18 @@ fn found(text: &str, wanted: &ParsedQuery) -> Vec<(usize, usize)> {
         .map(|word| (word.from, word.to))
         .collect();
     ranges.sort_unstable();
-    let mut apart: Vec<(usize, usize)> = Vec::new();
+    let mut merged: Vec<(usize, usize)> = Vec::new();
     for (from, to) in ranges {
-        match apart.last_mut() {
+        match merged.last_mut() {
             Some(last) if from <= last.1 => last.1 = last.1.max(to),
-            _ => apart.push((from, to)),
+            _ => merged.push((from, to)),
         }
     }
-    apart
+    merged
 }
 
 /// The byte range of the snippet that contains the byte `first`.
-fn piece(text: &str, first: usize) -> (usize, usize) {
+fn snippet_range(text: &str, first: usize) -> (usize, usize) {
     let before = text[..first].char_indices().rev().take(CHARS_BEFORE_MAX).last();
     let from = before.map_or(first, |(at, _)| at);
     let to = text[from..].char_indices().nth(SNIPPET_CHARS_MAX).map_or(text.len(), |(at, _)| from + at);
@@ -85,19 +85,19 @@ mod tests {
     }
 
     #[test]
-    fn a_snippet_shows_what_was_found_where_it_stands() {
+    fn snippet_highlights_the_matches() {
         assert_eq!(
             of("我想申请退款, my Refunds", "退款 refund"),
             [part("我想申请", false), part("退款", true), part(", my ", false), part("Refunds", true)]
         );
-        assert_eq!(of("申请退款", "\"申请退款\""), [part("申请退款", true)], "what touches is one");
+        assert_eq!(of("申请退款", "\"申请退款\""), [part("申请退款", true)], "adjacent matches merge");
         assert_eq!(of("<b>退款</b>", "退款"), [part("<b>", false), part("退款", true), part("</b>", false)]);
         assert_eq!(of("whatever", ""), [part("whatever", false)]);
         assert_eq!(of("", "x"), []);
     }
 
     #[test]
-    fn a_long_text_is_cut_around_what_was_found_between_characters() {
+    fn long_text_is_cut_around_the_match_at_character_boundaries() {
         let text = format!("{}退款{}", "好".repeat(300), "的".repeat(300));
         let parts = of(&text, "退款");
         assert_eq!(parts[0], part(&format!("…{}", "好".repeat(CHARS_BEFORE_MAX)), false));

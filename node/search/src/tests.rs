@@ -13,7 +13,7 @@ const OTHER: SiteId = SiteId(17);
 const OF: &str = "cluster/g1/r1";
 const DONE: Progress = Progress::Feed { after: 9, again: 0 };
 
-fn said(site: SiteId, session: u128, seq: u64, text: &str) -> IndexedMessage<'_> {
+fn message(site: SiteId, session: u128, seq: u64, text: &str) -> IndexedMessage<'_> {
     let place = SearchPosition { ts_ms: 1_000 * seq, session: SessionId(session << 100), seq };
     IndexedMessage { site, place, text_seq: seq, by: SaidBy::Visitor, text: text.into() }
 }
@@ -37,19 +37,19 @@ fn index_of(dir: &Path, all: &[IndexedMessage<'_>]) -> (Index, Writer) {
     let (index, progress) = Index::open(dir, OF).unwrap();
     assert_eq!(progress, None);
     let mut writer = index.writer().unwrap();
-    all.iter().for_each(|said| writer.put(said, false).unwrap());
+    all.iter().for_each(|message| writer.put(message, false).unwrap());
     commit(&index, &mut writer, DONE);
     (index, writer)
 }
 
 #[test]
-fn a_site_finds_what_was_said_there_and_never_what_another_said() {
+fn site_finds_only_its_own_messages() {
     let dir = tempfile::tempdir().unwrap();
     let all = [
-        said(SITE, 1, 1, "我想申请退款，订单号是Ａ１２３"),
-        said(SITE, 1, 2, "Your refunds were sent on Monday"),
-        said(SITE, 2, 3, "退款已经申请了, refund done"),
-        said(OTHER, 3, 4, "退款 refund secret"),
+        message(SITE, 1, 1, "我想申请退款，订单号是Ａ１２３"),
+        message(SITE, 1, 2, "Your refunds were sent on Monday"),
+        message(SITE, 2, 3, "退款已经申请了, refund done"),
+        message(OTHER, 3, 4, "退款 refund secret"),
     ];
     let (index, _writer) = index_of(dir.path(), &all);
     for (text, seqs) in [
@@ -76,13 +76,13 @@ fn a_site_finds_what_was_said_there_and_never_what_another_said() {
 }
 
 #[test]
-fn the_same_thing_is_found_however_it_is_written() {
+fn search_ignores_case_accents_and_number_grouping() {
     let dir = tempfile::tempdir().unwrap();
     let all = [
-        said(SITE, 1, 1, "Das Café hat zu"),
-        said(SITE, 1, 2, "is the CAFE open?"),
-        said(SITE, 1, 3, "my number is +49 170 123-4567, order 2024 12"),
-        said(SITE, 1, 4, "01701234567 wants order 202412 in ２０２４"),
+        message(SITE, 1, 1, "Das Café hat zu"),
+        message(SITE, 1, 2, "is the CAFE open?"),
+        message(SITE, 1, 3, "my number is +49 170 123-4567, order 2024 12"),
+        message(SITE, 1, 4, "01701234567 wants order 202412 in ２０２４"),
     ];
     let (index, _writer) = index_of(dir.path(), &all);
     for (text, seqs) in [
@@ -102,12 +102,12 @@ fn the_same_thing_is_found_however_it_is_written() {
 }
 
 #[test]
-fn who_said_it_and_when_narrow_a_search() {
+fn search_filters_by_author_and_time() {
     let dir = tempfile::tempdir().unwrap();
     let all: Vec<IndexedMessage<'_>> = [SaidBy::Visitor, SaidBy::Agent, SaidBy::System, SaidBy::Note]
         .into_iter()
         .zip(1..)
-        .map(|(by, seq)| IndexedMessage { by, ..said(SITE, 1, seq, "hello") })
+        .map(|(by, seq)| IndexedMessage { by, ..message(SITE, 1, seq, "hello") })
         .collect();
     let (index, _writer) = index_of(dir.path(), &all);
     let wanted = ParsedQuery::read("hello").unwrap();
@@ -117,14 +117,14 @@ fn who_said_it_and_when_narrow_a_search() {
     let base = || search(wanted.as_ref(), SITE);
     assert_eq!(seqs(Search { by: Some(SaidBy::Note), ..base() }), [(4, SaidBy::Note)]);
     let from = Search { from_ms: Some(2_000), to_ms: Some(3_000), ..base() };
-    assert_eq!(seqs(from), [(2, SaidBy::Agent)], "from counts, to does not");
+    assert_eq!(seqs(from), [(2, SaidBy::Agent)], "from is inclusive, to is exclusive");
     assert_eq!(seqs(Search { to_ms: Some(0), ..base() }), []);
     assert_eq!(seqs(Search { from_ms: Some(u64::MAX), ..base() }), []);
     assert_eq!(seqs(Search { to_ms: Some(u64::MAX), limit: 1, ..base() }), [(4, SaidBy::Note)]);
 }
 
 #[test]
-fn pages_hold_everything_once_from_the_newest_to_the_oldest() {
+fn pages_return_each_match_once_newest_first() {
     let dir = tempfile::tempdir().unwrap();
     let (index, mut writer) = index_of(dir.path(), &[]);
     // Many messages in one millisecond, as an import writes them, in several segments.
@@ -159,13 +159,13 @@ fn pages_hold_everything_once_from_the_newest_to_the_oldest() {
 fn what_was_edited_recalled_or_erased_is_not_found_and_leaves_the_files() {
     let dir = tempfile::tempdir().unwrap();
     let all = [
-        said(SITE, 1, 1, "firstdraft"),
-        said(SITE, 1, 2, "recalledsecret"),
-        said(SITE, 2, 3, "erasedvisitor"),
-        said(SITE, 3, 4, "bystander"),
+        message(SITE, 1, 1, "firstdraft"),
+        message(SITE, 1, 2, "recalledsecret"),
+        message(SITE, 2, 3, "erasedvisitor"),
+        message(SITE, 3, 4, "bystander"),
     ];
     let (index, mut writer) = index_of(dir.path(), &all);
-    writer.put(&IndexedMessage { text_seq: 5, text: "secondversion".into(), ..said(SITE, 1, 1, "") }, true).unwrap();
+    writer.put(&IndexedMessage { text_seq: 5, text: "secondversion".into(), ..message(SITE, 1, 1, "") }, true).unwrap();
     writer.remove(SessionId(1 << 100), 2);
     writer.remove_session(SessionId(2 << 100));
     commit(&index, &mut writer, DONE);
@@ -196,15 +196,15 @@ fn what_was_edited_recalled_or_erased_is_not_found_and_leaves_the_files() {
     assert_eq!(left.count(), 0);
     drop(writer);
     let (_, progress) = Index::open(dir.path(), OF).unwrap();
-    assert_eq!(progress, Some(DONE), "the purge kept how far it goes");
+    assert_eq!(progress, Some(DONE), "the purge keeps the progress");
 }
 
 #[test]
-fn what_was_not_committed_is_gone_after_a_crash_and_so_is_the_progress() {
+fn crash_discards_uncommitted_documents_and_progress() {
     let dir = tempfile::tempdir().unwrap();
     {
-        let (_index, mut writer) = index_of(dir.path(), &[said(SITE, 1, 1, "kept")]);
-        writer.put(&said(SITE, 1, 2, "lost"), false).unwrap();
+        let (_index, mut writer) = index_of(dir.path(), &[message(SITE, 1, 1, "kept")]);
+        writer.put(&message(SITE, 1, 2, "lost"), false).unwrap();
         writer.remove(SessionId(1 << 100), 1);
         // Half a commit: the files are written, but not yet referenced.
         drop(writer.prepare(Progress::Feed { after: 11, again: 0 }));
@@ -214,29 +214,29 @@ fn what_was_not_committed_is_gone_after_a_crash_and_so_is_the_progress() {
     assert_eq!((found(&index, SITE, "kept"), found(&index, SITE, "lost")), (vec![1], vec![]));
     // Writing continues from there.
     let mut writer = index.writer().unwrap();
-    writer.put(&said(SITE, 1, 2, "lost"), false).unwrap();
+    writer.put(&message(SITE, 1, 2, "lost"), false).unwrap();
     commit(&index, &mut writer, Progress::Feed { after: 10, again: 0 });
     assert_eq!((found(&index, SITE, "kept"), found(&index, SITE, "lost")), (vec![1], vec![2]));
 }
 
 #[test]
-fn an_index_that_is_damaged_or_of_another_replica_or_form_is_told() {
+fn damaged_foreign_or_outdated_index_is_detected() {
     let dir = tempfile::tempdir().unwrap();
-    drop(index_of(dir.path(), &[said(SITE, 1, 1, "hello")]));
+    drop(index_of(dir.path(), &[message(SITE, 1, 1, "hello")]));
     let is_damaged = |of| matches!(Index::open(dir.path(), of).map(drop), Err(IndexError::Damaged(_)));
     assert!(!is_damaged(OF));
-    assert!(is_damaged("cluster/g1/r2"), "another replica's");
+    assert!(is_damaged("cluster/g1/r2"), "the index belongs to another replica");
     let files: Vec<_> = std::fs::read_dir(dir.path()).unwrap().flatten().map(|file| file.path()).collect();
     let ends_with = |end: &str| files.iter().find(|path| path.to_string_lossy().ends_with(end)).unwrap();
     let term_file = ends_with(".term");
     let whole = std::fs::read(term_file).unwrap();
-    let mut harmed = whole.clone();
-    harmed[2] ^= 1;
-    std::fs::write(term_file, &harmed).unwrap();
-    assert!(is_damaged(OF), "a byte is another");
+    let mut corrupted = whole.clone();
+    corrupted[2] ^= 1;
+    std::fs::write(term_file, &corrupted).unwrap();
+    assert!(is_damaged(OF), "a bit is flipped");
     for length in [0, whole.len() / 2] {
         std::fs::write(term_file, &whole[..length]).unwrap();
-        assert!(is_damaged(OF), "a file is cut at {length}");
+        assert!(is_damaged(OF), "a file is truncated to {length}");
     }
     std::fs::remove_file(term_file).unwrap();
     assert!(is_damaged(OF), "a file is missing");
@@ -245,7 +245,7 @@ fn an_index_that_is_damaged_or_of_another_replica_or_form_is_told() {
     let meta = ends_with("meta.json");
     let text = std::fs::read_to_string(meta).unwrap();
     std::fs::write(meta, text.replace("\\\"form\\\":2,", "\\\"form\\\":0,")).unwrap();
-    assert!(is_damaged(OF), "words are made in another way now");
+    assert!(is_damaged(OF), "the format version differs");
     std::fs::write(meta, "{").unwrap();
-    assert!(is_damaged(OF), "it does not say what it holds");
+    assert!(is_damaged(OF), "the metadata is malformed");
 }

@@ -1,31 +1,37 @@
 //! Limits how much of a node's time its search indexes take.
-//! Invariant: the more events the shards get, the less time the indexes take. New messages are sent first and can be found later.
-//! A back-off depends on the load of the moment and has a limit: on a busy machine, a turn may wait seconds for the processor or the disk.
+//! Invariant: the more events the shards receive, the less time the indexes take. Delivering messages takes priority
+//! over indexing them.
+//! A back-off depends on the current load and is capped, because on a busy machine a turn may wait seconds for the CPU
+//! or the disk.
 
 use parking_lot::Mutex;
 use proto::ids::ReplicaId;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// A node is loaded when its shards get more events per second than this in all.
+/// A node is loaded when its shards together receive more events per second than this.
 const LOADED_PER_S: f64 = 100.0;
-/// Above so many events per second the indexes could not keep up with their share of the time, so they wait for the peak to end.
+/// Above this many events per second, the indexes cannot keep up within their share of the time, so they pause until
+/// the peak ends.
 const PEAK_PER_S: f64 = 400.0;
-/// From this many cores, indexing need not compete with messages, and both rates above are `SPARE_CORE_FACTOR` times as high.
+/// From this many cores, indexing need not compete with messages, and both rates above are `SPARE_CORE_FACTOR` times as
+/// high.
 const SPARE_CORE_FROM: usize = 4;
 const SPARE_CORE_FACTOR: u64 = 25;
 /// The longest back-off after a turn. So even during a peak the indexes open, commit and purge.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
-/// Time between two checks for new events, while no index is behind.
+/// The interval between checks for new events while no index is behind.
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// How long one index is updated before the next one has its turn, and how many events are read at a time while the state is locked.
+/// How long one index is updated before the next one has its turn, and how many events are read at a time while the
+/// state is locked.
 const TURN: (Duration, usize) = (Duration::from_millis(50), 64);
 /// The same on a loaded node, where messages wait for that lock and for the processor.
 const LOADED_TURN: (Duration, usize) = (Duration::from_millis(1), 8);
 /// A loaded node backs off this many times as long as it worked. That leaves the indexes 2 % of a core.
 const LOADED_BACKOFF: u32 = 49;
-/// On a loaded node, the next commit of any index waits this many times as long as the last one took, because even a small commit has to
-/// write files next to the log. Measured: 5 to 10 ms per commit. The second value is the longest wait.
+/// On a loaded node, the next commit of any index waits this many times as long as the last one took, because even a
+/// small commit has to write files next to the log. Measured: 5 to 10 ms per commit. The second value is the longest
+/// wait.
 const LOADED_COMMIT_BACKOFF: (u32, Duration) = (400, Duration::from_secs(20));
 /// The same for a node that is not loaded.
 const COMMIT_BACKOFF: (u32, Duration) = (10, Duration::from_secs(1));
@@ -47,7 +53,8 @@ impl LoadMeter {
         LoadMeter { heads: Heads::new(), read_at: now, divisor }
     }
 
-    /// Tells `pace` the load since the last time. It waits for `CHECK_INTERVAL`, because a single event in a short time would look like a peak.
+    /// Reports the load since the last update to `pace`. It measures over at least `CHECK_INTERVAL`, because a single
+    /// event in a short time would look like a peak.
     pub fn update(&mut self, pace: &Pace, read_heads: impl FnOnce() -> Heads, now: Instant) {
         let during = now - self.read_at;
         if during >= CHECK_INTERVAL {
@@ -58,12 +65,13 @@ impl LoadMeter {
     }
 }
 
-/// How many events the shards got between two looks. What a shard had when it was first looked at was not written meanwhile.
+/// The number of events that the shards received between two samples. A shard that is not in the first sample does not
+/// count, because its events may be old.
 fn events_between(before: &Heads, now: &Heads) -> u64 {
     now.iter().filter_map(|(replica, head)| Some(head.saturating_sub(*before.get(replica)?))).sum()
 }
 
-/// Shared by all indexes of a node.
+/// The throttling state that all indexes of a node share.
 #[derive(Default)]
 pub struct Pace {
     state: Mutex<State>,
@@ -79,7 +87,7 @@ struct State {
 }
 
 impl Pace {
-    /// Tells how many events the shards got in how much time.
+    /// Records that the shards received `events` within `during`.
     fn record_load(&self, events: u64, during: Duration) {
         let is_above = |per_s: f64| events as f64 > per_s * during.as_secs_f64();
         let mut state = self.state.lock();
@@ -100,7 +108,8 @@ impl Pace {
         if self.state.lock().is_loaded { LOADED_TURN } else { TURN }
     }
 
-    /// How long to back off after the turn of one index, which `took` this long. `is_behind`: it has more to do.
+    /// How long to back off after an index's turn that `took` this long. `is_behind` is true if the index has more to
+    /// do.
     pub fn backoff(&self, took: Duration, is_behind: bool) -> Duration {
         let backoff = match self.state.lock().is_loaded {
             true => took * LOADED_BACKOFF,
@@ -117,7 +126,7 @@ impl Pace {
         state.last_commit.is_none_or(|(ended, took)| ended + (took * times).min(backoff_max) <= now)
     }
 
-    /// Tells that an index was committed, which `took` this long.
+    /// Records a commit that `took` this long.
     pub fn committed(&self, now: Instant, took: Duration) {
         self.state.lock().last_commit = Some((now, took));
     }
@@ -131,7 +140,7 @@ mod tests {
     const WORK: Duration = Duration::from_millis(40);
 
     #[test]
-    fn a_node_that_hears_much_indexes_a_fiftieth_of_the_time_and_one_with_time_catches_up() {
+    fn loaded_node_indexes_a_fiftieth_of_the_time() {
         let pace = Pace::default();
         assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK / 2, Duration::ZERO));
         assert_eq!(pace.turn(), TURN);
@@ -143,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn indexes_get_a_turn_every_five_seconds_of_a_peak_and_go_on_when_it_ends() {
+    fn indexes_get_a_turn_every_five_seconds_during_a_peak() {
         let pace = Pace::default();
         let paused = [401, 401, 401, 401, 401, 401, 400].map(|events| {
             pace.record_load(events, SECOND);
@@ -153,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_history_of_a_shard_is_no_load_when_a_node_starts() {
+    fn existing_history_does_not_count_as_load_at_startup() {
         let heads = |all: &[(u32, u64)]| all.iter().map(|(replica, head)| (ReplicaId(*replica), *head)).collect();
         let (none, first): (Heads, Heads) = (Heads::new(), heads(&[(1, 565), (2, 7)]));
         assert_eq!(events_between(&none, &first), 0);
@@ -161,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn commits_are_as_far_apart_as_the_last_one_was_long() {
+    fn commit_interval_scales_with_the_last_commit_duration() {
         let (pace, now) = (Pace::default(), Instant::now());
         assert!(pace.may_commit(now));
         pace.committed(now, WORK);
@@ -199,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_events_in_a_short_time_are_no_load() {
+    fn short_burst_does_not_count_as_load() {
         let (pace, start) = (Pace::default(), Instant::now());
         let mut meter = LoadMeter::new(start, 2);
         let mut turn_at = |head: u64, after: Duration| {

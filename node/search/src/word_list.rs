@@ -1,4 +1,5 @@
-//! Passes words that are already split to tantivy, as one line per word. Its own `PreTokenizedString` travels as JSON, which is slow.
+//! Passes already split words to tantivy, one line per word. Its own `PreTokenizedString` is serialized as JSON, which
+//! is slow.
 //! Invariant: a word contains no line break.
 
 use super::words::Word;

@@ -1,5 +1,6 @@
 //! Splits messages and search texts into words.
-//! Invariant: if a search text is a part of a message, its words are among the words of the message, wherever those begin.
+//! Invariant: if a search text is a part of a message, its words are among the words of the message, wherever those
+//! begin.
 
 use chat::text::{folded, is_inside_number, is_part_of_letter};
 use jieba_rs::Jieba;
@@ -7,11 +8,11 @@ use std::sync::LazyLock;
 
 /// Longer words are cut to this many characters.
 const WORD_CHARS_MAX: usize = 64;
-/// Shorter words keep their endings, in letters.
+/// Words with fewer letters are not stemmed.
 const STEM_LETTERS_MIN: usize = 4;
-/// Parts of a number that are also found as one, e.g. the four of `+49 170 123-45`.
+/// The maximum number of parts of a number that are also indexed as one word. `+49 170 123-45` has four.
 const NUMBER_PARTS_MAX: usize = 6;
-/// Characters between two parts of a number.
+/// The maximum number of characters between two parts of a number.
 const NUMBER_GAP_CHARS_MAX: usize = 2;
 
 /// The dictionary for Chinese. It takes some tens of megabytes and is loaded with the first Chinese text.
@@ -37,13 +38,13 @@ struct Run {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Of a script without spaces between words.
+    /// Characters of a script without spaces between words.
     Dense,
     Letters,
     Between,
 }
 
-/// Replaces full-width characters by the usual ones.
+/// Converts full-width characters to their ASCII forms.
 fn narrow(c: char) -> char {
     match c {
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(c as u32 - 0xfee0).unwrap_or(c),
@@ -78,8 +79,9 @@ fn runs(text: &str) -> Vec<Run> {
     runs
 }
 
-/// All words by which a text can be found, in the order of their positions. For scripts without spaces these are every character, and every
-/// dictionary word wherever it begins. For other scripts they are the words, and numbers also without their blanks and dashes.
+/// All words by which a text can be found, in the order of their positions. For scripts without spaces these are every
+/// character, and every dictionary word wherever it begins. For other scripts they are the words, and numbers also
+/// without their blanks and dashes.
 pub fn words_of_text(text: &str) -> Vec<Word> {
     let mut all = words(text, |run, from, at, out| {
         let chars: Vec<(usize, char)> = run.char_indices().collect();
@@ -108,7 +110,7 @@ pub fn words_of_text(text: &str) -> Vec<Word> {
         whole.extend((2..=parts).map(|parts| joined(first, &numbers[nth + 1..nth + parts])));
     }
     all.extend(whole);
-    // The index takes the positions of a word in ascending order only.
+    // The index accepts the positions of a word only in ascending order.
     all.sort_by_key(|word| word.at);
     all
 }
@@ -117,7 +119,7 @@ fn has_digit(word: &Word) -> bool {
     word.text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
-/// How many of these words, from the first on, people write as one number: `0170 123-45` has three. At least 1.
+/// Counts the leading words that form one number: `0170 123-45` has three. The result is at least 1.
 fn number_parts(text: &str, words: &[&Word]) -> usize {
     let is_one = |pair: &&[&Word]| {
         let between = text.get(pair[0].to..pair[1].from).unwrap_or_default();
@@ -135,7 +137,7 @@ fn joined(first: &Word, others: &[&Word]) -> Word {
     Word { text, at: first.at, from: first.from, to: others.last().map_or(first.to, |last| last.to) }
 }
 
-/// The words of a search text one by one. Those that may be one number stand together, with that number.
+/// Splits a search text into words. Words that may form one number are grouped, together with that number.
 pub fn numbers_of_query(text: &str) -> Vec<(Vec<Word>, Option<Word>)> {
     let words = words_of_query(text);
     let refs: Vec<&Word> = words.iter().collect();
@@ -149,7 +151,8 @@ pub fn numbers_of_query(text: &str) -> Vec<(Vec<Word>, Option<Word>)> {
     out
 }
 
-/// The words of a search text. In scripts without spaces, the longest known words are used, and each character belongs to one word.
+/// The words of a search text. In scripts without spaces, the longest known words are used, and each character belongs
+/// to one word.
 pub fn words_of_query(text: &str) -> Vec<Word> {
     words(text, |run, from, at, out| {
         let (mut byte, mut nth) = (0, 0);
@@ -204,7 +207,7 @@ fn words(text: &str, dense: impl Fn(&str, usize, usize, &mut Vec<Word>) -> usize
             Kind::Letters if matches!(before, "'" | "’") && matches!(run, "s" | "S") => {}
             Kind::Letters => {
                 let text = of_letters(run);
-                // Nothing is left of a run of characters that only decorate others.
+                // A run of only combining characters folds to an empty string.
                 if !text.is_empty() {
                     out.push(Word { text, at, from, to });
                     at += 1;
@@ -221,7 +224,8 @@ fn of_letters(run: &str) -> String {
     stem(folded(run).chars().take(WORD_CHARS_MAX).collect())
 }
 
-/// Removes the most common endings from an English word, so that "refunds", "refunded" and "refund" match. The result need not be a word.
+/// Removes the most common endings from an English word, so that "refunds", "refunded" and "refund" match. The result
+/// need not be a word.
 fn stem(mut word: String) -> String {
     if word.len() < STEM_LETTERS_MIN || !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return word;
@@ -281,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_says_where_it_stands_in_the_text() {
+    fn words_have_correct_byte_ranges_and_positions() {
         let text = "Hi, 申请退款!";
         for word in words_of_text(text).iter().chain(&words_of_query(text)) {
             assert_eq!(text[word.from..word.to].to_lowercase(), word.text);
@@ -291,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn forms_of_an_english_word_are_one() {
+    fn forms_of_an_english_word_share_a_stem() {
         for forms in [
             &["refund", "refunds", "refunded", "refunding", "Refund", "REFUNDS"][..],
             &["delivery", "deliveries"],
@@ -309,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn accents_case_and_forms_of_characters_have_no_meaning() {
+    fn accents_case_and_character_width_are_ignored() {
         for forms in
             [&["café", "CAFE", "cafe\u{301}", "ｃａｆｅ", "Cafés"][..], &["Größe", "GRÖSSE", "grosse"], &["हिन्दी"]]
         {
@@ -327,15 +331,15 @@ mod tests {
         );
         assert_eq!(found("5 boxes, 6 bags"), ["5", "box", "6", "bag"]);
         assert_eq!(found("订单12号34"), ["订", "订单", "单", "12", "号", "34"]);
-        let asked: Vec<(usize, Option<String>)> = numbers_of_query("order 0170 12345 of 3")
+        let groups: Vec<(usize, Option<String>)> = numbers_of_query("order 0170 12345 of 3")
             .into_iter()
             .map(|(words, whole)| (words.len(), whole.map(|word| word.text)))
             .collect();
-        assert_eq!(asked, [(1, None), (2, Some("017012345".to_owned())), (1, None), (1, None)]);
+        assert_eq!(groups, [(1, None), (2, Some("017012345".to_owned())), (1, None), (1, None)]);
     }
 
     #[test]
-    fn whatever_stands_in_a_text_is_found_by_it() {
+    fn every_substring_of_a_text_matches_it() {
         let texts = [
             "和尚未结婚的人一起去北京大学生活动中心，订单号码是A123，谢谢！",
             "南京市长江大桥的快递员说今天下雨天留客天留我不留",

@@ -14,10 +14,11 @@ use tantivy::directory::{AntiCallToken, FileHandle, OwnedBytes, TerminatingWrite
 
 const CACHE_BYTES_MAX: usize = 64 << 20;
 
-/// The number of an open file, and a range of whole pages in it.
+/// The ID of an open file, and a range of whole pages in it.
 type Pages = (u64, Range<usize>);
 
-/// Each search reads the same columns again, and a merge reads many small ranges from the same page.
+/// Caches decrypted pages, because each search reads the same columns and a merge reads many small ranges from one
+/// page.
 static CACHE: LazyLock<Mutex<Cache<Pages, OwnedBytes>>> = LazyLock::new(|| Mutex::new(Cache::new(CACHE_BYTES_MAX)));
 
 pub struct Decrypted {
