@@ -1,5 +1,5 @@
 //! Deletes archive objects that no event refers to: those of erased events, and those whose writing was never finished.
-//! Invariant: the log knows an object until the archive has confirmed that it is deleted.
+//! Invariant: an object stays recorded in the log until the archive has confirmed its deletion.
 
 use super::mover::{Turn, log};
 use cluster::node::ClusterNode;
@@ -7,8 +7,8 @@ use cluster::shard::{Shard, now_ms};
 use proto::model::archive::ArchiveChange;
 use std::sync::Arc;
 
-/// Objects of a shard that are handled per round.
-const LOOK_MAX: usize = 200;
+/// The maximum number of a shard's objects that are handled per round.
+const OBJECTS_MAX: usize = 200;
 
 /// The folders of the objects that this cluster wrote, newest first, with those from before it was recovered.
 /// A restored copy of a cluster does not get the original's folders: it must not delete what the original still needs.
@@ -25,12 +25,12 @@ pub fn folders(node: &ClusterNode) -> Vec<String> {
 impl Turn<'_> {
     /// Deletes a shard's unused objects, and marks those for deletion whose writing was never finished.
     pub(super) async fn clear(&self, shard: &Arc<Shard>) {
-        let loose = match shard.peek(|state, rows| state.orphan_objects(rows, LOOK_MAX)) {
-            Ok(loose) => loose,
+        let orphans = match shard.peek(|state, rows| state.orphan_objects(rows, OBJECTS_MAX)) {
+            Ok(orphans) => orphans,
             Err(error) => return tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
         };
         let orphan_after_ms = u64::try_from(self.orphan_after.as_millis()).unwrap_or(u64::MAX);
-        for object in loose {
+        for object in orphans {
             if !object.is_dropped {
                 if now_ms().saturating_sub(object.since_ms) > orphan_after_ms {
                     log(shard, object.session, ArchiveChange::Dropped { object: object.name }).await;

@@ -1,5 +1,6 @@
 //! Encrypts the archive's objects with the data key of the node that writes them.
-//! Invariant: that key is in the archive, under the master key, before any object uses it. So the archive and the master key suffice for reading.
+//! Invariant: that key is in the archive, under the master key, before any object uses it. So the archive and the
+//! master key suffice for reading.
 //!
 //! The log has the checksums of the plaintext, so an object can be encrypted in place, and older backups still find it.
 
@@ -14,14 +15,14 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 const KEY_BYTES_MAX: u64 = 4 << 10;
-/// Above the largest attachment.
+/// This limit exceeds the largest attachment.
 const OBJECT_BYTES_MAX: u64 = 256 << 20;
 
 /// The data keys that are known to be in the archive. Each node adds about one a week.
 #[derive(Default)]
 pub(super) struct Keys {
     fetched: Mutex<HashMap<KeyId, DataKey>>,
-    /// The names of those that this process stored. A rotation waits for this lock, so that it misses none.
+    /// The names of the keys that this process stored. A rotation waits for this lock, so that it misses none.
     stored: tokio::sync::Mutex<HashSet<String>>,
 }
 
@@ -113,7 +114,7 @@ impl Archive {
         Ok(self.place()?.put(&path, at_rest::encrypt(&master, key.cipher, &path, &plain)).await?)
     }
 
-    /// Moves the data keys from under an old master key to the current one.
+    /// Re-encrypts the data keys that an old master key protects with the current one.
     /// # Errors
     /// The archive is unavailable, or the old master key is not loaded.
     pub async fn rewrap_keys(
@@ -156,7 +157,7 @@ impl Archive {
         Ok(objects)
     }
 
-    /// A disk that is not mounted must not count as an archive with nothing left to do.
+    /// Checks the marker, so that an unmounted disk does not count as an archive with nothing left to do.
     async fn is_in_use(&self, node: &ClusterNode) -> Result<bool, ArchiveError> {
         if self.place.is_some() {
             super::marker::MarkerCheck::new(self, node).pass().await?;
@@ -176,7 +177,7 @@ impl Archive {
         }
     }
 
-    /// Encrypts an object with the current key, and returns its size. `None`: another node leads the shard.
+    /// Encrypts an object with the current key, and returns its size. Returns `None` if another node leads the shard.
     /// Only the leader deletes a shard's objects, so only the leader can avoid writing a deleted one back.
     /// # Errors
     /// The archive is unavailable, or the object is damaged.

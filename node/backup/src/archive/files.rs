@@ -15,24 +15,24 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// Files of one site and shard that are moved before the next site has its turn.
+/// How many files of one site and shard are moved before the next site is handled.
 const FILES_MAX: usize = 16;
-/// Sites whose files are looked up at a time, while the shard is locked.
+/// How many sites are scanned for files while the shard is locked.
 const SITES_MAX: usize = 200;
-/// Damaged files of a shard that are remembered and skipped. Further ones are tried and reported again in every round.
+/// How many damaged files of a shard are remembered and skipped. Further ones are retried and reported in every round.
 const DAMAGED_MAX: usize = 200;
 
-/// What is known about one shard while this node leads it.
+/// The progress of moving files in one shard while this node leads it.
 #[derive(Default)]
 pub(super) struct FileMoves {
-    /// The last site that was handled; `None`: start with the first.
+    /// The last site that was handled, or `None` to start with the first.
     after: Option<SiteId>,
     /// Files whose stored pieces do not match what was uploaded.
     pub stuck: BTreeSet<(SessionId, AttachmentId)>,
 }
 
 impl FileMoves {
-    /// The sites whose turn it is.
+    /// Returns the next batch of sites.
     pub fn sites<T>(&mut self, all: impl Iterator<Item = (SiteId, T)>) -> Vec<(SiteId, T)> {
         let from = self.after;
         let mut next = all.filter(|(site, _)| from.is_none_or(|from| *site > from));
@@ -49,13 +49,13 @@ impl FileMoves {
     }
 }
 
-/// Moves files to the archive that are old enough, in the shards that this node leads, until the node stops. `day`: the length of a day,
-/// which tests shorten.
+/// Moves files that are old enough to the archive, in the shards that this node leads, until the node stops. `day` is
+/// the length of a day, which tests shorten.
 pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duration) {
     if archive.place.is_none() {
         return;
     }
-    let mut courses: HashMap<ShardId, FileMoves> = HashMap::new();
+    let mut progress: HashMap<ShardId, FileMoves> = HashMap::new();
     let mut is_done = true;
     loop {
         if std::mem::replace(&mut is_done, true) {
@@ -65,11 +65,11 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         let Some(node) = handle.node() else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
-        courses.retain(|id, _| led.iter().any(|shard| shard.id == *id));
+        progress.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         let turn = Turn::new(&archive, &node, day);
         for shard in led {
-            match turn.files(&shard, &rules, courses.entry(shard.id).or_default()).await {
-                Ok(is_all) => is_done &= is_all,
+            match turn.files(&shard, &rules, progress.entry(shard.id).or_default()).await {
+                Ok(is_complete) => is_done &= is_complete,
                 Err(error) => {
                     tracing::warn!(shard = %shard.id, %error, "failed to move files to the archive");
                     is_done = true;
@@ -95,59 +95,59 @@ impl Turn<'_> {
         &self,
         shard: &Arc<Shard>,
         rules: &BTreeMap<SiteId, Rules>,
-        course: &mut FileMoves,
+        progress: &mut FileMoves,
     ) -> Result<bool, MoveError> {
         let Some(folder) = self.folder(shard) else { return Ok(true) };
-        let sites = course.sites(rules.iter().filter_map(|(site, rules)| Some((*site, rules.files?))));
-        let stuck = course.stuck.len();
-        let look = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
+        let sites = progress.sites(rules.iter().filter_map(|(site, rules)| Some((*site, rules.files?))));
+        let stuck = progress.stuck.len();
+        let scan = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
             let of_site = |(site, after): &(SiteId, Duration)| {
                 let upto_ms = now_ms().saturating_sub(u64::try_from(after.as_millis()).unwrap_or(u64::MAX));
                 state.local_files(rows, *site, upto_ms, FILES_MAX + stuck)
             };
             sites.iter().map(of_site).collect::<Result<Vec<_>, _>>()
         };
-        let found = if sites.is_empty() { Vec::new() } else { shard.peek(look)? };
-        let mut is_all = true;
+        let found = if sites.is_empty() { Vec::new() } else { shard.peek(scan)? };
+        let mut is_complete = true;
         for of_site in found {
             let mut moved = 0;
-            let is_known = |here: &LocalFile| course.stuck.contains(&(here.session, here.file));
-            let to_move: Vec<_> = of_site.into_iter().filter(|here| !is_known(here)).take(FILES_MAX).collect();
-            for here in to_move {
-                match self.file(shard, &folder, here).await? {
+            let is_known = |local: &LocalFile| progress.stuck.contains(&(local.session, local.file));
+            let to_move: Vec<_> = of_site.into_iter().filter(|local| !is_known(local)).take(FILES_MAX).collect();
+            for local in to_move {
+                match self.file(shard, &folder, local).await? {
                     MoveResult::Moved => moved += 1,
                     MoveResult::RetryLater => {}
                     MoveResult::Damaged => {
-                        let LocalFile { session, file, .. } = here;
+                        let LocalFile { session, file, .. } = local;
                         tracing::error!(%session, %file, "cannot archive a file because its chunks are damaged");
-                        course.skip_damaged(&here);
+                        progress.skip_damaged(&local);
                     }
                 }
             }
-            is_all &= moved < FILES_MAX;
+            is_complete &= moved < FILES_MAX;
         }
-        Ok(is_all)
+        Ok(is_complete)
     }
 
-    async fn file(&self, shard: &Arc<Shard>, folder: &str, here: LocalFile) -> Result<MoveResult, MoveError> {
-        let LocalFile { session, file, .. } = here;
+    async fn file(&self, shard: &Arc<Shard>, folder: &str, local: LocalFile) -> Result<MoveResult, MoveError> {
+        let LocalFile { session, file, .. } = local;
         let state = || shard.peek(|state, rows| state.attachment(rows, session, file));
         let (Some(known), Some(attempt)) = (state()?, attempt()) else { return Ok(MoveResult::RetryLater) };
         self.gate.pass().await?;
-        let name = |form| format!("{folder}{session}/file-{file}-{form}-{attempt:016x}");
+        let name = |variant| format!("{folder}{session}/file-{file}-{variant}-{attempt:016x}");
         let mut packed = Vec::new();
-        for (variant, len) in forms(&known) {
-            let bytes = read_chunks(shard, here, variant, len)?;
+        for (variant, len) in variants(&known) {
+            let bytes = read_chunks(shard, local, variant, len)?;
             let (name, sha256) = (name(variant as u8), (variant == Variant::Whole).then_some(known.sha256));
-            let Ok(form) = cluster::blocking(move || pack(name, bytes?, sha256)).await else {
+            let Ok(object) = cluster::blocking(move || pack(name, bytes?, sha256)).await else {
                 return Ok(MoveResult::RetryLater);
             };
-            let Some(form) = form else {
+            let Some(object) = object else {
                 // The file may have been recalled or erased in the meantime.
-                let is_here = state()?.is_some_and(|now| now.objects.is_empty());
-                return Ok(if is_here { MoveResult::Damaged } else { MoveResult::RetryLater });
+                let is_local = state()?.is_some_and(|now| now.objects.is_empty());
+                return Ok(if is_local { MoveResult::Damaged } else { MoveResult::RetryLater });
             };
-            packed.push(form);
+            packed.push(object);
         }
         let (objects, bytes): (Vec<FileObject>, Vec<Vec<u8>>) = packed.into_iter().unzip();
         let names: Vec<String> = objects.iter().map(|object| object.name.clone()).collect();
@@ -161,34 +161,35 @@ impl Turn<'_> {
             }
         }
         if !log(shard, session, ArchiveChange::FileMoved { file, objects }).await {
-            // The file may have been recalled in the meantime. If the change was logged after all, dropping the objects is refused.
+            // The file may have been recalled in the meantime. If the change was logged after all, dropping the objects
+            // is refused.
             discard_objects(shard, session, names).await;
             return Ok(MoveResult::RetryLater);
         }
         metrics::counter!("chat_archive_files_moved_total").increment(1);
-        metrics::counter!("chat_archive_file_bytes_total").increment(here.bytes);
+        metrics::counter!("chat_archive_file_bytes_total").increment(local.bytes);
         Ok(MoveResult::Moved)
     }
 }
 
-/// The forms of a file (whole and thumbnail) and their sizes in bytes.
-fn forms(state: &AttachmentState) -> impl Iterator<Item = (Variant, u64)> {
+/// The variants of a file (whole and thumbnail) and their sizes in bytes.
+fn variants(state: &AttachmentState) -> impl Iterator<Item = (Variant, u64)> {
     let thumbnail = u64::from(state.attachment.thumbnail);
-    let forms = [(Variant::Whole, state.attachment.bytes), (Variant::Thumbnail, thumbnail)];
-    forms.into_iter().filter(|(_, bytes)| *bytes > 0)
+    let variants = [(Variant::Whole, state.attachment.bytes), (Variant::Thumbnail, thumbnail)];
+    variants.into_iter().filter(|(_, bytes)| *bytes > 0)
 }
 
-/// Reads a form piece by piece, so that the shard can go on in between.
+/// Reads a variant chunk by chunk, so that the shard is not locked for long.
 fn read_chunks(
     shard: &Arc<Shard>,
-    here: LocalFile,
+    local: LocalFile,
     variant: Variant,
     len: u64,
 ) -> Result<Option<Vec<u8>>, chat::ApplyError> {
     let mut bytes = Vec::with_capacity(usize::try_from(len).unwrap_or(0));
     for number in 0..len.div_ceil(CHUNK_BYTES_MAX as u64) as u32 {
         let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
-            state.attachment_piece(rows, here.session, here.file, variant, number)
+            state.attachment_piece(rows, local.session, local.file, variant, number)
         };
         let Some(piece) = shard.peek(read)? else { return Ok(None) };
         bytes.extend_from_slice(&piece);
@@ -196,7 +197,7 @@ fn read_chunks(
     Ok((bytes.len() as u64 == len).then_some(bytes))
 }
 
-/// The object's description for the log. `None`: the bytes do not match what was uploaded.
+/// Builds the object's description for the log. Returns `None` if the bytes do not match what was uploaded.
 fn pack(name: String, bytes: Vec<u8>, sha256: Option<[u8; 32]>) -> Option<(FileObject, Vec<u8>)> {
     if sha256.is_some_and(|known| <[u8; 32]>::from(Sha256::digest(&bytes)) != known) {
         return None;
@@ -243,7 +244,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_file_is_written_and_read_back_by_parts_and_what_was_changed_is_not_believed() {
+    async fn file_is_read_back_in_parts_and_corruption_is_detected() {
         let home = tempfile::tempdir().unwrap();
         let archive = Archive::open(home.path().to_str()).unwrap();
         std::fs::write(home.path().join(super::super::MARKER), "").unwrap();
@@ -260,18 +261,18 @@ mod tests {
             assert!(read == all);
             let beyond = archive.fetch_part(&object, object.parts.len()).await;
             assert!(matches!(beyond, Err(ArchiveError::Damaged(_))));
-            let mut harmed = all;
-            harmed[len - 1] ^= 1;
-            std::fs::write(home.path().join(&object.name), harmed).unwrap();
+            let mut corrupted = all;
+            corrupted[len - 1] ^= 1;
+            std::fs::write(home.path().join(&object.name), corrupted).unwrap();
             let last = object.parts.len() - 1;
-            assert!(archive.fetch_part(&object, last).await.is_ok(), "it was read a moment ago");
+            assert!(archive.fetch_part(&object, last).await.is_ok(), "the part is cached");
             let fresh = Archive::open(home.path().to_str()).unwrap();
             assert!(matches!(fresh.fetch_part(&object, last).await, Err(ArchiveError::Damaged(_))));
             std::fs::remove_file(home.path().join(&object.name)).unwrap();
             assert!(matches!(fresh.fetch_part(&object, last).await, Err(ArchiveError::Missing)));
             assert!(
                 fresh.lost.lock().is_empty(),
-                "it may have been erased: whoever still finds it named says that it is lost"
+                "the object may have been erased, so only a caller that still refers to it reports the loss"
             );
             fresh.report_lost(&object.name);
             fresh.report_lost(&object.name);
@@ -279,6 +280,9 @@ mod tests {
         }
         std::fs::remove_file(home.path().join(super::super::MARKER)).unwrap();
         let object = FileObject { name: "c/1/s/x".into(), bytes: 1, parts: vec![[0; 32]] };
-        assert!(matches!(archive.fetch_part(&object, 0).await, Err(ArchiveError::WrongLocation)), "the disk went away");
+        assert!(
+            matches!(archive.fetch_part(&object, 0).await, Err(ArchiveError::WrongLocation)),
+            "the disk is unmounted"
+        );
     }
 }

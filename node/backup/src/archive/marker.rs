@@ -1,4 +1,4 @@
-//! Checks that the configured place is really the archive, by a marker object in it.
+//! Uses a marker object to verify that the configured location is the archive.
 //! Invariant: without the marker nothing is written, and no object counts as deleted.
 
 use super::{Archive, ArchiveError};
@@ -11,22 +11,23 @@ use tokio::sync::OnceCell;
 pub(super) struct MarkerCheck<'a> {
     archive: &'a Archive,
     node: &'a ClusterNode,
-    is_open: OnceCell<()>,
+    verified: OnceCell<()>,
 }
 
 impl<'a> MarkerCheck<'a> {
     pub fn new(archive: &'a Archive, node: &'a ClusterNode) -> MarkerCheck<'a> {
-        MarkerCheck { archive, node, is_open: OnceCell::new() }
+        MarkerCheck { archive, node, verified: OnceCell::new() }
     }
 
-    /// Succeeds if the place is the archive. A store without a marker gets one, unless a shard here has archived something already. That
-    /// happens in the first round in which a site's settings let something be archived, even if nothing is old enough yet.
-    /// A directory never gets one, because it may be the empty directory below a disk that is not mounted.
+    /// Succeeds if the location is the archive. An object store without a marker gets one, unless a shard on this node
+    /// has already archived something. That happens in the first round in which a site's settings enable archiving,
+    /// even if nothing is old enough yet.
+    /// A directory never gets one, because it may be the empty mount point of an unmounted disk.
     pub async fn pass(&self) -> Result<(), ArchiveError> {
-        self.is_open.get_or_try_init(|| self.ask()).await.copied()
+        self.verified.get_or_try_init(|| self.check()).await.copied()
     }
 
-    async fn ask(&self) -> Result<(), ArchiveError> {
+    async fn check(&self) -> Result<(), ArchiveError> {
         if self.archive.has_marker().await? {
             return Ok(());
         }

@@ -1,5 +1,5 @@
 //! Stores old events and files in the archive: a directory or an S3-compatible store.
-//! Invariant: no reader waits for it longer than `FETCH_WITHIN`, and an object is used only if its checksum is right.
+//! Invariant: no reader waits for it longer than `FETCH_WITHIN`, and an object is used only if its checksum matches.
 
 mod cleanup;
 mod encrypted;
@@ -31,23 +31,24 @@ pub use mover::watch;
 const FETCH_WITHIN: Duration = Duration::from_secs(5);
 /// Time limit for writing or deleting an object.
 const WRITE_WITHIN: Duration = Duration::from_secs(60);
-/// Objects that are fetched at the same time. Further fetches wait, within the same time limit.
+/// The maximum number of concurrent fetches. Further fetches wait, within the same time limit.
 const FETCHES_MAX: usize = 16;
-/// Limit of each of the two caches, for events and for parts of files. Events count with their plain bytes and take about twice as much.
+/// The size limit of each of the two caches, for events and for file parts. Events are counted by their uncompressed
+/// size and take about twice that in memory.
 const CACHE_BYTES_MAX: usize = 16 << 20;
-/// Lost objects that are logged one by one.
+/// The maximum number of lost objects that are logged.
 const LOST_MAX: usize = 1_000;
-/// The object that marks a place as the archive. It is missing in the empty directory below a disk that is not mounted.
+/// The object that marks a location as the archive. The empty mount point of an unmounted disk does not have it.
 pub const MARKER: &str = "everdesk-archive";
 
 /// A node's access to the archive.
 pub struct Archive {
-    /// `None`: no archive is configured, and nothing is moved.
+    /// `None` if no archive is configured. Nothing is moved in that case.
     place: Option<Place>,
     /// True for an S3-compatible store, false for a directory.
     is_store: bool,
     events: Mutex<Cache<String, ObjectEvents>>,
-    /// By object name and number of the part.
+    /// Keyed by object name and part number.
     files: Mutex<Cache<(String, usize), Bytes>>,
     breaker: Mutex<Breaker>,
     /// Objects that were already reported as lost.
@@ -58,7 +59,7 @@ pub struct Archive {
     deleting: tokio::sync::Mutex<()>,
 }
 
-/// Why the archive could not do what was asked.
+/// Why an archive operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
     /// Start the node with `--archive`.
@@ -90,9 +91,9 @@ pub enum ArchiveError {
 }
 
 impl Archive {
-    /// `place`: a directory or an `s3://` address, as [`Place::open`] takes it.
+    /// `place` is a directory or an `s3://` URL, as for [`Place::open`].
     /// # Errors
-    /// The place is not written in a known form.
+    /// The location has an unknown format.
     pub fn open(place: Option<&str>) -> Result<Arc<Archive>, BackupError> {
         let is_store = place.is_some_and(|text| text.starts_with("s3://"));
         let place = place.map(|text| Place::open(text, true)).transpose()?;
@@ -125,7 +126,8 @@ impl Archive {
         Ok(events)
     }
 
-    /// The same in the form that the cluster needs. `None`: try again later.
+    /// Like [`Archive::fetch`], with the result that the cluster expects. `None` means that the caller should retry
+    /// later.
     pub async fn fetched(&self, object: ArchivedObject) -> Option<Archived> {
         match self.fetch(object).await {
             Ok(events) => Some(Archived::Events(events)),
@@ -147,7 +149,7 @@ impl Archive {
         Ok(bytes)
     }
 
-    /// Reads an object within the time limit, unless the archive is left alone after failures.
+    /// Reads an object within the time limit, unless the circuit breaker is open.
     async fn fetch_within<T>(
         &self,
         name: &str,
@@ -165,14 +167,14 @@ impl Archive {
         metrics::counter!("chat_archive_fetched_total", "result" => result).increment(1);
         match &fetched {
             Ok(_) => metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64()),
-            // The object may just have been erased: the caller looks at the shard again.
+            // The object may just have been erased, so the caller checks the shard again.
             Err(ArchiveError::CircuitOpen | ArchiveError::Missing) => {}
             Err(error) => tracing::warn!(object = name, %error, "failed to read an archive object"),
         }
         fetched
     }
 
-    /// Logs once that an object is lost: it is missing although the log still refers to it. Readers go on asking for it.
+    /// Logs once that an object is lost: it is missing although the log still refers to it. Readers keep requesting it.
     pub fn report_lost(&self, name: &str) {
         let mut lost = self.lost.lock();
         if lost.len() < LOST_MAX && lost.insert(name.to_owned()) {
@@ -183,7 +185,7 @@ impl Archive {
 
     async fn fetch_guarded<T>(&self, read: impl Future<Output = Result<T, ArchiveError>>) -> Result<T, ArchiveError> {
         self.place()?;
-        let _turn = self.fetches.acquire().await.map_err(|_| ArchiveError::CircuitOpen)?;
+        let _permit = self.fetches.acquire().await.map_err(|_| ArchiveError::CircuitOpen)?;
         let is_trial = match self.breaker.lock().state(Instant::now()) {
             State::Open(_) => return Err(ArchiveError::CircuitOpen),
             State::Trial => true,
@@ -197,9 +199,9 @@ impl Archive {
             read = Err(ArchiveError::WrongLocation);
         }
         // One damaged or missing object does not mean that the others cannot be read.
-        let is_well =
+        let is_success =
             matches!(read, Ok(_) | Err(ArchiveError::Damaged(_) | ArchiveError::Missing | ArchiveError::NoKey(_)));
-        self.breaker.lock().record_result(Instant::now(), is_well, is_trial);
+        self.breaker.lock().record_result(Instant::now(), is_success, is_trial);
         read
     }
 
@@ -216,9 +218,9 @@ impl Archive {
     async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
         let place = self.place()?;
         self.events.lock().remove(&name.to_owned());
-        // Parts of files may stay in the cache: nobody reads them, because the log no longer refers to the object.
+        // File parts may stay in the cache. They are never read, because the log no longer refers to the object.
         let delete = async {
-            // A missing object counts as deleted only if the place is really the archive.
+            // A missing object counts as deleted only if the location really is the archive.
             if !self.has_marker().await? {
                 return Err(ArchiveError::WrongLocation);
             }
@@ -228,13 +230,14 @@ impl Archive {
         tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Timeout)?
     }
 
-    /// Whether the place has the archive's marker.
+    /// Whether the location has the archive's marker.
     async fn has_marker(&self) -> Result<bool, ArchiveError> {
         const MARKER_BYTES_MAX: u64 = 1 << 10;
         Ok(self.place()?.get(MARKER, MARKER_BYTES_MAX).await?.is_some())
     }
 
-    /// Writes the marker to a store. For a directory the operator must do it, because an empty one may be below a disk that is not mounted.
+    /// Writes the marker to an object store. For a directory the operator must do it, because an empty one may be the
+    /// mount point of an unmounted disk.
     async fn create_marker(&self) -> Result<(), ArchiveError> {
         if !self.is_store {
             return Err(ArchiveError::Unmarked);

@@ -1,6 +1,7 @@
-//! Moves old events from the shards that this node leads to archive objects, and deletes archived events after the retention time.
-//! Invariant: an object is in the log before it is written, and events refer to it only after it was read back. If the leader dies in between,
-//! the next one finds everything that is left over.
+//! Moves old events from the shards that this node leads to archive objects, and deletes archived events after the
+//! retention period.
+//! Invariant: an object is recorded in the log before it is written, and events refer to it only after it was read
+//! back. If the leader dies in between, the next one finds all leftovers.
 
 use super::pack::{self, Packed};
 use super::{Archive, ArchiveError};
@@ -19,21 +20,22 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Time between two slices of a shard.
+/// The interval between two slices of a shard.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archive's marker is checked when there is nothing to move.
 const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// Sessions in one slice.
+/// The number of sessions per slice.
 const SLICE: usize = 200;
-/// Sessions that are moved at the same time.
+/// The maximum number of sessions that are moved concurrently.
 const MOVES_MAX: usize = 8;
-/// After all its sessions were checked, a shard rests for a day divided by this.
+/// After all its sessions were checked, a shard pauses for a day divided by this number.
 const ROUNDS_PER_DAY: u32 = 96;
-/// Events of one session that are moved at a time. A session with more stays in the shard, compressed by RocksDB.
+/// The maximum number of events of one session that are moved at a time. A session with more stays in the shard,
+/// compressed by RocksDB.
 const EVENTS_MAX: usize = 16_000;
-/// Bytes of those events.
+/// The maximum size of those events, in bytes.
 const BYTES_MAX: usize = 12 << 20;
-/// Bytes of events that are read at a time while the shard is locked.
+/// How many bytes of events are read at a time while the shard is locked.
 const STEP_BYTES: usize = 256 << 10;
 
 /// A site's settings for old conversations and files.
@@ -45,25 +47,26 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    fn is_of_events(&self) -> bool {
+    fn applies_to_events(&self) -> bool {
         self.archive.is_some() || self.retention.is_some()
     }
 }
 
-/// How far the sessions of a shard were checked.
+/// The progress of checking the sessions of a shard.
 #[derive(Default)]
 struct Round {
     after: Option<SessionId>,
-    rests_until: Option<Instant>,
+    paused_until: Option<Instant>,
 }
 
-/// Archives what is old enough in the shards that this node leads, until the node stops. `day`: the length of a day, which tests shorten.
+/// Archives old events in the shards that this node leads, until the node stops. `day` is the length of a day, which
+/// tests shorten.
 pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duration) {
     if archive.place.is_none() {
         return;
     }
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
-    let mut asked_at = Instant::now();
+    let mut marker_checked_at = Instant::now();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(handle) = handle.upgrade() else { return };
@@ -75,21 +78,21 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
         for shard in &led {
             turn.clear(shard).await;
             let round = rounds.entry(shard.id).or_default();
-            let rests = round.rests_until.is_some_and(|until| Instant::now() < until);
-            if rests || !rules.values().any(Rules::is_of_events) {
+            let is_paused = round.paused_until.is_some_and(|until| Instant::now() < until);
+            if is_paused || !rules.values().any(Rules::applies_to_events) {
                 continue;
             }
             match turn.process_slice(shard, &rules, round.after).await {
                 Ok(next) => {
-                    let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
-                    *round = Round { after: next, rests_until: rests };
+                    let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
+                    *round = Round { after: next, paused_until: resume_at };
                 }
                 Err(error) => tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
             }
         }
-        // This logs early that the archive is not available, before something must be moved.
-        if !rules.is_empty() && !led.is_empty() && asked_at.elapsed() >= MARKER_CHECK_INTERVAL {
-            asked_at = Instant::now();
+        // This reports an unavailable archive early, before anything has to be moved.
+        if !rules.is_empty() && !led.is_empty() && marker_checked_at.elapsed() >= MARKER_CHECK_INTERVAL {
+            marker_checked_at = Instant::now();
             if let Err(error) = turn.gate.pass().await {
                 tracing::warn!(%error, "the archive is unavailable");
             }
@@ -107,7 +110,7 @@ pub(super) fn rules(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Rules
             files: config.archive_files_hours.map(|hours| day * hours / 24),
         };
         let all = state.site_configs.iter().map(|(site, config)| (*site, of(config)));
-        all.filter(|(_, rules)| rules.is_of_events() || rules.files.is_some()).collect()
+        all.filter(|(_, rules)| rules.applies_to_events() || rules.files.is_some()).collect()
     };
     node.with_meta(read).unwrap_or_default()
 }
@@ -118,7 +121,7 @@ pub(super) struct Turn<'a> {
     pub gate: MarkerCheck<'a>,
     /// The folders of this cluster's objects. New objects go into the first.
     pub folders: Vec<String>,
-    /// An object whose writing began longer ago than this was given up by its writer.
+    /// An unfinished object that is older than this counts as abandoned by its writer.
     pub orphan_after: Duration,
 }
 
@@ -146,11 +149,14 @@ impl Turn<'_> {
         rules: &BTreeMap<SiteId, Rules>,
         after: Option<SessionId>,
     ) -> Result<Option<SessionId>, ApplyError> {
-        let has_rules = |site: &SiteId| rules.get(site).is_some_and(Rules::is_of_events);
+        let has_rules = |site: &SiteId| rules.get(site).is_some_and(Rules::applies_to_events);
         let wanted = |brief: &SessionBrief| !brief.is_open() && brief.head > 0 && has_rules(&brief.site);
         let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
         let Some(folder) = self.folder(shard) else { return Ok(after) };
-        let moved = page.sessions.into_iter().map(|brief| self.one(shard, &folder, brief.session, rules[&brief.site]));
+        let moved = page
+            .sessions
+            .into_iter()
+            .map(|brief| self.process_session(shard, &folder, brief.session, rules[&brief.site]));
         let mut moved = futures_util::stream::iter(moved).buffer_unordered(MOVES_MAX);
         while let Some(moved) = moved.next().await {
             match moved {
@@ -166,7 +172,13 @@ impl Turn<'_> {
         Ok(page.next)
     }
 
-    async fn one(&self, shard: &Arc<Shard>, folder: &str, id: SessionId, rules: Rules) -> Result<(), MoveError> {
+    async fn process_session(
+        &self,
+        shard: &Arc<Shard>,
+        folder: &str,
+        id: SessionId,
+        rules: Rules,
+    ) -> Result<(), MoveError> {
         let before = |age: Duration| now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         if let Some(before_ms) = rules.retention.map(before)
             && let Some((range, upto)) = shard.peek(|state, rows| state.cuttable(rows, id, before_ms))?
@@ -194,18 +206,18 @@ impl Turn<'_> {
         upto: u64,
     ) -> Result<(), MoveError> {
         let Some(object) = range.object.clone() else { return Ok(()) };
-        let held = match self.archive.fetch(object.clone()).await {
-            Ok(held) => held,
+        let stored = match self.archive.fetch(object.clone()).await {
+            Ok(stored) => stored,
             Err(error) => {
                 let ranges = shard.peek(|state, rows| state.archived(rows, id))?;
                 if matches!(error, ArchiveError::Missing) && ranges.contains(range) {
                     self.archive.report_lost(&object.name);
                 }
-                // This session is tried again in the next round; the others go on.
+                // This session is retried in the next round, and the others continue.
                 return Ok(());
             }
         };
-        let rest: Vec<Arc<Event>> = held.iter().filter(|event| event.seq > upto).cloned().collect();
+        let rest: Vec<Arc<Event>> = stored.iter().filter(|event| event.seq > upto).cloned().collect();
         let change = |mut ranges: Vec<ArchivedRange>| ArchiveChange::Cut { range: ranges.remove(0) };
         self.write(shard, folder, id, &rest, change).await
     }
@@ -250,8 +262,8 @@ impl Turn<'_> {
     }
 }
 
-/// Reads the events to be moved step by step, so that the shard can go on in between.
-/// `None`: there are too few or too many, or the session has changed.
+/// Reads the events to move in steps, so that the shard is not locked for long.
+/// Returns `None` if there are too few or too many, or if the session has changed.
 async fn events_of(shard: &Arc<Shard>, id: SessionId, of: Movable) -> Result<Option<Vec<Arc<Event>>>, ApplyError> {
     let (mut events, mut bytes) = (Vec::new(), 0);
     loop {
@@ -280,14 +292,14 @@ pub(super) enum MoveError {
     Archive(#[from] ArchiveError),
 }
 
-/// A random number for names of objects. `None`: the system gives no random bytes.
+/// A random number for object names. Returns `None` if the system provides no random bytes.
 pub(super) fn attempt() -> Option<u64> {
-    let mut drawn = [0; 8];
-    getrandom::fill(&mut drawn).ok()?;
-    Some(u64::from_le_bytes(drawn))
+    let mut random = [0; 8];
+    getrandom::fill(&mut random).ok()?;
+    Some(u64::from_le_bytes(random))
 }
 
-/// Marks objects in the log that nothing refers to, so that they will be deleted.
+/// Records in the log that these objects are unreferenced, so that they will be deleted.
 pub(super) async fn discard_objects(shard: &Arc<Shard>, session: SessionId, objects: Vec<String>) {
     for object in objects {
         log(shard, session, ArchiveChange::Dropped { object }).await;

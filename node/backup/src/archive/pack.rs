@@ -9,16 +9,17 @@ use proto::model::archive::{ArchivedEvents, ArchivedObject, ArchivedRange};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
-/// The zstd level. It is slow and packs well, because each conversation is packed once.
+/// The zstd level. It favors ratio over speed, because each conversation is compressed only once.
 const LEVEL: i32 = 9;
-/// Largest object before compression, in bytes. One event has a few KiB at most.
+/// The maximum size of an object before compression, in bytes. One event has a few KiB at most.
 const PLAIN_BYTES_MAX: usize = 4 << 20;
 /// Events are split into objects of about this many bytes before compression.
 const OBJECT_BYTES: usize = 1 << 20;
-/// Largest object, in bytes.
+/// The maximum size of a stored object, in bytes.
 pub const PACKED_BYTES_MAX: u64 = PLAIN_BYTES_MAX as u64;
 
-/// Number and bytes of each dictionary. New objects use the last one. scripts/archive-corpus.py describes how it was made.
+/// The ID and content of each dictionary. New objects use the last one. scripts/archive-corpus.py describes how it was
+/// trained.
 const DICTIONARIES: [(u32, &[u8]); 1] = [(27, include_bytes!("chats.zdict"))];
 
 /// An object, ready to be written.
@@ -28,8 +29,8 @@ pub struct Packed {
     pub bytes: Vec<u8>,
 }
 
-/// Packs consecutive events into objects below `folder`. `attempt` must be a new random number each time, so that a late deletion cannot
-/// remove the object of a later attempt.
+/// Packs consecutive events into objects below `folder`. `attempt` must be a new random number each time, so that a
+/// late deletion cannot remove the object of a later attempt.
 pub fn pack(folder: &str, session: SessionId, attempt: u64, events: &[Arc<Event>]) -> Vec<Packed> {
     let (mut objects, mut part, mut part_bytes) = (Vec::new(), Vec::new(), 0);
     for event in events {
@@ -69,7 +70,7 @@ fn pack_one(folder: &str, session: SessionId, attempt: u64, events: &[Arc<Event>
 
 /// The events of an object.
 /// # Errors
-/// Says how the bytes differ from what was stored.
+/// The bytes are corrupt. The message describes how.
 pub fn unpack(object: &ArchivedObject, bytes: &[u8]) -> Result<Vec<Arc<Event>>, String> {
     if <[u8; 32]>::from(Sha256::digest(bytes)) != object.sha256 {
         return Err("SHA-256 checksum mismatch".into());
@@ -86,8 +87,8 @@ pub fn unpack(object: &ArchivedObject, bytes: &[u8]) -> Result<Vec<Arc<Event>>, 
     let mut context = zstd_safe::DCtx::create();
     let got = context.decompress_using_dict(&mut plain[..], bytes, dictionary);
     plain.truncate(got.map_err(|_| "decompression failed")?);
-    let held: ArchivedEvents = codec::decode(&plain).map_err(|error| error.to_string())?;
-    Ok(held.events.into_iter().map(Arc::new).collect())
+    let archived: ArchivedEvents = codec::decode(&plain).map_err(|error| error.to_string())?;
+    Ok(archived.events.into_iter().map(Arc::new).collect())
 }
 
 #[cfg(test)]
@@ -109,9 +110,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_packed_is_read_again_and_what_was_changed_is_not() {
-        let (session, said) = (SessionId(7), events(2_500, 30));
-        let objects = pack("c/1/", session, 9, &said);
+    fn packed_events_round_trip_and_corruption_is_detected() {
+        let (session, original) = (SessionId(7), events(2_500, 30));
+        let objects = pack("c/1/", session, 9, &original);
         assert_eq!(
             objects.iter().map(|one| (one.range.first, one.range.last)).collect::<Vec<_>>(),
             [(1, 1_000), (1_001, 2_000), (2_001, 2_500)]
@@ -121,15 +122,15 @@ mod tests {
             assert!(packed.object.name.starts_with(&format!("c/1/{session}/")));
             assert!(packed.bytes.len() * 2 < packed.object.plain_bytes as usize);
             read.extend(unpack(&packed.object, &packed.bytes).unwrap());
-            let mut harmed = packed.bytes.clone();
-            harmed[packed.bytes.len() / 2] ^= 1;
-            assert!(unpack(&packed.object, &harmed).is_err());
+            let mut corrupted = packed.bytes.clone();
+            corrupted[packed.bytes.len() / 2] ^= 1;
+            assert!(unpack(&packed.object, &corrupted).is_err());
         }
-        assert_eq!(read, said);
+        assert_eq!(read, original);
     }
 
     #[test]
-    fn long_texts_make_more_objects_and_hostile_bytes_no_events() {
+    fn long_texts_span_objects_and_invalid_bytes_are_rejected() {
         assert!(pack("c/", SessionId(7), 9, &events(200, 16_000)).len() >= 3);
         assert!(pack("c/", SessionId(7), 9, &[]).is_empty());
         let mut object = pack("c/", SessionId(7), 9, &events(3, 9)).remove(0).object;

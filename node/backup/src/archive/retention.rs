@@ -1,5 +1,5 @@
-//! Erases events that are older than their site keeps them, in the shards that this node leads.
-//! Invariant: a shard is searched in slices of limited size, and a shard without a quorum delays no other.
+//! Erases events that are older than their site's retention period, in the shards that this node leads.
+//! Invariant: a shard is scanned in slices of limited size, and a shard without a quorum delays no other.
 
 use crate::archive::Archive;
 use cluster::node::ClusterNode;
@@ -12,17 +12,17 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Time between two slices of a shard.
+/// The interval between two slices of a shard.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Sessions in one slice.
+/// The number of sessions per slice.
 const SLICE: usize = 200;
-/// How many times a day each shard is searched.
+/// How many times a day each shard is scanned.
 const ROUNDS_PER_DAY: u64 = 96;
 
 /// The length of a real day.
 pub const DAY: Duration = Duration::from_secs(86_400);
 
-/// How old conversations are treated on this node.
+/// This node's configuration for archiving and retention.
 pub struct Aging {
     /// The length of a day. Tests make it shorter.
     pub day: Duration,
@@ -30,41 +30,41 @@ pub struct Aging {
 }
 
 impl Aging {
-    /// `archive`: the place of the archive, if there is one.
+    /// `archive` is the archive's location, if there is one.
     /// # Errors
-    /// The text does not name a valid place.
+    /// The location is invalid.
     pub fn new(day: Duration, archive: Option<&str>) -> Result<Aging, crate::backup::BackupError> {
         Ok(Aging { day, archive: Archive::open(archive)? })
     }
 }
 
-/// How far a shard was searched.
+/// The progress of scanning a shard.
 #[derive(Default)]
 struct Round {
     after: Option<SessionId>,
-    /// The whole shard was searched. The next search begins at this time.
-    rests_until: Option<Instant>,
+    /// The start of the next scan. It is set once the whole shard has been scanned.
+    paused_until: Option<Instant>,
 }
 
-/// Erases events that are too old in the shards that this node leads, until the node is gone. `day`: the length of a day.
+/// Erases expired events in the shards that this node leads, until the node stops. `day` is the length of a day.
 pub async fn watch(handle: Weak<NodeHandle>, day: Duration) {
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(handle) = handle.upgrade() else { return };
         let Some(node) = handle.node() else { continue };
-        let kept = kept(&node, day);
-        let led: Vec<_> = node.router.led().filter(|_| !kept.is_empty()).collect();
+        let retention_periods = retention_periods(&node, day);
+        let led: Vec<_> = node.router.led().filter(|_| !retention_periods.is_empty()).collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         for shard in led {
             let round = rounds.entry(shard.id).or_default();
-            if round.rests_until.is_some_and(|until| Instant::now() < until) {
+            if round.paused_until.is_some_and(|until| Instant::now() < until) {
                 continue;
             }
-            match scan_slice(&shard, &kept, round.after, now_ms()) {
+            match scan_slice(&shard, &retention_periods, round.after, now_ms()) {
                 Ok(next) => {
-                    let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
-                    *round = Round { after: next, rests_until: rests };
+                    let resume_at = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
+                    *round = Round { after: next, paused_until: resume_at };
                 }
                 Err(error) => {
                     tracing::error!(shard = %shard.id, %error, "failed to read the shard for the retention check")
@@ -74,8 +74,8 @@ pub async fn watch(handle: Weak<NodeHandle>, day: Duration) {
     }
 }
 
-/// How long each site keeps events. A site that is missing keeps them for ever.
-fn kept(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Duration> {
+/// The retention period of each site. A site without an entry keeps its events forever.
+fn retention_periods(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Duration> {
     let read = |state: &cluster::meta::MetaState| {
         let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
         let days = state.site_configs.keys().map(|site| (*site, state.retention_days(*site, now_ms(), day_ms)));
@@ -84,21 +84,23 @@ fn kept(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Duration> {
     node.with_meta(read).unwrap_or_default()
 }
 
-/// Searches one slice. Returns where the next one begins.
+/// Scans one slice. Returns where the next one begins.
 fn scan_slice(
     shard: &Arc<Shard>,
-    kept: &BTreeMap<SiteId, Duration>,
+    retention_periods: &BTreeMap<SiteId, Duration>,
     after: Option<SessionId>,
     now_ms: u64,
 ) -> Result<Option<SessionId>, chat::ApplyError> {
-    let wanted = |brief: &chat::SessionBrief| !brief.is_open() && brief.head > 0 && kept.contains_key(&brief.site);
+    let wanted =
+        |brief: &chat::SessionBrief| !brief.is_open() && brief.head > 0 && retention_periods.contains_key(&brief.site);
     let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
     for brief in page.sessions {
-        let before_ms = now_ms.saturating_sub(u64::try_from(kept[&brief.site].as_millis()).unwrap_or(u64::MAX));
+        let before_ms =
+            now_ms.saturating_sub(u64::try_from(retention_periods[&brief.site].as_millis()).unwrap_or(u64::MAX));
         // The lock is released between two sessions, because each reads a block or two from the disk.
         if let Some(upto) = shard.peek(|state, rows| state.erasable(rows, brief.session, before_ms))? {
             metrics::counter!("chat_retention_erased_total").increment(1);
-            // The next search shows whether it was erased.
+            // No reply is needed, because the next scan retries if the erasure failed.
             shard.propose(&Command::Erase { session: brief.session, upto, forget: false }, ReplyTo::Nobody);
         }
     }

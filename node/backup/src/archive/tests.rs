@@ -58,22 +58,22 @@ impl Node {
     }
 
     async fn propose(&self, command: Command) {
-        let asked = self.cluster.router.call(ONE, ShardCall::Propose(command));
-        let reply = tokio::time::timeout(DEADLINE, asked).await.unwrap();
+        let call = self.cluster.router.call(ONE, ShardCall::Propose(command));
+        let reply = tokio::time::timeout(DEADLINE, call).await.unwrap();
         let is_done = matches!(reply, ShardReply::Done | ShardReply::Sent { .. });
         assert!(is_done, "{reply:?}");
     }
 
-    async fn say(&self, text: &str, attachments: Vec<AttachmentId>) {
+    async fn send_message(&self, text: &str, attachments: Vec<AttachmentId>) {
         let (session, from, device, cid) = (SESSION, Party::Visitor, "d".into(), text.into());
         let text = text.into();
         self.propose(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments }).await;
     }
 
-    /// `as_said`: whether the stored pieces match the attachment's SHA-256.
-    async fn upload(&self, id: AttachmentId, as_said: bool) {
+    /// If `is_intact` is false, the stored chunks do not match the attachment's SHA-256.
+    async fn upload(&self, id: AttachmentId, is_intact: bool) {
         let (bytes, by, variant) = (vec![id.0 as u8; 100], Party::Visitor, Variant::Whole);
-        let sha256 = if as_said { Sha256::digest(&bytes).into() } else { [7; 32] };
+        let sha256 = if is_intact { Sha256::digest(&bytes).into() } else { [7; 32] };
         let attachment = Attachment {
             id,
             name: "bill.pdf".into(),
@@ -100,33 +100,33 @@ impl Node {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_file_is_left_where_it_is_without_a_word_in_the_log_and_the_others_go() {
+async fn damaged_file_is_skipped_and_the_others_are_archived() {
     let node = Node::start().await;
     let (damaged, good) = (AttachmentId(1), AttachmentId(2));
     node.upload(damaged, false).await;
     node.upload(good, true).await;
-    node.say("both", vec![damaged, good]).await;
+    node.send_message("both", vec![damaged, good]).await;
     let shard = node.shard();
     let mut rules: BTreeMap<SiteId, Rules> = BTreeMap::new();
     rules.entry(SITE).or_default().files = Some(Duration::ZERO);
-    let mut course = FileMoves::default();
+    let mut progress = FileMoves::default();
     let turn = Turn::new(&node.archive, &node.cluster, DAY);
     for _ in 0..3 {
-        assert!(turn.files(&shard, &rules, &mut course).await.unwrap());
-        let loose = shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
-        assert!(loose.is_empty(), "no object was begun: {loose:?}");
-        assert_eq!(course.stuck.len(), 1);
-        let here = shard.peek(|state, rows| state.local_files(rows, SITE, u64::MAX, 9)).unwrap();
-        assert_eq!(here.iter().map(|here| here.file).collect::<Vec<_>>(), [damaged]);
+        assert!(turn.files(&shard, &rules, &mut progress).await.unwrap());
+        let orphans = shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
+        assert!(orphans.is_empty(), "no object was begun: {orphans:?}");
+        assert_eq!(progress.stuck.len(), 1);
+        let local = shard.peek(|state, rows| state.local_files(rows, SITE, u64::MAX, 9)).unwrap();
+        assert_eq!(local.iter().map(|local| local.file).collect::<Vec<_>>(), [damaged]);
     }
 }
 
 #[test]
 fn sites_take_turns_when_there_are_many() {
     let all = || (1..=450).map(|site| (SiteId(site), ()));
-    let mut course = FileMoves::default();
+    let mut progress = FileMoves::default();
     let mut turn = |all: &mut dyn Iterator<Item = (SiteId, ())>| {
-        let sites = course.sites(all);
+        let sites = progress.sites(all);
         (sites.len(), sites.first().map(|(site, ())| site.0), sites.last().map(|(site, ())| site.0))
     };
     for _ in 0..2 {
@@ -135,14 +135,14 @@ fn sites_take_turns_when_there_are_many() {
         assert_eq!(turn(&mut all()), (50, Some(401), Some(450)));
     }
     assert_eq!(turn(&mut all()).0, 200);
-    assert_eq!(turn(&mut all().take(150)), (0, None, None), "those behind are no more");
+    assert_eq!(turn(&mut all().take(150)), (0, None, None), "the remaining sites were deleted");
     assert_eq!(turn(&mut all().take(150)), (150, Some(1), Some(150)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_object_is_told_to_be_lost_only_when_somebody_still_finds_it_named() {
+async fn object_is_reported_lost_only_while_still_referenced() {
     let node = Node::start().await;
-    node.say("hello", Vec::new()).await;
+    node.send_message("hello", Vec::new()).await;
     node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
     let shard = node.shard();
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
@@ -155,7 +155,7 @@ async fn an_object_is_told_to_be_lost_only_when_somebody_still_finds_it_named() 
     let change = |change| Command::Archive { session: SESSION, change: Box::new(change) };
     node.propose(change(ArchiveChange::Begin { objects: vec![name] })).await;
     node.propose(change(ArchiveChange::Moved { ranges: vec![range] })).await;
-    // Simulates that it was erased while the archive was asked.
+    // Simulates an erasure during the request to the archive.
     let once = || {
         let mut is_first = true;
         move |state: &mut chat::Shard, rows: &dyn chat::Rows| match std::mem::take(&mut is_first) {
@@ -166,12 +166,12 @@ async fn an_object_is_told_to_be_lost_only_when_somebody_still_finds_it_named() 
     assert_eq!(shard.peek_whole(once()).await, Ok(()));
     assert!(matches!(shard.peek_reporting_loss(once()), Ok(((), false))));
     assert_eq!(node.lost(), 0);
-    let away = shard.peek_whole(read).await.map(drop);
-    assert_eq!(away, Err(ShardReply::Refused(proto::peer::Refused::ArchiveAway)));
+    let result = shard.peek_whole(read).await.map(drop);
+    assert_eq!(result, Err(ShardReply::Refused(proto::peer::Refused::ArchiveAway)));
     assert_eq!(node.lost(), 1);
     let left = shard.peek_without_lost(read).await.unwrap().unwrap().events;
     assert!(left.iter().all(|event| event.body == EventBody::Gone), "{left:?}");
     let (found, is_lost) = shard.peek_reporting_loss(read).unwrap();
     assert!(is_lost && found.is_some_and(|page| page.events.len() == events.len()));
-    assert_eq!(node.lost(), 1, "it is told once");
+    assert_eq!(node.lost(), 1, "the loss is reported once");
 }

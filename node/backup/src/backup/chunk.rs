@@ -1,26 +1,27 @@
 //! Packs rows into compressed chunks, which backups share.
 //! Invariant: where a chunk ends depends only on its own rows. So a changed row changes only the chunk that it is in.
 //!
-//! Rows of a chunk: key length u32, key, value length u32, value, little-endian, in the order of keys. The chunk's name is the SHA-256
-//! of these bytes. They are stored as one zstd frame. In an encrypted backup, the name is an HMAC, so that it cannot confirm a guess.
+//! Each row is encoded as key length (u32), key, value length (u32) and value, little-endian and in key order. The
+//! chunk's name is the SHA-256 of these bytes, which are stored as one zstd frame. In an encrypted backup, the name is
+//! an HMAC, so that it cannot confirm a guess of the content.
 
 use super::BackupError;
 use at_rest::{Header, Key};
 use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Mean number of bytes that a chunk has beyond `BYTES_MIN`. Chunks have 640 KiB on average.
+/// The mean number of bytes that a chunk has beyond `BYTES_MIN`. Chunks have 640 KiB on average.
 const TARGET_BYTES: usize = 512 << 10;
-/// Smallest chunk, in bytes. Only the last one of a group may be smaller.
+/// The minimum size of a chunk, in bytes. Only the last one of a group may be smaller.
 const BYTES_MIN: usize = 128 << 10;
-/// A chunk ends at this size in any case, in bytes. Its last row may go beyond.
+/// A chunk always ends at this size in bytes, although its last row may exceed it.
 const BYTES_MAX: usize = 2 << 20;
-/// Longest chunk that is read, in bytes: a full chunk and the largest possible row.
+/// The maximum size of a chunk that is read, in bytes: a full chunk plus the largest possible row.
 pub const UNPACKED_BYTES_MAX: u64 = (BYTES_MAX + storage::ROW_VALUE_BYTES_MAX + storage::ROW_KEY_BYTES_MAX + 8) as u64;
 /// The fastest zstd level, because a backup uses the same processors as the clients' requests.
 const LEVEL: i32 = 1;
 
-/// A function that gets the key and the value of each row.
+/// A callback that receives the key and the value of each row.
 pub type RowSink<'a, E> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), E>;
 
 /// Consecutive rows of a group.
@@ -31,7 +32,7 @@ pub struct Chunk {
 }
 
 impl Chunk {
-    /// Adds a row; true when the chunk ends with it.
+    /// Adds a row. Returns true if the chunk ends with it.
     pub fn push(&mut self, key: &[u8], value: &[u8]) -> bool {
         let before = self.bytes.len();
         for part in [key, value] {
@@ -66,14 +67,14 @@ impl Chunk {
 
     /// Reads the stored form of the chunk `name`, and checks it.
     /// # Errors
-    /// Says how the bytes differ from what was stored.
+    /// The bytes are corrupt. The message describes how.
     pub fn unpack(name: &str, packed: &[u8]) -> Result<Chunk, String> {
         Chunk::unpack_under(None, name, packed)
     }
 
     /// Like [`Chunk::unpack`], for a backup with this master key.
     /// # Errors
-    /// Says how the bytes differ from what was stored.
+    /// The bytes are corrupt. The message describes how.
     pub fn open(master: Option<&Key>, name: &str, stored: Vec<u8>) -> Result<Chunk, String> {
         let Some(key) = master else { return Chunk::unpack(name, &stored) };
         let header = Header::parse(&stored, &path(name)).ok_or("it has no valid encryption header")?;
@@ -128,12 +129,12 @@ fn part<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(part)
 }
 
-/// The path of a chunk in the place of backups.
+/// The path of a chunk within the backup location.
 pub fn path(name: &str) -> String {
     format!("chunks/{}/{name}.zst", name.get(..2).unwrap_or_default())
 }
 
-/// The chunk's name from the name of its object. `None`: the object is not a chunk.
+/// Extracts the chunk's name from its object name. Returns `None` if the object is not a chunk.
 pub fn name_of(object: &str) -> Option<&str> {
     object.strip_suffix(".zst").filter(|name| is_name(name))
 }
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_row_and_a_new_one_change_the_chunks_that_they_are_in() {
+    fn changing_or_adding_a_row_changes_only_nearby_chunks() {
         let mut rows = rows(20_000);
         let before = chunks(&rows);
         assert!(before.len() > 20, "{} chunks", before.len());
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_packed_chunk_comes_back_and_a_damaged_one_is_told() {
+    fn packed_chunk_round_trips_and_damage_is_detected() {
         let chunk = chunks(&rows(2_000)).remove(0);
         let packed = chunk.pack();
         assert!(packed.len() < chunk.bytes.len());

@@ -1,4 +1,5 @@
-//! Makes a backup: takes a snapshot of every group, packs its rows into chunks, stores the new ones, and writes a manifest.
+//! Makes a backup: takes a snapshot of every group, packs its rows into chunks, stores the new ones, and writes a
+//! manifest.
 //! Invariant: the manifest is written last.
 
 use super::chunk::{self, Chunk};
@@ -20,11 +21,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Chunks that are stored at the same time.
+/// The maximum number of concurrent chunk uploads.
 const UPLOADS_MAX: usize = 4;
-/// How often a group is read again from the beginning after its leader went away.
+/// The maximum number of attempts to read a group. It is read again from the start when its leader is lost.
 const ATTEMPTS_MAX: u32 = 5;
-/// Pause before each of these attempts.
+/// The delay before each retry.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// Time limit for a backup. After a day, its mark would no longer keep others from deleting chunks.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
@@ -32,9 +33,9 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 /// The options of a backup.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct BackupOptions {
-    /// Store every chunk, also those that seem to be there. This repairs a damaged place.
+    /// Stores every chunk, including those that seem to exist. This repairs a damaged backup location.
     pub full: bool,
-    /// Limit for reading rows, in bytes per second.
+    /// The rate limit for reading rows, in bytes per second.
     pub bytes_per_s_max: Option<u64>,
 }
 
@@ -44,12 +45,12 @@ pub struct BackupOptions {
 pub async fn create(
     node: Arc<ClusterNode>,
     place: Place,
-    order: BackupOptions,
+    options: BackupOptions,
     job: Arc<Job>,
 ) -> Result<Manifest, BackupError> {
     let started_ms = now_ms();
     mark(&place, Work::Backup, &job.id, started_ms).await?;
-    let work = Box::pin(run(&node, &place, order, &job, started_ms));
+    let work = Box::pin(run(&node, &place, options, &job, started_ms));
     let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
     let unmarked = unmark(&place, Work::Backup, &job.id).await;
     let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
@@ -59,31 +60,31 @@ pub async fn create(
 async fn run(
     node: &Arc<ClusterNode>,
     place: &Place,
-    order: BackupOptions,
+    options: BackupOptions,
     job: &Arc<Job>,
     started_ms: u64,
 ) -> Result<Manifest, BackupError> {
-    let about = node.with_meta(|state| Some((state.name()?, state.cluster.as_ref()?.version))).flatten();
-    let (name, cluster_version) = about.ok_or_else(|| {
+    let identity = node.with_meta(|state| Some((state.name()?, state.cluster.as_ref()?.version))).flatten();
+    let (name, cluster_version) = identity.ok_or_else(|| {
         BackupError::Busy("this node has not loaded the cluster's state yet: try again in a moment".into())
     })?;
     let mut known = HashSet::new();
-    if !order.full {
+    if !options.full {
         known.extend(referenced(place).await?);
     }
-    let maker = BackupWriter {
+    let writer = BackupWriter {
         node: node.clone(),
         place: place.clone(),
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
-        order,
-        begun: Instant::now(),
+        options,
+        started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
     let mut groups = Vec::new();
     // The meta group comes last, so that it has every site and account that the shards refer to.
     for shard in (1..=node.shards).map(ShardId).chain([META_SHARD]) {
-        groups.push(maker.group(shard).await?);
+        groups.push(writer.group(shard).await?);
     }
     let mut manifest = Manifest {
         format: FORMAT,
@@ -98,23 +99,24 @@ async fn run(
         groups,
         encryption: None,
     };
-    if let Some((master, _)) = &maker.key {
+    if let Some((master, _)) = &writer.key {
         manifest.sign(master);
     }
     manifest.write(place).await?;
     Ok(manifest)
 }
 
-/// The stored chunks that other backups use. Unused chunks are not relied upon, because they may be left over from a failed backup.
+/// The stored chunks that other backups use. Unused chunks are not relied upon, because they may be left over from a
+/// failed backup.
 async fn referenced(place: &Place) -> Result<HashSet<String>, BackupError> {
     let names = place.list("chunks/").await?;
-    let there: HashSet<&str> = names.iter().filter_map(|name| chunk::name_of(name)).collect();
+    let existing: HashSet<&str> = names.iter().filter_map(|name| chunk::name_of(name)).collect();
     let mut found = HashSet::new();
     for id in manifest::ids(place).await? {
         // A damaged manifest must not prevent new backups.
         let Ok(manifest) = Manifest::read(place, &id).await else { continue };
         let names = manifest.chunks().map(|(_, chunk)| chunk.name.as_str());
-        found.extend(names.filter(|name| there.contains(name)).map(str::to_owned));
+        found.extend(names.filter(|name| existing.contains(name)).map(str::to_owned));
     }
     Ok(found)
 }
@@ -125,8 +127,8 @@ struct BackupWriter {
     /// The names of chunks that are stored already.
     known: Arc<Mutex<HashSet<String>>>,
     job: Arc<Job>,
-    order: BackupOptions,
-    begun: Instant,
+    options: BackupOptions,
+    started: Instant,
     /// The master key as of the start of the backup.
     key: Option<(Key, Cipher)>,
 }
@@ -153,8 +155,8 @@ impl BackupWriter {
 
     async fn read(&self, cut: &mut OpenCut) -> Result<Group, BackupError> {
         let shard = cut.shard;
-        let gone = |reason: &str| CutError { shard, reason: reason.into() };
-        let at = cut.applied.applied.ok_or_else(|| gone("no log entries have been applied yet"))?;
+        let cut_error = |reason: &str| CutError { shard, reason: reason.into() };
+        let at = cut.applied.applied.ok_or_else(|| cut_error("no log entries have been applied yet"))?;
         let mut packer = Packer { shard, known: self.known.clone(), key: self.key.clone(), ..Packer::default() };
         let mut uploads = FuturesUnordered::<Upload>::new();
         loop {
@@ -164,15 +166,15 @@ impl BackupWriter {
                 let packed = packer.page(page.as_deref());
                 (packer, packed)
             });
-            let (back, packed) = pack.await.map_err(|error| gone(&error.to_string()))?;
+            let (back, packed) = pack.await.map_err(|error| cut_error(&error.to_string()))?;
             packer = back;
-            for (name, stored) in packed.map_err(|reason| gone(&reason))? {
+            for (name, stored) in packed.map_err(|reason| cut_error(&reason))? {
                 while uploads.len() >= UPLOADS_MAX {
                     uploads.next().await.transpose()?;
                 }
                 uploads.push(self.upload(name, stored));
             }
-            self.note(&mut packer);
+            self.report_progress(&mut packer);
             if is_last {
                 break;
             }
@@ -197,19 +199,19 @@ impl BackupWriter {
         .boxed()
     }
 
-    fn note(&self, packer: &mut Packer) {
+    fn report_progress(&self, packer: &mut Packer) {
         let progress = &self.job.progress;
         Progress::add(&progress.rows, std::mem::take(&mut packer.rows_new));
         Progress::add(&progress.bytes, std::mem::take(&mut packer.bytes_new));
         Progress::add(&progress.chunks, std::mem::take(&mut packer.chunks_new));
     }
 
-    /// Waits as long as necessary to keep to the limit for reading.
+    /// Waits as long as necessary to stay within the read rate limit.
     async fn pace(&self) {
-        let Some(rate) = self.order.bytes_per_s_max else { return };
+        let Some(rate) = self.options.bytes_per_s_max else { return };
         let read = self.job.progress.bytes.load(std::sync::atomic::Ordering::Relaxed);
         let due = Duration::from_secs_f64(read as f64 / rate.max(1) as f64);
-        tokio::time::sleep_until(self.begun + due).await;
+        tokio::time::sleep_until(self.started + due).await;
     }
 }
 
@@ -226,14 +228,15 @@ struct Packer {
     rows: u64,
     bytes: u64,
     state_hash: Option<String>,
-    /// Counted since the progress was last updated.
+    /// The counts since the progress was last updated.
     rows_new: u64,
     bytes_new: u64,
     chunks_new: u64,
 }
 
 impl Packer {
-    /// Takes the next page of rows, or `None` after the last. Returns the chunks to store. This computes for some milliseconds.
+    /// Takes the next page of rows, or `None` after the last. Returns the chunks to store. This takes some milliseconds
+    /// of CPU time.
     fn page(&mut self, page: Option<&[u8]>) -> Result<Vec<(String, Vec<u8>)>, String> {
         let mut out = Vec::new();
         let Some(page) = page else {

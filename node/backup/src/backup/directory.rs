@@ -1,5 +1,6 @@
 //! Writes objects into a directory.
-//! Invariant: when `put` returns, the whole object is on the disk under its name, with every directory above it. Only the owner can read them.
+//! Invariant: when `put` returns, the whole object is on the disk under its name, with every directory above it. Only
+//! the owner can read them.
 
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -9,16 +10,17 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
-/// The folder in which files are written before they are renamed. An incomplete file must never have a chunk's name, because it would count
-/// as stored.
+/// The folder in which files are written before they are renamed. An incomplete file must never have a chunk's name,
+/// because it would count as stored.
 const INCOMING: &str = ".incoming";
-/// Files there that are older than this are left over from a process that ended. Several nodes may share the directory, and none writes one
-/// file for that long.
+/// Older files in that folder are leftovers of a process that has ended. Several nodes may share the directory, but
+/// none writes one file for that long.
 const STALE_AFTER: Duration = Duration::from_secs(86_400);
-/// Directories that are remembered as synced. Above it, the list is emptied and they are synced again.
+/// How many directories are remembered as synced. At this limit the set is cleared, and they are synced again.
 const KNOWN_MAX: usize = 16_384;
 
-/// The same permissions as in the data directory, because backups and the archive may contain conversations without encryption.
+/// The same permissions as in the data directory, because backups and the archive may contain conversations without
+/// encryption.
 const FILE_MODE: u32 = 0o600;
 const DIR_MODE: u32 = 0o700;
 
@@ -43,7 +45,7 @@ impl Directory {
         let incoming = self.root.join(INCOMING);
         self.make_dir(&incoming)?;
         for entry in std::fs::read_dir(&incoming)?.flatten() {
-            let modified = entry.metadata().and_then(|about| about.modified()).ok();
+            let modified = entry.metadata().and_then(|metadata| metadata.modified()).ok();
             if modified.and_then(|at| at.elapsed().ok()).is_some_and(|age| age > STALE_AFTER) {
                 // An error may mean that another node has removed it.
                 let _ = std::fs::remove_file(entry.path());
@@ -94,7 +96,7 @@ impl Directory {
         let above = dir.parent().unwrap_or(&self.root);
         self.make_dir(above)?;
         create(dir)?;
-        // Also if it existed: another process may have created it a moment ago and not synced it yet.
+        // Sync even if it existed, because another process may have just created it without syncing yet.
         sync_dir(above)?;
         let mut known = self.known.lock();
         if known.len() >= KNOWN_MAX {
@@ -120,7 +122,7 @@ fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
 
 fn sync_dir(dir: &Path) -> io::Result<()> {
     match File::open(dir)?.sync_all() {
-        // Some network file systems keep names safe by themselves and do not support this call.
+        // Some network file systems make names durable by themselves and do not support this call.
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
         synced => synced,
     }
@@ -142,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_owner_reads_what_is_written() {
+    fn written_files_are_readable_only_by_their_owner() {
         let dir = tempfile::tempdir().unwrap();
         let root = dir.path().join("made/for/it");
         let place = Directory::at(&root);
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_writer_left_half_way_goes_after_a_day() {
+    fn incomplete_files_are_removed_after_a_day() {
         let dir = tempfile::tempdir().unwrap();
         let place = Directory::at(dir.path());
         place.make().unwrap();
@@ -185,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_write_leaves_what_was_there() {
+    fn failed_write_keeps_existing_objects() {
         let dir = tempfile::tempdir().unwrap();
         let place = Directory::at(dir.path());
         place.put("manifests/1", b"first").unwrap();

@@ -1,8 +1,8 @@
-//! Writes next to the backups who was erased and when, which agents were removed or suspended, and the agents' roles. A restore applies this again.
-//! No names are written.
-//! Invariant: whoever was erased once stays on the list, even after the cluster has forgotten it.
+//! Records erased sessions with their times, removed and suspended agents, and agent roles next to the backups. A
+//! restore reapplies them. No names are written.
+//! Invariant: an erased session stays on the list, even after the cluster has forgotten it.
 //!
-//! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every place where it made a backup.
+//! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every location where it has made a backup.
 
 use super::{BackupError, Manifest, Place};
 use cluster::meta::{AccountRow, MetaState};
@@ -16,17 +16,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
 use std::time::Duration;
 
-/// A file in the data directory with the places where this node made backups, one per line.
+/// A file in the data directory that lists the locations of this node's backups, one per line.
 const PLACES_FILE: &str = "backup-places";
-/// The most places that are remembered. The oldest is dropped first.
+/// The maximum number of remembered locations. The oldest is dropped first.
 const PLACES_MAX: usize = 16;
-/// Longest time between two checks for new erasures, and the time before a failed write is retried.
+/// The maximum interval between checks for new erasures, and the delay before a failed write is retried.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Shortest time between two checks. Each one copies the erasures and roles, and every login changes the meta state.
+/// The minimum interval between checks. Each one copies the erasures and roles, and every login changes the meta state.
 const CHECK_PAUSE: Duration = Duration::from_millis(200);
-/// Longest list, in bytes. This is enough for half a million people.
+/// The maximum size of a list, in bytes. This is enough for half a million people.
 const BYTES_MAX: u64 = 64 << 20;
-/// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not know.
+/// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not
+/// know.
 const FORMAT: u16 = 1;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,15 +37,15 @@ struct Erasures {
     /// When each session was last erased, in milliseconds since 1970. Older builds did not write this.
     #[serde(default)]
     erased_ms: BTreeMap<SessionId, u64>,
-    /// `None`: written by a build that did not list agents.
+    /// `None` if the list was written by a build that did not record agents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     agents: Option<AgentAccess>,
 }
 
-/// The agents' access at some moment.
+/// The agents' access rights at a point in time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentAccess {
-    /// That moment, in milliseconds since 1970.
+    /// That time, in milliseconds since 1970.
     at_ms: u64,
     pub removed: BTreeSet<AgentId>,
     pub suspended: BTreeSet<AgentId>,
@@ -55,13 +56,13 @@ pub struct AgentAccess {
 
 impl AgentAccess {
     fn of(state: &MetaState) -> AgentAccess {
-        let which = |is_so: fn(&AccountRow) -> bool| {
-            state.accounts.iter().filter(|(_, account)| is_so(account)).map(|(agent, _)| *agent).collect()
+        let agents_where = |predicate: fn(&AccountRow) -> bool| {
+            state.accounts.iter().filter(|(_, account)| predicate(account)).map(|(agent, _)| *agent).collect()
         };
-        let suspended = which(|account| account.suspended && !account.removed);
+        let suspended = agents_where(|account| account.suspended && !account.removed);
         let current = state.agents.iter().filter(|(agent, _)| !state.is_removed(**agent));
         let roles = current.map(|(agent, row)| (*agent, row.role.into())).collect();
-        AgentAccess { at_ms: 0, removed: which(|account| account.removed), suspended, roles }
+        AgentAccess { at_ms: 0, removed: agents_where(|account| account.removed), suspended, roles }
     }
 
     fn is_same(&self, other: &AgentAccess) -> bool {
@@ -69,7 +70,7 @@ impl AgentAccess {
     }
 }
 
-/// What happened after a backup was made, as far as its place knows.
+/// The changes since a backup was made, as recorded at its location.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ChangesSinceBackup {
     /// The erased sessions, each with the time of its last erasure if a list has it.
@@ -78,7 +79,8 @@ pub struct ChangesSinceBackup {
     pub agents: AgentAccess,
 }
 
-/// Places an erasure relative to a backup. `listed_ms` is its time in the lists, and `state` is the meta group of the backup.
+/// Determines when an erasure happened relative to a backup. `listed_ms` is its time in the lists, and `state` is the
+/// meta group of the backup.
 pub fn erasure_of(session: SessionId, listed_ms: Option<u64>, manifest: &Manifest, state: &MetaState) -> Erasure {
     match listed_ms.max(state.erasures.get(&session).map(|row| row.at_ms)) {
         Some(at_ms) if at_ms < manifest.started_ms => Erasure::Before(at_ms),
@@ -98,26 +100,26 @@ async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
         return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
     };
     let damaged = |why: String| BackupError::Damaged(format!("the erasure list {path} {why}"));
-    let told: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
-    if told.format > FORMAT {
-        return Err(damaged(format!("has format {}: use a newer version of Everdesk", told.format)));
+    let list: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
+    if list.format > FORMAT {
+        return Err(damaged(format!("has format {}: use a newer version of Everdesk", list.format)));
     }
-    Ok(told)
+    Ok(list)
 }
 
-/// Reads who was erased from a cluster of that name, and the newest list of agents, if it is from after the backup.
+/// Reads the erased sessions of the cluster `name`, and the newest list of agents if it is newer than the backup.
 /// # Errors
 /// `Place`, `Damaged`.
 pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
     let (mut since, mut lists) = (ChangesSinceBackup::default(), Vec::new());
     for object in place.list("erasures/").await? {
         if object.starts_with(&name.to_string()) && object.ends_with(".json") {
-            let told = read(place, &format!("erasures/{object}")).await?;
-            for session in told.sessions {
+            let list = read(place, &format!("erasures/{object}")).await?;
+            for session in list.sessions {
                 let at_ms = since.erased.entry(session).or_default();
-                *at_ms = told.erased_ms.get(&session).copied().max(*at_ms);
+                *at_ms = list.erased_ms.get(&session).copied().max(*at_ms);
             }
-            lists.extend(told.agents.filter(|agents| agents.at_ms > backup_ms));
+            lists.extend(list.agents.filter(|agents| agents.at_ms > backup_ms));
         }
     }
     lists.sort_by_key(|agents| agents.at_ms);
@@ -127,11 +129,11 @@ pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Cha
     Ok(since)
 }
 
-/// Updates this node's list at a place.
+/// Updates this node's list at a backup location.
 async fn write(node: &ClusterNode, place: &Place, now: &CurrentState) -> Result<(), BackupError> {
     // The last update before a stop must not overlap with another, or the older state could be written last.
     static WRITER: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(1);
-    let _turn = WRITER.acquire().await;
+    let _permit = WRITER.acquire().await;
     let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
     let path = folder_path(name, &node.me.to_string());
     let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
@@ -142,11 +144,11 @@ async fn write(node: &ClusterNode, place: &Place, now: &CurrentState) -> Result<
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
-    let told = Erasures { format: FORMAT, sessions, erased_ms, agents };
-    place.put(&path, serde_json::to_vec(&told).expect("ids become JSON")).await
+    let list = Erasures { format: FORMAT, sessions, erased_ms, agents };
+    place.put(&path, serde_json::to_vec(&list).expect("ids become JSON")).await
 }
 
-/// The state that this node knows.
+/// The erasures and access rights that this node currently knows.
 #[derive(PartialEq, Eq)]
 struct CurrentState {
     erased: BTreeMap<SessionId, u64>,
@@ -165,7 +167,7 @@ fn places(node: &ClusterNode) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
 
-/// Remembers a place where this node has made a backup. From now on, the node also writes its list of erasures there.
+/// Remembers a location where this node has made a backup. The node then also writes its list of erasures there.
 pub fn remember(node: &ClusterNode, place: &str) {
     let mut known = places(node);
     known.retain(|known| known != place);
@@ -177,14 +179,15 @@ pub fn remember(node: &ClusterNode, place: &str) {
     }
 }
 
-/// The state and the places of the last successful update.
+/// The state and the locations of the last successful update.
 type Written = (CurrentState, Vec<String>);
 
-/// Updates the lists at all places of this node, unless nothing changed since `written`. Returns false if a write failed.
+/// Updates the lists at all of this node's backup locations, unless nothing changed since `written`. Returns false if a
+/// write failed.
 async fn update(node: &ClusterNode, written: &mut Option<Written>) -> bool {
     let places = places(node);
     let Some(now) = (!places.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else { return true };
-    if written.as_ref().is_some_and(|(known, there)| *known == now && *there == places) {
+    if written.as_ref().is_some_and(|(known, locations)| *known == now && *locations == places) {
         return true;
     }
     let mut is_done = true;
@@ -228,7 +231,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_place_tells_who_was_erased_from_one_cluster_by_all_its_nodes() {
+    async fn erasure_lists_of_all_nodes_of_a_cluster_are_merged() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         let (mine, other) = (ClusterId(7), ClusterId(8));
@@ -239,18 +242,25 @@ mod tests {
             let agents =
                 AgentAccess { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
             let sessions = [SessionId(1), SessionId(id)].into();
-            let told = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
-            place.put(&folder_path(cluster, node), serde_json::to_vec(&told).unwrap()).await.unwrap();
+            let list = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
+            place.put(&folder_path(cluster, node), serde_json::to_vec(&list).unwrap()).await.unwrap();
         }
-        let told = since(&place, mine, 0).await.unwrap();
-        assert_eq!(told.erased, [(SessionId(1), Some(9)), (SessionId(2), None)].into());
+        let changes = since(&place, mine, 0).await.unwrap();
+        assert_eq!(changes.erased, [(SessionId(1), Some(9)), (SessionId(2), None)].into());
         assert_eq!(
-            (told.agents.removed, told.agents.roles),
+            (changes.agents.removed, changes.agents.roles),
             ([AgentId(2)].into(), [(AgentId(5), Role::Viewer)].into())
         );
-        let told = since(&place, mine, 2).await.unwrap();
-        assert_eq!((told.erased.len(), told.agents), (2, AgentAccess::default()), "the backup knows the agents better");
+        let changes = since(&place, mine, 2).await.unwrap();
+        assert_eq!(
+            (changes.erased.len(), changes.agents),
+            (2, AgentAccess::default()),
+            "the backup is not older than the lists"
+        );
         place.put(&folder_path(mine, "n3"), b"{".to_vec()).await.unwrap();
-        assert!(matches!(since(&place, mine, 0).await, Err(BackupError::Damaged(_))), "nobody comes back by damage");
+        assert!(
+            matches!(since(&place, mine, 0).await, Err(BackupError::Damaged(_))),
+            "a damaged list must not undo erasures"
+        );
     }
 }

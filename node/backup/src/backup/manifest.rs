@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 pub const FORMAT: u16 = 1;
 /// The format of an encrypted backup, and the newest that this build can read.
 const FORMAT_ENCRYPTED: u16 = 2;
-/// Longest manifest, in bytes. This is enough for 2 TiB of rows.
+/// The maximum size of a manifest, in bytes. This is enough for 2 TiB of rows.
 const BYTES_MAX: u64 = 512 << 20;
 
 /// One backup of a whole cluster.
@@ -25,13 +25,14 @@ pub struct Manifest {
     pub finished_ms: u64,
     /// The version of the program that made the backup.
     pub everdesk: String,
-    /// The version of commands and rows that was in force in the cluster.
+    /// The cluster's active format version at the time of the backup.
     pub cluster_version: u16,
     pub cluster: ClusterId,
     /// The cluster's name for operators. It stays the same when the cluster is restored.
     pub name: ClusterId,
     pub shards: u32,
-    /// The data shards in the order in which they were read, then the meta group, which so has everything that they refer to.
+    /// The data shards in the order in which they were read, then the meta group, which therefore has everything that
+    /// they refer to.
     pub groups: Vec<Group>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encrypted>,
@@ -84,7 +85,7 @@ struct Sealed {
 
 /// The id of a backup that begins now.
 /// # Errors
-/// `Invalid`: the system gives no random bytes, or the clock is wrong.
+/// `Invalid`: the system provides no random bytes, or the clock is wrong.
 pub fn new_id(now_ms: u64) -> Result<String, BackupError> {
     let mut random = [0; 4];
     getrandom::fill(&mut random)
@@ -110,7 +111,7 @@ impl Manifest {
         self.encryption = Some(Encrypted { master_key: master.id(), hmac });
     }
 
-    /// The key of the chunks. `None`: the backup is plain.
+    /// Returns the key of the chunks, or `None` if the backup is not encrypted.
     /// # Errors
     /// `Key`: it is not among `masters`. `Damaged`: someone without the key has changed the manifest.
     pub fn key(&self, masters: &MasterKeys) -> Result<Option<Key>, BackupError> {
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_manifest_comes_back_and_a_changed_one_does_not() {
+    async fn manifest_round_trips_and_changes_are_detected() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         let manifest = manifest();
@@ -293,13 +294,13 @@ mod tests {
             assert!(matches!(Manifest::read(&place, &manifest.id).await, Err(BackupError::Damaged(_))), "{from}");
         }
         std::fs::write(&file, text.replacen("\"format\":1", "\"format\":3", 1)).unwrap();
-        let told = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
-        assert!(told.contains("use a newer version"), "{told}");
+        let message = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
+        assert!(message.contains("use a newer version"), "{message}");
     }
 
-    /// The fuzz target `backup_manifest` found this: `everdesk backup list` added such sizes up.
+    /// The fuzz target `backup_manifest` found that such sizes overflowed the sums in `everdesk backup list`.
     #[test]
-    fn sizes_that_cannot_be_added_are_told_as_damage() {
+    fn overflowing_sizes_are_reported_as_damage() {
         let mut wide = manifest();
         wide.groups.iter_mut().for_each(|group| group.bytes = u64::MAX);
         let mut deep = manifest();

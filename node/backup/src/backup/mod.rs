@@ -1,9 +1,9 @@
-//! Makes, checks, restores and deletes backups in a directory or an S3-compatible store.
+//! Creates, verifies, restores and deletes backups in a directory or an S3-compatible store.
 //! `cluster` reads the shards and writes data directories.
 //! Invariant: a manifest is written after every chunk that it refers to, and a chunk is never changed.
 //!
-//! Objects in the place of backups: `chunks/ab/abcd….zst`, `manifests/ID.json`, `erasures/CLUSTER-NODE.json`, and `running/KIND-ID` while
-//! a backup or a deletion is running.
+//! A backup location holds `chunks/ab/abcd….zst`, `manifests/ID.json`, `erasures/CLUSTER-NODE.json`, and
+//! `running/KIND-ID` while a backup or a deletion is running.
 
 pub mod chunk;
 mod create;
@@ -28,10 +28,10 @@ pub use work::{Job, JobState, Jobs};
 use cluster::node::CutError;
 use cluster::offline::OfflineError;
 
-/// Why work on backups failed.
+/// Why a backup operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// Name another place.
+    /// Correct the location or the other input.
     #[error("{0}")]
     Invalid(String),
     /// Check the directory or the store.

@@ -1,5 +1,5 @@
 //! Reads and writes objects in a directory or an S3-compatible store.
-//! Invariant: an object is there completely or not at all, and no path leads out of the place.
+//! Invariant: an object exists completely or not at all, and no path escapes the location.
 
 use super::BackupError;
 use super::directory::Directory;
@@ -11,9 +11,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Longest address of a place, in bytes.
+/// The maximum length of a location, in bytes.
 const PLACE_BYTES_MAX: usize = 1024;
-/// How often a failed request is repeated.
+/// The maximum number of retries of a failed request.
 const RETRIES_MAX: usize = 4;
 /// Time limit for one request to a store, and for one read or write of a part.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,20 +27,20 @@ const STYLE: &str = "EVERDESK_S3_STYLE";
 /// The variable that chooses the checksum that is sent with each object.
 const CHECKSUM: &str = "EVERDESK_S3_CHECKSUM";
 
-/// A directory or store for backups or for the archive.
+/// The location of backups or of the archive: a directory or an object store.
 #[derive(Clone, Debug)]
 pub struct Place {
     store: Operator,
-    /// The writer, if the place is a directory.
+    /// The writer, if the location is a directory.
     directory: Option<Arc<Directory>>,
     text: String,
 }
 
 impl Place {
-    /// Opens a directory (`/dir`, `file:///dir`) or a store (`s3://bucket/prefix`, with the usual `AWS_…` variables). With `make`, a missing
-    /// directory is created.
+    /// Opens a directory (`/dir`, `file:///dir`) or a store (`s3://bucket/prefix`, with the usual `AWS_…` variables).
+    /// With `make`, a missing directory is created.
     /// # Errors
-    /// `Invalid`: the address has another form, the path is not absolute, or there is no such directory.
+    /// `Invalid`: the location has an unknown format, the path is not absolute, or there is no such directory.
     pub fn open(text: &str, make: bool) -> Result<Place, BackupError> {
         if text.len() > PLACE_BYTES_MAX || text.chars().any(char::is_control) {
             return Err(BackupError::Invalid(format!(
@@ -60,12 +60,13 @@ impl Place {
         Ok(Place { store: store.layer(timeout).layer(retry), directory, text: text.to_owned() })
     }
 
-    /// The address as the operator wrote it.
+    /// The location as the operator wrote it.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Writes an object, or replaces it. When this returns, the object is stored durably, so other copies of it may be deleted.
+    /// Writes an object, or replaces it. When this returns, the object is stored durably, so other copies of it may be
+    /// deleted.
     /// # Errors
     /// `Place`.
     pub async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
@@ -163,7 +164,7 @@ impl Place {
     /// # Errors
     /// `Place`: the first failure.
     pub async fn delete(&self, paths: impl Iterator<Item = String>) -> Result<(), BackupError> {
-        /// Requests at the same time.
+        /// The maximum number of concurrent requests.
         const CONCURRENCY: usize = 8;
         let delete = |path: String| async move {
             self.store.delete(&path).await.map_err(|cause| self.failed("delete", &path, cause))
@@ -271,7 +272,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_an_absolute_directory_or_a_bucket() {
+    fn location_must_be_an_absolute_directory_or_a_bucket() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().to_str().unwrap();
         for good in [path.to_owned(), format!("file://{path}"), "s3://bucket/some/prefix".into(), "s3://bucket".into()]
@@ -293,26 +294,26 @@ mod tests {
             assert!(matches!(Place::open(bad, false), Err(BackupError::Invalid(_))), "{bad}");
         }
     }
-    /// The request that a store gets when an object is written.
-    async fn asked(style: &str, checksum: &str) -> (String, Vec<String>) {
+    /// Returns the address and the header names of the request that writes an object.
+    async fn write_request(style: &str, checksum: &str) -> (String, Vec<String>) {
         install_http();
         let settings = StoreSettings::read(style, checksum).unwrap();
         let builder = builder("desk", "backups", &settings).disable_config_load().region(REGION_DEFAULT);
         let builder = builder.endpoint("https://store.example").access_key_id("key").secret_access_key("secret");
-        let asked = Operator::new(builder).unwrap().presign_write("a/b", Duration::from_secs(60)).await.unwrap();
-        let names = asked.header().keys().map(ToString::to_string).collect();
-        (format!("{}{}", asked.uri().host().unwrap(), asked.uri().path()), names)
+        let request = Operator::new(builder).unwrap().presign_write("a/b", Duration::from_secs(60)).await.unwrap();
+        let names = request.header().keys().map(ToString::to_string).collect();
+        (format!("{}{}", request.uri().host().unwrap(), request.uri().path()), names)
     }
 
     #[tokio::test]
-    async fn objects_carry_a_checksum_and_the_bucket_stands_where_the_store_wants_it() {
-        let (at, headers) = asked("", "").await;
+    async fn requests_use_the_configured_checksum_and_bucket_style() {
+        let (at, headers) = write_request("", "").await;
         assert_eq!(at, "store.example/desk/backups/a/b");
         assert!(headers.iter().any(|name| name == "x-amz-checksum-crc32c"), "{headers:?}");
-        let (at, headers) = asked("host", "md5").await;
+        let (at, headers) = write_request("host", "md5").await;
         assert_eq!(at, "desk.store.example/backups/a/b");
         assert!(headers.iter().any(|name| name == "content-md5"), "{headers:?}");
-        let (_, headers) = asked("path", "none").await;
+        let (_, headers) = write_request("path", "none").await;
         assert!(!headers.iter().any(|name| name.contains("checksum") || name.contains("md5")), "{headers:?}");
         for (style, checksum) in [("virtual", ""), ("", "sha256")] {
             assert!(matches!(StoreSettings::read(style, checksum), Err(BackupError::Invalid(_))), "{style}{checksum}");
@@ -320,7 +321,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_store_that_refuses_is_told_with_what_its_key_needs() {
+    async fn access_denied_error_lists_the_required_permissions() {
         let refused = || opendal::Error::new(ErrorKind::PermissionDenied, "403");
         let dir = tempfile::tempdir().unwrap();
         let (store, directory) = (Place::open("s3://desk", false), Place::open(dir.path().to_str().unwrap(), false));

@@ -17,8 +17,8 @@ pub struct Pruned {
 
 /// Keeps the newest `keep` backups and their chunks, and deletes all others.
 /// # Errors
-/// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest of a backup to keep cannot be read, so its
-/// chunks are not known. `Place`.
+/// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest of a backup to keep
+/// cannot be read, so its chunks are not known. `Place`.
 pub async fn prune(place: &Place, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
     if keep == 0 {
         return Err(BackupError::Invalid("at least one backup must be kept".into()));
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn old_backups_go_and_the_chunks_that_others_need_stay() {
+    async fn prune_deletes_old_backups_and_keeps_shared_chunks() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         let old = backup(&place, 1_000, &["same", "old"]).await;
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_damage_is_named_with_the_backups_that_need_it() {
+    async fn verify_reports_each_damaged_chunk_with_its_backups() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         let first = backup(&place, 1_000, &["same", "old"]).await;

@@ -21,18 +21,19 @@ pub struct Restored {
     pub drafted: RestoreSummary,
     /// Sessions in the backup that had been erased after it was made. They were erased again.
     pub erased: u64,
-    /// Sessions that keep events from after an erasure, although their list has no time: they may have been erased again after the backup.
+    /// Sessions that keep events from after an erasure whose time is not recorded. They may have been erased again
+    /// after the backup.
     pub maybe_erased: Vec<SessionId>,
-    /// Names of agents who had been removed or suspended after the backup was made. This was applied again.
+    /// The names of agents who were removed or suspended after the backup was made. The restore reapplied this.
     pub agents_out: Vec<String>,
-    /// Names of agents whose role had been lowered after the backup was made. This was applied again.
+    /// The names of agents whose role was lowered after the backup was made. The restore reapplied this.
     pub agents_demoted: Vec<String>,
     /// Names of agents whose password link was revoked.
     pub links_revoked: Vec<String>,
 }
 
-/// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do not run it on a
-/// node's own runtime.
+/// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do
+/// not run it on a node's own runtime.
 /// # Errors
 /// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Place`, `Offline`.
 pub async fn restore(
@@ -51,24 +52,25 @@ pub async fn restore(
     };
     let manifest = Manifest::read(place, &id).await?;
     let master = manifest.key(masters)?;
-    let of_meta = manifest.groups.iter().find(|group| group.shard == META_SHARD);
-    let of_meta = of_meta.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
+    let meta_group = manifest.groups.iter().find(|group| group.shard == META_SHARD);
+    let meta_group = meta_group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
     let mut state = MetaState::default();
     let load = |key: &[u8], value: &[u8]| {
         state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
     };
-    rows(place, master.as_ref(), of_meta, load).await?;
+    rows(place, master.as_ref(), meta_group, load).await?;
     let since = since(place, manifest.name, manifest.started_ms).await?;
     let agents_out = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
     let agents_demoted =
         state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
-    // A link works once, and any of them may have been used since. So they end even if other credentials are kept.
+    // A link works once, and any of them may have been used since. So they are revoked even if other credentials are
+    // kept.
     let links_revoked = state.revoke_links(fresh.at_ms);
     state.apply(fresh.at_ms, setup_link::revoke());
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
     let erasures: Vec<_> = erasures.collect();
     let (mut erased, mut maybe_erased) = (0, Vec::new());
-    let mut draft = Draft::begin(dir, state, at(of_meta), fresh)?;
+    let mut draft = Draft::begin(dir, state, at(meta_group), fresh)?;
     let shards: Vec<_> = draft.data_shards().collect();
     if shards.len() as u32 != manifest.shards {
         return Err(OfflineError::Refused(format!("the shards in {id} do not match its meta group")).into());

@@ -8,7 +8,7 @@ use at_rest::{Key, MasterKeys};
 use futures_util::StreamExt;
 use std::collections::BTreeMap;
 
-/// Chunks that are read at the same time.
+/// The maximum number of concurrent chunk reads.
 pub const READS_MAX: usize = 4;
 
 /// The result of a check.
@@ -35,7 +35,8 @@ struct Needed {
 
 /// Checks one backup, or all of them.
 /// # Errors
-/// `Place`: the place cannot be read. `Damaged`: there is no such backup. Damage inside a backup is in the result, not an error.
+/// `Place`: the location cannot be read. `Damaged`: there is no such backup. Damage inside a backup is part of the
+/// result, not an error.
 pub async fn verify(place: &Place, id: Option<&str>, masters: &MasterKeys) -> Result<Verified, BackupError> {
     let ids = match id {
         Some(id) => vec![id.to_owned()],

@@ -1,5 +1,6 @@
-//! Marks at a place that a backup or a deletion is running, so that other nodes notice.
-//! Invariant: chunks are deleted only while no backup is being made at the place. A backup may rely on a chunk that no manifest refers to yet.
+//! Marks a backup location while a backup or a deletion is running there, so that other nodes notice.
+//! Invariant: chunks are deleted only while no backup to that location is running. A backup may rely on a chunk that no
+//! manifest refers to yet.
 
 use super::{BackupError, Manifest, Place};
 use parking_lot::Mutex;
@@ -9,10 +10,10 @@ use std::time::Duration;
 
 /// An older mark is ignored, because its process has died.
 const MARK_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
-/// Longest mark, in bytes.
+/// The maximum size of a mark, in bytes.
 const MARK_BYTES_MAX: u64 = 64;
 
-/// The kinds of work at a place.
+/// The kinds of work at a backup location.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Work {
     Backup,
@@ -28,10 +29,10 @@ impl Work {
     }
 }
 
-/// Writes a mark that work is running, and then looks for marks of others. Both sides write first, so if two begin at the same time, at
-/// least one sees the other.
+/// Writes a mark that work is running, and then looks for marks of others. Both sides write first, so if two begin at
+/// the same time, at least one sees the other.
 /// # Errors
-/// `Busy`, `Place`. The mark is removed again then, if the place can be written.
+/// `Busy`, `Place`. In that case the mark is removed again, if the location is writable.
 pub async fn mark(place: &Place, work: Work, id: &str, now_ms: u64) -> Result<(), BackupError> {
     let path = format!("running/{}-{id}", work.name());
     place.put(&path, now_ms.to_string().into_bytes()).await?;
@@ -44,9 +45,9 @@ pub async fn mark(place: &Place, work: Work, id: &str, now_ms: u64) -> Result<()
 
 async fn check_for_conflicts(place: &Place, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
     for other in place.list("running/").await? {
-        // Backups do not disturb each other.
-        let disturbs = other.starts_with(Work::Prune.name()) || work == Work::Prune;
-        if !disturbs || path.ends_with(&other) {
+        // Backups do not conflict with each other.
+        let conflicts = other.starts_with(Work::Prune.name()) || work == Work::Prune;
+        if !conflicts || path.ends_with(&other) {
             continue;
         }
         let at = place.get(&format!("running/{other}"), MARK_BYTES_MAX).await?;
@@ -116,8 +117,8 @@ impl Jobs {
     /// Starts a new backup; `None` while another one is running.
     pub fn begin(&self, id: String, to: String) -> Option<Arc<Job>> {
         let mut last = self.last.lock();
-        let runs = last.as_ref().is_some_and(|job| matches!(*job.state.lock(), JobState::Running));
-        if runs {
+        let is_running = last.as_ref().is_some_and(|job| matches!(*job.state.lock(), JobState::Running));
+        if is_running {
             return None;
         }
         let job = Arc::new(Job { id, to, progress: Progress::default(), state: Mutex::new(JobState::Running) });
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn backups_bear_each_other_and_a_prune_bears_nobody() {
+    async fn backups_run_concurrently_but_prune_is_exclusive() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         mark(&place, Work::Backup, "a", 1_000).await.unwrap();

@@ -1,4 +1,4 @@
-//! The background work of an encrypted node: weekly data keys, the rest of a rotation, and rewriting old files.
+//! The background work of an encrypted node: creating weekly data keys, finishing a rotation, and rewriting old files.
 //! Invariant: work is recorded as done only after it is on the disk, so a restart continues it.
 
 use super::Encryption;
@@ -15,7 +15,7 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const DATA_KEY_LIFE_MS: u64 = 7 * 24 * 3_600_000;
-/// Leaves most of the disk and the network to messages.
+/// This rate leaves most of the disk and network capacity to messages.
 const REWRITE_BYTES_PER_S: f64 = 20e6;
 
 #[derive(Debug, Clone, Default)]
@@ -112,7 +112,7 @@ impl Encryption {
         Ok(files)
     }
 
-    /// RocksDB begins a new manifest only at a start, so an encrypted one keeps its key until then.
+    /// RocksDB creates a new manifest only at startup, so an encrypted one keeps its key until then.
     pub(super) fn is_outdated(&self, file: &StoredFile, before_ms: u64) -> bool {
         let key = file.header.as_ref().and_then(|header| self.keyring.find(header.key));
         key.is_none_or(|key| key.created_ms < before_ms && !file_name(&file.path).starts_with("MANIFEST-"))

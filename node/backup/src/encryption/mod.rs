@@ -1,4 +1,5 @@
-//! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting (docs/operate/encryption.md).
+//! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting
+//! (docs/operate/encryption.md).
 //! Invariant: a missing or wrong key stops the start before any file changes.
 
 mod maintenance;
@@ -32,7 +33,7 @@ pub struct Encryption {
 }
 
 impl Encryption {
-    /// `None`: this node has no key.
+    /// Returns `None` if this node has no key.
     pub fn get() -> Option<&'static Encryption> {
         ENCRYPTION.get()
     }
@@ -51,7 +52,7 @@ impl Encryption {
     }
 }
 
-/// Unlocks a data directory without changing it. `None`: it is not encrypted.
+/// Unlocks a data directory without changing it. Returns `None` if it is not encrypted.
 /// # Errors
 /// `KeyError`, or the directory cannot be read.
 pub fn unlock(dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Keyring>>> {
@@ -59,7 +60,7 @@ pub fn unlock(dir: &Path, masters: &MasterKeys) -> anyhow::Result<Option<Arc<Key
         Ok(error) => anyhow::Error::new(error),
         Err(error) => anyhow::Error::new(error).context(format!("data directory {}", dir.display())),
     })?;
-    // RocksDB would take encrypted logs for damaged ones.
+    // RocksDB would mistake encrypted logs for damaged ones.
     if keyring.is_none() && StoredFile::list(&dir.join("db")).iter().flatten().any(|file| file.header.is_some()) {
         let advice = "restore that file, or rejoin the cluster with an empty directory";
         let text = format!("{} is encrypted, but its file `{KEYS_FILE}` is missing: {advice}", dir.display());
@@ -134,7 +135,7 @@ impl EncryptionSettings {
     }
 }
 
-/// What to append to the secret of a join token, so that a node without the cluster's master key does not join.
+/// The suffix for the secret of a join token. It keeps a node without the cluster's master key from joining.
 pub fn join_token_mark() -> String {
     Encryption::get().map(|on| format!("{TOKEN_MARK}{}", on.keyring.master().id())).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Carries out an operator's encryption request on this node.
+//! Executes an operator's encryption request on this node.
 
 use crate::encryption::Encryption;
 use crate::encryption::status::{EncryptionState, Report};
@@ -8,7 +8,7 @@ use node_base::peer_request::PeerRequest;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// What a node does before it reports its status.
+/// The action that a node takes before it reports its status.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -18,7 +18,7 @@ pub enum Request {
     Rewrite { before_ms: u64 },
 }
 
-/// Carries out a request on this node.
+/// Executes a request on this node.
 /// # Errors
 /// The keys cannot be loaded or saved.
 pub async fn answer(me: NodeId, request: Request) -> Result<Report, Problem> {

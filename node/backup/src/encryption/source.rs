@@ -12,9 +12,9 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
-/// The longest key file or command output.
+/// The maximum size of a key file or of the command's output.
 const TEXT_BYTES_MAX: u64 = 64 << 10;
-/// The longest time that the key command may take.
+/// The timeout for the key command.
 pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone, clap::Args)]
@@ -100,7 +100,7 @@ fn parse(bytes: &[u8]) -> anyhow::Result<MasterKeys> {
     Ok(MasterKeys::parse(&text)?)
 }
 
-/// The command's standard error goes to the node's.
+/// Runs the key command, which inherits the node's standard error.
 fn run(command: &Secret) -> anyhow::Result<MasterKeys> {
     let output = async {
         let mut shell = tokio::process::Command::new("/bin/sh");

@@ -1,4 +1,4 @@
-//! What operators see of encryption at rest. Invariant: it contains fingerprints, never keys.
+//! The status of encryption at rest for operators. Invariant: it contains fingerprints, never keys.
 
 use super::Encryption;
 use super::source::StorageCipher;
@@ -61,7 +61,7 @@ pub struct EncryptionView {
     pub keys: Vec<DataKeyUse>,
 }
 
-/// One node's answer.
+/// One node's status report.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Report {
     pub status: NodeEncryption,
