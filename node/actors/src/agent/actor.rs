@@ -1,5 +1,5 @@
-//! The actor of one agent at the shard's leader: it logs whether the agent is online as their sockets come and go.
-//! Invariant: one change of presence is under way at a time.
+//! The actor of one agent at the shard's leader. It logs the agent's presence as their sockets open and close.
+//! Invariant: only one change of presence is in progress at a time.
 
 use super::{logins, seat_access};
 use cluster::node::ClusterNode;
@@ -26,10 +26,10 @@ pub enum AgentMessage {
     CheckPresence,
     /// A node with a socket of the agent has subscribed: earlier grace periods no longer count.
     Attached,
-    /// The grace period of this number is over.
+    /// The grace period with this number has ended.
     GraceExpired(u64),
-    /// Ends the actor after the calls that wait. This is a message, because ractor drops an actor that is drained before it has started,
-    /// together with its mailbox.
+    /// Stops the actor after the queued calls. This is a message, because ractor drops an actor that is drained before
+    /// it has started, together with its mailbox.
     Leave,
 }
 
@@ -44,7 +44,7 @@ pub struct AgentArguments {
 }
 
 pub struct AgentActorState {
-    here: Arc<AgentArguments>,
+    context: Arc<AgentArguments>,
     /// Counts grace periods, so that the end of an old one is ignored.
     grace: u64,
     waiting: bool,
@@ -59,11 +59,11 @@ impl Actor for Agent {
     async fn pre_start(
         &self,
         myself: ActorRef<AgentMessage>,
-        here: AgentArguments,
+        context: AgentArguments,
     ) -> Result<AgentActorState, ActorProcessingErr> {
         // After a failover no node has subscribed yet. The grace period gives them time to do so.
         let _ = myself.send_message(AgentMessage::CheckPresence);
-        Ok(AgentActorState { here: Arc::new(here), grace: 0, waiting: false, reads: TaskTracker::new() })
+        Ok(AgentActorState { context: Arc::new(context), grace: 0, waiting: false, reads: TaskTracker::new() })
     }
 
     async fn handle(
@@ -77,7 +77,7 @@ impl Actor for Agent {
             AgentMessage::CheckPresence => state.check_presence(&myself),
             AgentMessage::Attached => state.waiting = false,
             AgentMessage::GraceExpired(number) => state.on_grace_expired(number),
-            // Unlike `stop`, this lets the calls finish that arrived in the meantime.
+            // Unlike `stop`, this finishes the calls that arrived in the meantime.
             AgentMessage::Leave => myself.drain()?,
         }
         Ok(())
@@ -89,16 +89,16 @@ impl AgentActorState {
         match call.as_ref() {
             ShardCall::AttachAgent { agent, token } => {
                 self.waiting = false;
-                let (here, agent, token, myself) = (self.here.clone(), *agent, *token, myself.clone());
+                let (context, agent, token, myself) = (self.context.clone(), *agent, *token, myself.clone());
                 self.reads.spawn(async move {
-                    let reply_is = attach(&here, agent, token, caller).await;
+                    let result = attach(&context, agent, token, caller).await;
                     // Sent before the answer, so that a detach after the answer starts a new grace period.
                     let _ = myself.send_message(AgentMessage::Attached);
-                    reply.send(reply_is);
+                    reply.send(result);
                 });
             }
             ShardCall::DetachAgent { agent } => {
-                if self.here.subscribers.remove_agent(*agent, caller) {
+                if self.context.subscribers.remove_agent(*agent, caller) {
                     self.check_presence(myself);
                 }
                 reply.send(ShardReply::Done);
@@ -108,15 +108,15 @@ impl AgentActorState {
     }
 
     fn check_presence(&mut self, myself: &ActorRef<AgentMessage>) {
-        if self.waiting || self.here.subscribers.has_agent(self.here.agent) {
+        if self.waiting || self.context.subscribers.has_agent(self.context.agent) {
             return;
         }
         self.waiting = true;
         self.grace += 1;
-        let agent = self.here.agent;
-        if self.here.shard.version() >= 2 {
+        let agent = self.context.agent;
+        if self.context.shard.version() >= 2 {
             let change = Box::new(AgentChange::Unreachable);
-            self.here.shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
+            self.context.shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
         }
         let number = self.grace;
         // The timer ends with the actor.
@@ -128,42 +128,42 @@ impl AgentActorState {
             return;
         }
         self.waiting = false;
-        if !self.here.subscribers.has_agent(self.here.agent) {
-            let command = Command::AgentPresence { agent: self.here.agent, online: false };
-            self.here.shard.propose(&command, ReplyTo::Nobody);
+        if !self.context.subscribers.has_agent(self.context.agent) {
+            let command = Command::AgentPresence { agent: self.context.agent, online: false };
+            self.context.shard.propose(&command, ReplyTo::Nobody);
         }
     }
 }
 
-async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>, caller: NodeId) -> ShardReply {
-    let view = match here.shard.read(|state, rows| state.agent(rows, agent)).await {
+async fn attach(context: &AgentArguments, agent: AgentId, token: Option<TokenHash>, caller: NodeId) -> ShardReply {
+    let view = match context.shard.read(|state, rows| state.agent(rows, agent)).await {
         Err(reply) => return reply,
-        Ok(Err(error)) => return here.shard.halt(&error.to_string()),
+        Ok(Err(error)) => return context.shard.halt(&error.to_string()),
         Ok(Ok(None)) => return ShardReply::Refused(Refused::UnknownAgent),
         Ok(Ok(Some(view))) => view,
     };
-    let Some(node) = here.node.upgrade() else { return ShardReply::Unknown };
+    let Some(node) = context.node.upgrade() else { return ShardReply::Unknown };
     if let Some(token) = token {
         if !logins::is_valid(&node, agent, &view, &token) {
             return ShardReply::Refused(Refused::BadToken);
         }
-        logins::record_use(&here.shard, agent, &view, token);
+        logins::record_use(&context.shard, agent, &view, token);
     }
     if view.is_barred && node.with_meta(|state| state.is_assignable(agent)) == Some(true) {
-        // The account was allowed a seat again, and no node has told this shard yet.
+        // The account may have a seat again, but this shard has not been updated yet.
         seat_access::set(&node, agent, false).await;
     }
-    here.subscribers.add_agent(here.shard.id, agent, caller);
-    // This may be repeated: apply changes only what is different.
+    context.subscribers.add_agent(context.shard.id, agent, caller);
+    // The command is idempotent, so it may be repeated.
     let command = Command::AgentPresence { agent, online: true };
-    match here.shard.propose_and_wait(&command).await {
+    match context.shard.propose_and_wait(&command).await {
         ShardReply::Done => {}
         other => return other,
     }
     // Read the row again: conversations assigned before the subscription must be in the answer.
-    match here.shard.peek(|state, rows| state.agent(rows, agent)) {
+    match context.shard.peek(|state, rows| state.agent(rows, agent)) {
         Ok(Some(view)) => ShardReply::AgentAttached(agent_state(view)),
         Ok(None) => ShardReply::Refused(Refused::UnknownAgent),
-        Err(error) => here.shard.halt(&error.to_string()),
+        Err(error) => context.shard.halt(&error.to_string()),
     }
 }

@@ -1,5 +1,7 @@
-//! Checks an agent's logins at the leader of the agent's shard: whose token it is, and whether it has expired.
-//! Invariant: an answer takes into account everything acknowledged before, also at a leader that is cut off from the others.
+//! Validates an agent's logins at the leader of the agent's shard: whether the token is theirs and whether it has
+//! expired.
+//! Invariant: an answer reflects everything that was acknowledged before, even at a leader that is partitioned from the
+//! others.
 
 use chat::AgentView;
 use cluster::meta::LoginRules;
@@ -15,12 +17,14 @@ use proto::peer::{Refused, ShardReply};
 use std::sync::Arc;
 
 const DAY_MS: u64 = 86_400_000;
-/// How long a login lasts if its account is linked to single sign-on, because providers do not report that a person has left.
+/// How long a login lasts if its account is linked to single sign-on, because providers do not report that a person has
+/// left.
 const LINKED_LOGIN_MS: u64 = DAY_MS / 2;
-/// The time of a login's last use is stored at most once in this time, in milliseconds.
+/// The minimum interval between two updates of a login's last use, in milliseconds.
 const SEEN_EVERY_MS: u64 = chat::limits::LOGIN_SEEN_EVERY_MS;
 
-/// Whether the token belongs to the agent and has not expired by the site's rules for the age and the idle time of logins.
+/// Whether the token belongs to the agent and has not expired by the site's rules for the age and the idle time of
+/// logins.
 pub fn is_valid(node: &ClusterNode, agent: AgentId, view: &AgentView, token: &TokenHash) -> bool {
     if !view.tokens.iter().any(|known| same_hash(known, token)) {
         return false;
@@ -67,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_login_ends_by_age_and_by_idleness() {
+    fn login_expires_by_age_and_by_idle_time() {
         let login = Login { token: [1; 32], made_ms: DAY_MS, seen_ms: 10 * DAY_MS, device: String::new() };
         let is_valid = |age_days, idle_days, day: u64| {
             let rules = LoginRules { idle_days, age_days };
@@ -76,7 +80,7 @@ mod tests {
         assert_eq!(is_valid(20, 0, 21), (true, false), "20 days after it was made");
         assert_eq!(is_valid(0, 5, 15), (true, false), "5 days after it was last used");
         assert_eq!(is_valid(20, 5, 15), (true, false), "whichever comes first");
-        assert_eq!(is_valid(0, 0, 100_000), (true, true), "0 is for ever");
+        assert_eq!(is_valid(0, 0, 100_000), (true, true), "0 means no limit");
         let is_valid_linked = |age_ms| is_within(&login, LoginRules::default(), true, DAY_MS + age_ms);
         assert!(is_valid_linked(12 * 3_600_000 - 1) && !is_valid_linked(12 * 3_600_000));
     }

@@ -19,7 +19,7 @@ pub use seat_access::follow as follow_accounts;
 use std::sync::{Arc, Weak};
 use tokio::runtime::Handle;
 
-/// Agent actors on one node.
+/// The maximum number of agent actors on one node.
 const ACTORS_MAX: usize = 100_000;
 
 /// The agent actors of this node.
@@ -44,7 +44,7 @@ impl Agents {
             return reply.send(ShardReply::Overloaded { retry_after_ms: 1_000 });
         };
         if actor.send_message(AgentMessage::Call { caller, call, reply: Guarded::new(reply) }).is_err() {
-            // The dropped message has told its caller to try again. The next call starts a new actor.
+            // Dropping the message asks its caller to retry. The next call starts a new actor.
             self.actors.forget(agent, actor.get_id());
         }
     }
@@ -60,7 +60,8 @@ impl Agents {
         })
     }
 
-    /// Starts the actors of online agents in a shard that this node now leads. Those without a socket go offline after the grace period.
+    /// Starts the actors of online agents in a shard that this node now leads. Those without a socket go offline after
+    /// the grace period.
     pub fn on_became_leader(&self, shard: &Arc<Shard>) {
         let online = shard.peek(|state, rows| state.online_agents(rows));
         match online {

@@ -1,6 +1,6 @@
-//! Takes the conversations of agents who may no longer have any: suspended or removed agents, and viewers. The meta group's state says who
-//! they are, and the leader of each agent's shard carries it out.
-//! Invariant: whichever node dies in between, the next leader of the shard does it.
+//! Unassigns the conversations of agents who may no longer have any: suspended or removed agents, and viewers. The meta
+//! group's state identifies them, and the leader of each agent's shard applies the change.
+//! Invariant: if a node dies in between, the next leader of the shard applies it.
 
 use cluster::node::ClusterNode;
 use node_base::node_handle::NodeHandle;
@@ -12,26 +12,26 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// The accounts are checked at least this often, also without a change: this node may have become a leader.
+/// The accounts are checked at least this often, even without a change, because this node may have become a leader.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What each agent's shard was last told, and in which epoch.
+/// The barred state that was last sent to each agent's shard, and the epoch in which it was sent.
 type Applied = BTreeMap<AgentId, (Epoch, bool)>;
 
 /// Checks the accounts whenever the meta group's state changes, for as long as the node runs.
 pub async fn follow(handle: Weak<NodeHandle>) {
-    let mut told = Applied::new();
+    let mut applied = Applied::new();
     loop {
         let Some(created) = handle.upgrade().map(|handle| handle.node()) else { return };
-        let Some(here) = created else {
-            // This begins while the node is being created.
+        let Some(node) = created else {
+            // This task starts while the node is still being created.
             tokio::time::sleep(CHECK_INTERVAL).await;
             continue;
         };
         // Taken before the check, so that a change during the check starts another one.
-        let watch = here.watch_meta();
-        check_accounts(&here, &mut told).await;
-        drop(here);
+        let watch = node.watch_meta();
+        check_accounts(&node, &mut applied).await;
+        drop(node);
         match watch {
             Some(mut changes) => drop(tokio::time::timeout(CHECK_INTERVAL, changes.changed()).await),
             None => tokio::time::sleep(CHECK_INTERVAL).await,
@@ -39,30 +39,30 @@ pub async fn follow(handle: Weak<NodeHandle>) {
     }
 }
 
-async fn check_accounts(node: &Arc<ClusterNode>, told: &mut Applied) {
+async fn check_accounts(node: &Arc<ClusterNode>, applied: &mut Applied) {
     if node.version() < 2 {
         return;
     }
     let barred: Vec<AgentId> = node
         .with_meta(|state| state.agents.keys().filter(|agent| !state.is_assignable(**agent)).copied().collect())
         .unwrap_or_default();
-    let back = told.iter().filter(|(agent, (_, is_barred))| *is_barred && barred.binary_search(agent).is_err());
-    let back: Vec<AgentId> = back.map(|(agent, _)| *agent).collect();
-    let all = barred.into_iter().map(|agent| (agent, true)).chain(back.into_iter().map(|agent| (agent, false)));
+    let unbarred = applied.iter().filter(|(agent, (_, is_barred))| *is_barred && barred.binary_search(agent).is_err());
+    let unbarred: Vec<AgentId> = unbarred.map(|(agent, _)| *agent).collect();
+    let all = barred.into_iter().map(|agent| (agent, true)).chain(unbarred.into_iter().map(|agent| (agent, false)));
     for (agent, is_barred) in all {
         let shard = node.router.shard_of(Target::Agent(agent));
         let Some(epoch) = node.router.local(shard).and_then(|local| local.serving()) else { continue };
-        if told.get(&agent) != Some(&(epoch, is_barred)) && set(node, agent, is_barred).await {
-            told.insert(agent, (epoch, is_barred));
+        if applied.get(&agent) != Some(&(epoch, is_barred)) && set(node, agent, is_barred).await {
+            applied.insert(agent, (epoch, is_barred));
         }
     }
 }
 
-/// Tells the agent's shard whether the agent is barred from having conversations. True once the shard has stored it, and for an agent
-/// whom it does not know: one who never logged in has no conversations.
+/// Sets in the agent's shard whether the agent is barred from having conversations. Returns true once the shard has
+/// stored it, or if it does not know the agent, who then has never logged in and has no conversations.
 pub async fn set(node: &ClusterNode, agent: AgentId, barred: bool) -> bool {
     let change = Box::new(AgentChange::Barred { barred });
     let shard = node.router.shard_of(Target::Agent(agent));
-    let asked = node.router.call(shard, ShardCall::Propose(Command::Agent { agent, change })).await;
-    matches!(asked, ShardReply::Done | ShardReply::Refused(Refused::UnknownAgent))
+    let reply = node.router.call(shard, ShardCall::Propose(Command::Agent { agent, change })).await;
+    matches!(reply, ShardReply::Done | ShardReply::Refused(Refused::UnknownAgent))
 }

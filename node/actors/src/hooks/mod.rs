@@ -1,5 +1,5 @@
 //! Connects the cluster to this node: passes calls to actors, effects to subscribers, and pushes to sockets.
-//! Invariant: nothing here waits.
+//! Invariant: no hook blocks.
 
 mod reads;
 
@@ -152,14 +152,14 @@ impl Hooks for NodeHooks {
         let (started, at_ms) = (Instant::now(), now_ms());
         let mut rounds: BTreeMap<NodeId, Vec<Push>> = BTreeMap::new();
         let Some(node) = self.node.upgrade() else { return };
-        for (told, effect) in effects {
+        for (origin, effect) in effects {
             if let Effect::AgentPresence { agent, online, .. } = effect {
                 presence(&node, shard, agent, online, &mut rounds);
             }
             let message = self.note(at_ms, epoch, index, &effect);
             self.hub.notices.note(shard, &effect);
             self.bots.on_effect(shard, &effect);
-            let routed = self.subscribers.route(shard, told, effect, &mut rounds);
+            let routed = self.subscribers.route(shard, origin, effect, &mut rounds);
             if let Some((session, seq)) = message {
                 self.hub.trace.note_at(at_ms, session, seq, Step::Routed { nodes: routed });
             }
@@ -173,8 +173,8 @@ impl Hooks for NodeHooks {
         metrics::histogram!("chat_stage_push_seconds").record(started.elapsed().as_secs_f64());
     }
 
-    fn handle_node_call(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
-        (self.answer)(self.local(), question)
+    fn handle_node_call(&self, request: Bytes) -> BoxFuture<'static, Vec<u8>> {
+        (self.answer)(self.local(), request)
     }
 
     fn replica_report(&self, to: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>> {
@@ -247,7 +247,7 @@ impl Hooks for NodeHooks {
     }
 }
 
-/// Queues pushes that tell every node that an agent went online or offline, if the agent has open conversations.
+/// Queues a push to every node that an agent went online or offline, if the agent has open conversations.
 fn presence(
     node: &ClusterNode,
     shard: &Arc<Shard>,

@@ -32,9 +32,9 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         ShardCall::AttachmentChunk { session, attachment, variant, number } => {
             attachments::attachment_chunk(shard, *session, *attachment, (*variant, *number)).await
         }
-        ShardCall::Search(ask) => indexes.search(shard, ask).await,
-        ShardCall::Report(ask) => reports::report(shard, ask, false).await,
-        ShardCall::ReportByQuarters(ask) => reports::report(shard, ask, true).await,
+        ShardCall::Search(request) => indexes.search(shard, request).await,
+        ShardCall::Report(request) => reports::report(shard, request, false).await,
+        ShardCall::ReportByQuarters(request) => reports::report(shard, request, true).await,
         ShardCall::AgentToken { agent, token } => match node.upgrade() {
             Some(node) => crate::agent::has_token(shard, &node, *agent, *token).await,
             None => ShardReply::Unknown,

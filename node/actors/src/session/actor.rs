@@ -21,9 +21,9 @@ use std::time::Instant;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::task::TaskTracker;
 
-/// Events in the answer to an attach. Clients read the others in pages of history.
+/// The maximum number of events in the reply to an attach. Clients read the rest as pages of history.
 const ATTACH_EVENTS_MAX: usize = 200;
-/// Bytes of those events.
+/// The maximum size of those events, in bytes.
 const ATTACH_BYTES_MAX: usize = 256 << 10;
 
 /// A message to a session's actor.
@@ -32,11 +32,11 @@ pub enum SessionMessage {
         caller: NodeId,
         call: Arc<ShardCall>,
         reply: Guarded,
-        place: OwnedSemaphorePermit,
+        permit: OwnedSemaphorePermit,
         arrived: Instant,
     },
-    /// Ends the actor after the calls that wait. This is a message, because ractor drops an actor that is drained before it has started,
-    /// together with its mailbox.
+    /// Stops the actor after the queued calls. This is a message, because ractor drops an actor that is drained before
+    /// it has started, together with its mailbox.
     Leave,
 }
 
@@ -52,7 +52,7 @@ pub struct SessionArguments {
 }
 
 pub struct SessionActorState {
-    here: Arc<SessionArguments>,
+    context: Arc<SessionArguments>,
     reads: TaskTracker,
     opening: Opening,
     filters: Filters,
@@ -67,10 +67,10 @@ impl Actor for Session {
     async fn pre_start(
         &self,
         _: ActorRef<SessionMessage>,
-        here: SessionArguments,
+        context: SessionArguments,
     ) -> Result<SessionActorState, ActorProcessingErr> {
         Ok(SessionActorState {
-            here: Arc::new(here),
+            context: Arc::new(context),
             reads: TaskTracker::new(),
             opening: Opening::default(),
             filters: Filters::default(),
@@ -85,8 +85,8 @@ impl Actor for Session {
         state: &mut SessionActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SessionMessage::Call { caller, call, reply, place, arrived } => {
-                let call = match state.encryption.check(&state.here, &call) {
+            SessionMessage::Call { caller, call, reply, permit, arrived } => {
+                let call = match state.encryption.check(&state.context, &call) {
                     Ok(changed) => changed.map_or(call, Arc::new),
                     Err(refusal) => {
                         reply.send(ShardReply::Refused(refusal));
@@ -97,13 +97,14 @@ impl Actor for Session {
                     && Filters::apply_to(command)
                     && let Some(filters) = state.site_filters()
                 {
-                    // The mailbox waits, which keeps the order. Boxed, so that other actors keep no room for it.
+                    // The mailbox waits, which preserves the order. The future is boxed so that other actors do not
+                    // reserve memory for it.
                     Box::pin(state.propose_filtered(&filters, command, reply, arrived)).await;
                 } else {
-                    state.handle_call(caller, call, reply, place);
+                    state.handle_call(caller, call, reply, permit);
                 }
             }
-            // Unlike `stop`, this lets the calls finish that arrived in the meantime.
+            // Unlike `stop`, this finishes the calls that arrived in the meantime.
             SessionMessage::Leave => myself.drain()?,
         }
         Ok(())
@@ -113,64 +114,65 @@ impl Actor for Session {
 impl SessionActorState {
     /// `None` if the site has no message filter.
     fn site_filters(&mut self) -> Option<Vec<Arc<Plugin>>> {
-        let SessionArguments { session, shard, bots, node, .. } = &*self.here;
+        let SessionArguments { session, shard, bots, node, .. } = &*self.context;
         Some(self.filters.find(&bots.plugins, &*node.upgrade()?, shard, *session)).filter(|all| !all.is_empty())
     }
 
     async fn propose_filtered(&mut self, filters: &[Arc<Plugin>], command: &Command, reply: Guarded, arrived: Instant) {
-        let Some(verdict) = self.filters.run(filters, self.here.session, command, arrived).await else {
+        let Some(verdict) = self.filters.run(filters, self.context.session, command, arrived).await else {
             return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
         };
-        let (here, reply, (sender, result)) = (self.here.clone(), reply.into_inner(), tokio::sync::oneshot::channel());
+        let (context, reply, (sender, result)) =
+            (self.context.clone(), reply.into_inner(), tokio::sync::oneshot::channel());
         self.propose(&verdict.command, ReplyTo::Once(sender));
         self.reads.spawn(async move {
             let result = result.await.unwrap_or(ShardReply::Unknown);
-            reply.send(verdict.reply(&here.shard, here.session, result));
+            reply.send(verdict.reply(&context.shard, context.session, result));
         });
     }
 
     fn propose(&mut self, command: &Command, reply: ReplyTo) {
-        let here = &self.here;
-        let opening = self.opening.with_bots(&here.bots, &here.shard, command);
-        here.shard.propose(&with_conversation_spelling(&here.shard, opening.as_ref().unwrap_or(command)), reply);
+        let context = &self.context;
+        let opening = self.opening.with_bots(&context.bots, &context.shard, command);
+        context.shard.propose(&with_conversation_spelling(&context.shard, opening.as_ref().unwrap_or(command)), reply);
     }
 
-    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
-        let here = &self.here;
+    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, permit: OwnedSemaphorePermit) {
+        let context = &self.context;
         #[cfg(test)]
         super::tests::panic_if_asked(&call, super::tests::Where::Actor);
         match call.as_ref() {
             ShardCall::Propose(command) => self.propose(command, reply.into_inner()),
             ShardCall::Detach { session } => {
-                here.subscribers.remove_session(*session, caller);
+                context.subscribers.remove_session(*session, caller);
                 reply.send(ShardReply::Done);
             }
             ShardCall::Typing { session, party, on, draft } => {
-                if !may_type(here, *party) {
+                if !may_type(context, *party) {
                     return reply.send(ShardReply::Refused(Refused::NotYours));
                 }
                 // A filter cannot recognize half of a card number, so its site gets no previews.
                 let draft = if self.site_filters().is_some() { Default::default() } else { draft.clone() };
-                let here = &self.here;
-                let rounds = here.subscribers.typing(*session, *party, *on, draft);
-                if let (Some(node), Some(epoch)) = (here.node.upgrade(), here.shard.serving()) {
+                let context = &self.context;
+                let rounds = context.subscribers.typing(*session, *party, *on, draft);
+                if let (Some(node), Some(epoch)) = (context.node.upgrade(), context.shard.serving()) {
                     for (to, items) in rounds {
                         // Typing notices may be lost.
-                        let _ = node.push(to, Pushes { shard: here.shard.id, epoch: epoch.0, items });
+                        let _ = node.push(to, Pushes { shard: context.shard.id, epoch: epoch.0, items });
                     }
                 }
                 reply.send(ShardReply::Done);
             }
             ShardCall::Attach { token, after, .. } => {
-                let (here, token, after) = (here.clone(), *token, *after);
-                self.read(reply, place, async move { attach(&here, caller, token, after).await });
+                let (context, token, after) = (context.clone(), *token, *after);
+                self.read(reply, permit, async move { attach(&context, caller, token, after).await });
             }
             ShardCall::History { page, limit, site, .. } => {
-                let (here, page, limit, site) = (here.clone(), *page, *limit as usize, *site);
-                self.read(reply, place, async move {
+                let (context, page, limit, site) = (context.clone(), *page, *limit as usize, *site);
+                self.read(reply, permit, async move {
                     #[cfg(test)]
                     super::tests::panic_if_asked(&call, super::tests::Where::Read);
-                    history(&here, page, limit, site).await
+                    history(&context, page, limit, site).await
                 });
             }
             // Other calls are not for a session.
@@ -178,14 +180,14 @@ impl SessionActorState {
         }
     }
 
-    /// Runs a read as a task of its own, so that the mailbox does not wait while the read asks a quorum.
+    /// Runs a read as a separate task, so that the mailbox is not blocked while the read waits for a quorum.
     fn read(
         &self,
         reply: Guarded,
-        place: OwnedSemaphorePermit,
+        permit: OwnedSemaphorePermit,
         work: impl Future<Output = ShardReply> + Send + 'static,
     ) {
-        let session = self.here.session;
+        let session = self.context.session;
         self.reads.spawn(async move {
             match AssertUnwindSafe(work).catch_unwind().await {
                 Ok(answer) => reply.send(answer),
@@ -194,15 +196,16 @@ impl SessionActorState {
                     tracing::error!(%session, "a session read panicked; the caller is asked to retry");
                 }
             }
-            drop(place);
+            drop(permit);
         });
     }
 }
 
-/// Whether the party may send typing notices: an agent only in their own conversation, a visitor unless they are blocked.
+/// Whether the party may send typing notices: an agent only in their own conversation, a visitor unless they are
+/// blocked.
 /// The visitor's node has checked that the session is theirs.
-fn may_type(here: &SessionArguments, party: Party) -> bool {
-    let view = here.shard.peek(|state, rows| state.session(rows, here.session));
+fn may_type(context: &SessionArguments, party: Party) -> bool {
+    let view = context.shard.peek(|state, rows| state.session(rows, context.session));
     let Ok(Some(view)) = view else { return false };
     match party {
         Party::Agent(agent) => view.open.is_some_and(|open| open.agent == Some(agent)),
@@ -210,20 +213,25 @@ fn may_type(here: &SessionArguments, party: Party) -> bool {
     }
 }
 
-async fn history(here: &SessionArguments, page: Page, limit: usize, site: Option<proto::ids::SiteId>) -> ShardReply {
+async fn history(context: &SessionArguments, page: Page, limit: usize, site: Option<proto::ids::SiteId>) -> ShardReply {
     if let Some(site) = site {
-        let view = here.shard.peek(|state, rows| state.session(rows, here.session));
+        let view = context.shard.peek(|state, rows| state.session(rows, context.session));
         match view {
             Ok(Some(view)) if view.site != site => return ShardReply::Refused(Refused::NotYours),
             Ok(_) => {}
-            Err(error) => return here.shard.halt(&error.to_string()),
+            Err(error) => return context.shard.halt(&error.to_string()),
         }
     }
-    here.shard.history(here.session, page, limit).await
+    context.shard.history(context.session, page, limit).await
 }
 
-async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash>, after: Option<u64>) -> ShardReply {
-    let session = here.session;
+async fn attach(
+    context: &SessionArguments,
+    caller: NodeId,
+    token: Option<TokenHash>,
+    after: Option<u64>,
+) -> ShardReply {
+    let session = context.session;
     let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
         let Some(view) = state.session(rows, session)? else {
             return Ok(ShardReply::Refused(Refused::UnknownSession));
@@ -233,9 +241,11 @@ async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash
         {
             return Ok(ShardReply::Refused(Refused::BadToken));
         }
-        // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node may follow the session.
-        // The state is locked here. Later events are pushed, earlier ones are in the answer, and the cursor drops what comes twice.
-        if !here.subscribers.add_session(here.shard.id, session, caller) {
+        // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node
+        // may follow the session.
+        // The state is locked here. Later events are pushed, earlier ones are in the reply, and the cursor drops
+        // duplicates.
+        if !context.subscribers.add_session(context.shard.id, session, caller) {
             return Ok(ShardReply::Overloaded { retry_after_ms: 1_000 });
         }
         let open_from = view.open.map_or(view.head + 1, |open| open.first_seq);
@@ -261,5 +271,5 @@ async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash
             events: page.map(|page| page.events).unwrap_or_default().iter().map(|event| (**event).clone()).collect(),
         }))
     };
-    here.shard.read_or_halt(read, |reply| reply).await
+    context.shard.read_or_halt(read, |reply| reply).await
 }

@@ -7,7 +7,7 @@ use proto::log::command::{Command, Party};
 use proto::model::end_to_end::FILE_MAGIC;
 use proto::peer::{Refused, ShardCall};
 
-/// The check of one session's calls.
+/// Checks the calls of one session.
 #[derive(Default)]
 pub struct EncryptionGate {
     site: Option<SiteId>,
@@ -17,11 +17,11 @@ impl EncryptionGate {
     /// The call to handle instead of this one, if it must change.
     /// # Errors
     /// The call uploads a plain file where encryption is required.
-    pub fn check(&mut self, here: &SessionArguments, call: &ShardCall) -> Result<Option<ShardCall>, Refused> {
-        let Some((enabled, newest_key)) = self.setting(here) else { return Ok(None) };
-        let session = here.session;
+    pub fn check(&mut self, context: &SessionArguments, call: &ShardCall) -> Result<Option<ShardCall>, Refused> {
+        let Some((enabled, newest_key)) = self.setting(context) else { return Ok(None) };
+        let session = context.session;
         let refuses = |may_open: bool| {
-            here.shard.peek(|state, rows| state.refuses_plain_text(rows, session, may_open, enabled)).unwrap_or(true)
+            context.shard.peek(|state, rows| state.refuses_plain_text(rows, session, may_open, enabled)).unwrap_or(true)
         };
         let command = match call {
             ShardCall::Propose(command) => command,
@@ -56,10 +56,10 @@ impl EncryptionGate {
     }
 
     /// Whether encryption is on, and the number of the newest key. `None` if the site never had a key.
-    fn setting(&mut self, here: &SessionArguments) -> Option<(bool, u64)> {
-        let node = here.node.upgrade()?;
+    fn setting(&mut self, context: &SessionArguments) -> Option<(bool, u64)> {
+        let node = context.node.upgrade()?;
         if self.site.is_none() && !node.with_meta(|state| state.keyrings.is_empty())? {
-            self.site = Some(here.shard.peek(|state, rows| state.is_open(rows, here.session)).ok()??.0);
+            self.site = Some(context.shard.peek(|state, rows| state.is_open(rows, context.session)).ok()??.0);
         }
         let site = self.site?;
         node.with_meta(|state| state.keyring(site).map(|keyring| (keyring.enabled, keyring.newest())))?

@@ -25,9 +25,9 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-/// Session actors on one node. Above it, the longest idle ones are passivated.
+/// The maximum number of session actors on one node. Above it, the longest idle ones are passivated.
 const ACTORS_MAX: usize = 50_000;
-/// Calls that may wait in mailboxes or be under way, for all sessions of a node together.
+/// The maximum number of queued and running calls, for all sessions of a node together.
 const CALLS_MAX: usize = 16 << 10;
 /// How often idle actors are passivated.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -35,7 +35,7 @@ const SWEEP_EVERY: Duration = Duration::from_secs(10);
 /// The session actors of this node.
 pub struct Sessions {
     actors: Arc<Actors<SessionId, SessionMessage>>,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     subscribers: Arc<Subscribers>,
     bots: Arc<Bots>,
     node: Weak<ClusterNode>,
@@ -54,8 +54,8 @@ impl Sessions {
             failed: || metrics::counter!("chat_session_panics_total").increment(1),
         };
         let actors = Actors::start(kind, runtime);
-        let places = Arc::new(Semaphore::new(CALLS_MAX));
-        let sessions = Arc::new(Sessions { actors, places, subscribers, bots, node });
+        let permits = Arc::new(Semaphore::new(CALLS_MAX));
+        let sessions = Arc::new(Sessions { actors, permits, subscribers, bots, node });
         runtime.spawn(sweep(Arc::downgrade(&sessions)));
         sessions
     }
@@ -69,18 +69,18 @@ impl Sessions {
         call: Arc<ShardCall>,
         reply: ReplyTo,
     ) {
-        let Ok(place) = self.places.clone().try_acquire_owned() else {
+        let Ok(permit) = self.permits.clone().try_acquire_owned() else {
             return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
         };
         let mut message =
-            SessionMessage::Call { caller, call, reply: Guarded::new(reply), place, arrived: Instant::now() };
+            SessionMessage::Call { caller, call, reply: Guarded::new(reply), permit, arrived: Instant::now() };
         // The second attempt is for an actor that was passivated between look-up and send.
         for _ in 0..2 {
             let Some(actor) = self.activate(session, shard) else { break };
             match actor.send_message(message) {
                 Ok(()) => return,
-                Err(MessagingErr::SendErr(back)) => {
-                    message = back;
+                Err(MessagingErr::SendErr(returned)) => {
+                    message = returned;
                     self.actors.forget(session, actor.get_id());
                 }
                 Err(error) => {
@@ -89,7 +89,7 @@ impl Sessions {
                 }
             }
         }
-        // The message is dropped here, and with that tells its caller to try again.
+        // The message is dropped here, which asks its caller to retry.
     }
 
     fn activate(&self, session: SessionId, shard: &Arc<Shard>) -> Option<ActorRef<SessionMessage>> {

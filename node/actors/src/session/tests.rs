@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 pub(super) const ONE: ShardId = ShardId(1);
-pub(super) const HARMED: SessionId = SessionId(1);
+pub(super) const TARGET: SessionId = SessionId(1);
 const OTHER: SessionId = SessionId(2);
 /// Much longer than a loaded machine needs.
 pub(super) const DEADLINE: Duration = Duration::from_secs(30);
@@ -24,13 +24,13 @@ pub enum Where {
     Read,
 }
 
-/// Panics if the call asks for it, in ways that no real call does: typing as the system, and a page of that size.
-pub fn panic_if_asked(call: &ShardCall, place: Where) {
-    let asked = match place {
+/// Panics on calls that no real client makes: typing as the system, and a page of `PANIC_LIMIT` events.
+pub fn panic_if_asked(call: &ShardCall, stage: Where) {
+    let is_requested = match stage {
         Where::Actor => matches!(call, ShardCall::Typing { party: Party::System, .. }),
         Where::Read => matches!(call, ShardCall::History { limit: PANIC_LIMIT, .. }),
     };
-    assert!(!asked, "a fault that the test asked for");
+    assert!(!is_requested, "a fault that the test asked for");
 }
 
 fn panic_in_actor(session: SessionId) -> ShardCall {
@@ -62,73 +62,74 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) async fn start() -> Node {
-        // All sessions are in the same shard, which must go on.
+        // All sessions are in the same shard, which must keep running.
         let (cluster, data) = test_node::alone().await;
         let node = Node { cluster, _data: data };
-        for session in [HARMED, OTHER] {
+        for session in [TARGET, OTHER] {
             let (site, visitor) = (SiteId(1), VisitorId(session.0));
             let open = Command::OpenSession { session, site, visitor, token: [9; 32] };
-            assert_eq!(node.ask(ShardCall::Propose(open)).await, ShardReply::Done);
+            assert_eq!(node.call(ShardCall::Propose(open)).await, ShardReply::Done);
             assert_eq!(node.seq_of(send(session, 1)).await, Some(1));
         }
         node
     }
 
-    async fn ask(&self, call: ShardCall) -> ShardReply {
+    async fn call(&self, call: ShardCall) -> ShardReply {
         tokio::time::timeout(DEADLINE, self.cluster.router.call(ONE, call)).await.unwrap()
     }
 
     async fn seq_of(&self, call: ShardCall) -> Option<u64> {
-        match self.ask(call).await {
+        match self.call(call).await {
             ShardReply::Sent { seq, .. } => Some(seq),
             _ => None,
         }
     }
 
-    /// The shard's state of one session. The state of the whole shard also changes by the work of its desk.
+    /// The shard's state of one session. The state of the whole shard is not comparable, because its desk also changes
+    /// it.
     fn state_of(&self, session: SessionId) -> chat::SessionView {
         self.cluster.router.local(ONE).unwrap().peek(|state, rows| state.session(rows, session)).unwrap().unwrap()
     }
 }
 
 /// Waits until the counter of panics has this value.
-async fn panics_are(figures: &node_base::telemetry::metric_recorder::Recorder, count: u64) {
-    let wanted = format!("\nchat_session_panics_total {count}\n");
+async fn wait_for_panics(recorder: &node_base::telemetry::metric_recorder::Recorder, count: u64) {
+    let expected = format!("\nchat_session_panics_total {count}\n");
     let counted = async {
-        while !figures.render().contains(&wanted) {
+        while !recorder.render().contains(&expected) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(DEADLINE, counted).await.unwrap_or_else(|_| panic!("not{wanted}: {}", figures.render()));
+    tokio::time::timeout(DEADLINE, counted).await.unwrap_or_else(|_| panic!("not{expected}: {}", recorder.render()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_panic_in_one_session_leaves_its_state_intact_and_the_others_untouched() {
-    let figures = node_base::telemetry::metrics::install().unwrap();
+    let recorder = node_base::telemetry::metrics::install().unwrap();
     let node = Node::start().await;
-    let (before, come_again) =
-        (node.state_of(HARMED), |reply: &ShardReply| matches!(reply, ShardReply::Overloaded { .. }));
+    let (before, is_retry) =
+        (node.state_of(TARGET), |reply: &ShardReply| matches!(reply, ShardReply::Overloaded { .. }));
 
-    let reply = node.ask(panic_in_actor(HARMED)).await;
-    assert!(come_again(&reply), "{reply:?}");
-    panics_are(&figures, 1).await;
-    let reply = node.ask(history(HARMED, PANIC_LIMIT)).await;
-    assert!(come_again(&reply), "{reply:?}");
-    panics_are(&figures, 2).await;
-    assert_eq!(node.state_of(HARMED), before, "nothing was logged");
+    let reply = node.call(panic_in_actor(TARGET)).await;
+    assert!(is_retry(&reply), "{reply:?}");
+    wait_for_panics(&recorder, 1).await;
+    let reply = node.call(history(TARGET, PANIC_LIMIT)).await;
+    assert!(is_retry(&reply), "{reply:?}");
+    wait_for_panics(&recorder, 2).await;
+    assert_eq!(node.state_of(TARGET), before, "nothing was logged");
 
-    // The other session answers while this one panics, and the calls behind the fault are answered too.
-    let (tx, behind) = oneshot::channel();
-    node.cluster.router.send(ONE, panic_in_actor(HARMED), ReplyTo::Nobody);
-    node.cluster.router.send(ONE, send(HARMED, 2), ReplyTo::Once(tx));
+    // The other session answers while this one panics, and the calls queued after the panic are answered too.
+    let (tx, queued) = oneshot::channel();
+    node.cluster.router.send(ONE, panic_in_actor(TARGET), ReplyTo::Nobody);
+    node.cluster.router.send(ONE, send(TARGET, 2), ReplyTo::Once(tx));
     assert_eq!(node.seq_of(send(OTHER, 2)).await, Some(2));
-    let behind = tokio::time::timeout(DEADLINE, behind).await.unwrap().unwrap();
-    assert!(come_again(&behind) || matches!(behind, ShardReply::Sent { seq: 2, .. }), "{behind:?}");
-    panics_are(&figures, 3).await;
+    let queued = tokio::time::timeout(DEADLINE, queued).await.unwrap().unwrap();
+    assert!(is_retry(&queued) || matches!(queued, ShardReply::Sent { seq: 2, .. }), "{queued:?}");
+    wait_for_panics(&recorder, 3).await;
 
-    // The same send again: the session has a new actor, which knows everything.
-    assert_eq!(node.seq_of(send(HARMED, 2)).await, Some(2));
-    let ShardReply::History { events, head } = node.ask(history(HARMED, 10)).await else { panic!("no history") };
+    // Retry the same send. The session has a new actor, and no state was lost.
+    assert_eq!(node.seq_of(send(TARGET, 2)).await, Some(2));
+    let ShardReply::History { events, head } = node.call(history(TARGET, 10)).await else { panic!("no history") };
     assert_eq!((events.len(), head), (2, 2));
     assert!(node.cluster.router.local(ONE).unwrap().serving().is_some());
     node.cluster.stop().await;
