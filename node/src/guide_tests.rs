@@ -1,4 +1,5 @@
-//! Checks every JSON example of the guides against the OpenAPI documents: as the body of the route that is named before it, or as its answer.
+//! Checks every JSON example in the guides against the OpenAPI documents, as the request or response body of the route
+//! that precedes it.
 
 /// The cluster's tests send the same examples to a node.
 #[path = "../../chaos-tests/src/guide_examples.rs"]
@@ -11,16 +12,16 @@ fn guide(name: &str) -> String {
     std::fs::read_to_string(format!("../docs/{name}")).expect(name)
 }
 
-/// The schema of what a route takes, or else of what it answers.
+/// The schema of a route's request body, or else of its response.
 fn schema_of<'a>(document: &'a Value, (method, path): (&str, &str)) -> Option<&'a Value> {
     let method = method.to_lowercase();
-    let is_it = |known: &str| {
+    let matches_path = |known: &str| {
         let mut parts = known.split('/').zip(path.split('/'));
         known.split('/').count() == path.split('/').count()
             && parts.all(|(known, part)| known == part || known.starts_with('{'))
     };
     let all = document["paths"].as_object()?.iter();
-    let all = all.filter(|(known, methods)| is_it(known) && !methods[method.as_str()].is_null());
+    let all = all.filter(|(known, methods)| matches_path(known) && !methods[method.as_str()].is_null());
     let (_, methods) = all.min_by_key(|(known, _)| known.matches('{').count())?;
     let operation = &methods[method.as_str()];
     let body = &operation["requestBody"]["content"]["application/json"]["schema"];
@@ -40,20 +41,21 @@ fn kind_of(value: &Value) -> &'static str {
     }
 }
 
-/// What is wrong with a value, as far as our documents use JSON Schema. `is_part`: other parts of an `allOf` know more fields.
-fn fault_of(document: &Value, schema: &Value, value: &Value, is_part: bool) -> Option<String> {
+/// Validates a value against the subset of JSON Schema that our documents use. `is_part` is true within an `allOf`,
+/// whose other parts may define more fields.
+fn find_error(document: &Value, schema: &Value, value: &Value, is_part: bool) -> Option<String> {
     if let Some(path) = schema["$ref"].as_str() {
         let target = document.pointer(path.trim_start_matches('#')).expect(path);
-        return fault_of(document, target, value, is_part);
+        return find_error(document, target, value, is_part);
     }
     let parts = |name: &str| schema[name].as_array().into_iter().flatten();
-    if let Some(fault) = parts("allOf").find_map(|part| fault_of(document, part, value, true)) {
-        return Some(fault);
+    if let Some(problem) = parts("allOf").find_map(|part| find_error(document, part, value, true)) {
+        return Some(problem);
     }
     for choice in ["oneOf", "anyOf"] {
-        let faults: Vec<_> = parts(choice).map(|part| fault_of(document, part, value, is_part)).collect();
-        if !faults.is_empty() && faults.iter().all(Option::is_some) {
-            return Some(format!("{value} fits none of its forms: {faults:?}"));
+        let problems: Vec<_> = parts(choice).map(|part| find_error(document, part, value, is_part)).collect();
+        if !problems.is_empty() && problems.iter().all(Option::is_some) {
+            return Some(format!("{value} fits none of its forms: {problems:?}"));
         }
     }
     if schema["enum"].as_array().is_some_and(|all| !all.contains(value)) {
@@ -66,29 +68,29 @@ fn fault_of(document: &Value, schema: &Value, value: &Value, is_part: bool) -> O
     let is_kind = kinds.contains(&kind_of(value)) || (value.is_number() && kinds.contains(&"number"));
     match value {
         _ if !kinds.is_empty() && !is_kind => Some(format!("{value} is not {kinds:?}")),
-        Value::Array(items) => items.iter().find_map(|item| fault_of(document, &schema["items"], item, false)),
-        Value::Object(fields) => fault_of_fields(document, schema, fields, is_part),
+        Value::Array(items) => items.iter().find_map(|item| find_error(document, &schema["items"], item, false)),
+        Value::Object(fields) => find_field_error(document, schema, fields, is_part),
         _ => None,
     }
 }
 
-fn fault_of_fields(document: &Value, schema: &Value, fields: &Map<String, Value>, is_part: bool) -> Option<String> {
+fn find_field_error(document: &Value, schema: &Value, fields: &Map<String, Value>, is_part: bool) -> Option<String> {
     let mut required = schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
     if let Some(missing) = required.find(|name| !fields.contains_key(*name)) {
         return Some(format!("{missing} is missing"));
     }
     let known = schema["properties"].as_object();
     let is_open = is_part || known.is_none() || schema["allOf"].is_array();
-    let fault = |(name, value): (&String, &Value)| match known.and_then(|known| known.get(name)) {
-        Some(schema) => fault_of(document, schema, value, false).map(|fault| format!("{name}: {fault}")),
+    let problem = |(name, value): (&String, &Value)| match known.and_then(|known| known.get(name)) {
+        Some(schema) => find_error(document, schema, value, false).map(|problem| format!("{name}: {problem}")),
         None if is_open => None,
         None => match &schema["additionalProperties"] {
             Value::Bool(true) => None,
-            of @ Value::Object(_) => fault_of(document, of, value, false),
+            of @ Value::Object(_) => find_error(document, of, value, false),
             _ => Some(format!("{name} is unknown")),
         },
     };
-    fields.iter().find_map(fault)
+    fields.iter().find_map(problem)
 }
 
 #[test]
@@ -99,12 +101,12 @@ fn every_json_example_of_the_guides_fits_its_route() {
         for (line, route, json) in examples(&guide(name)) {
             for value in Deserializer::from_str(&json).into_iter::<Value>() {
                 checked += 1;
-                let fault = match (value, schema_of(&document, route)) {
+                let problem = match (value, schema_of(&document, route)) {
                     (Err(error), _) => Some(error.to_string()),
                     (_, None) => Some("there is no such route".to_owned()),
-                    (Ok(value), Some(schema)) => fault_of(&document, schema, &value, false),
+                    (Ok(value), Some(schema)) => find_error(&document, schema, &value, false),
                 };
-                wrong.extend(fault.map(|fault| format!("docs/{name}:{line}: {route:?}: {fault}")));
+                wrong.extend(problem.map(|problem| format!("docs/{name}:{line}: {route:?}: {problem}")));
             }
         }
     }
@@ -115,15 +117,15 @@ fn every_json_example_of_the_guides_fits_its_route() {
 #[test]
 fn json_in_the_commands_of_the_guide_fits_its_flag() {
     let document = serde_json::to_value(node_admin::api::document()).unwrap();
-    let forms = document["components"]["schemas"].as_object().unwrap();
+    let schemas = document["components"]["schemas"].as_object().unwrap();
     let text = guide("ADMIN.md");
     let mut checked = 0;
     for (at, _) in text.match_indices("'[{").chain(text.match_indices("'{\"")) {
         let json = text[at + 1..].split('\'').next().unwrap_or_default();
         let flag = text[..at].rsplit("--").next().and_then(|flag| flag.split_whitespace().next()).unwrap_or_default();
         let value: Value = serde_json::from_str(json).unwrap_or_else(|error| panic!("--{flag} {json}: {error}"));
-        let mut fields = forms.values().map(|form| &form["properties"][flag]).filter(|field| !field.is_null());
-        assert!(fields.any(|field| fault_of(&document, field, &value, false).is_none()), "--{flag} {json}");
+        let mut fields = schemas.values().map(|schema| &schema["properties"][flag]).filter(|field| !field.is_null());
+        assert!(fields.any(|field| find_error(&document, field, &value, false).is_none()), "--{flag} {json}");
         checked += 1;
     }
     assert!(checked >= 3, "only {checked} were found");

@@ -1,5 +1,6 @@
-//! The process of a node: HTTP, sockets, actors and commands. The crates `cluster` and `storage` do replication and storage.
-//! Invariant: HTTP threads and the cluster's runtime meet only through bounded queues and short locks.
+//! The top crate of a node: the command line and startup, which assemble the `node-*` crates into one process. The
+//! crates `cluster` and `storage` provide replication and storage.
+//! Invariant: HTTP threads and the cluster's runtime interact only through bounded queues and short locks.
 
 pub mod cli;
 #[cfg(test)]

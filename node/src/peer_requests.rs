@@ -46,7 +46,8 @@ use proto::ids::{SessionId, ShardId};
 use serde_json::Value;
 use std::sync::Arc;
 
-/// Selects a handler by the request's name. The compiler checks each response type, and warns about a name that is used twice.
+/// Selects a handler by the request's name. The compiler checks each response type, and warns about a name that is used
+/// twice.
 macro_rules! dispatch {
     ($name:expr, $fields:expr, $($request:ident => |$argument:pat_param| $response:expr,)*) => {
         match $name {
@@ -59,7 +60,7 @@ macro_rules! dispatch {
     };
 }
 
-/// Answers an encoded request. `allow_drills`: whether operators may inject faults on this node.
+/// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
 pub async fn answer(local: &Local, allow_drills: bool, request: &[u8]) -> Vec<u8> {
     serde_json::to_vec(&handle(local, allow_drills, request).await).expect("a response is plain data")
 }

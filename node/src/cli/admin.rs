@@ -1,4 +1,4 @@
-//! `everdesk admin`: has one command for each route of the admin API, made from the table of routes.
+//! `everdesk admin`, with one command for each route of the admin API, generated from the route table.
 //! Invariant: each route has its command, with every parameter and field.
 
 use super::call::{self, Target};
@@ -178,7 +178,7 @@ fn fields(route: &Route, document: &Value) -> Vec<Field> {
 }
 
 fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_required: bool) -> Field {
-    // An enum may stand beside null, or have a schema of its own for each value.
+    // An enum may be combined with null, or have a separate schema for each value.
     let own = resolved(schema, document);
     let parts: Vec<&Value> =
         own["oneOf"].as_array().into_iter().flatten().map(|part| resolved(part, document)).collect();
@@ -201,7 +201,7 @@ fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_r
     Field { name: name.into(), about, is_required, kind, choices, is_secret: own["format"] == "password" }
 }
 
-/// Carries out the command of a route; false when the arguments name no route.
+/// Runs the command of a route. Returns false if the arguments name no route.
 /// # Errors
 /// The node refuses or does not answer, or a value is malformed.
 pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
@@ -233,12 +233,12 @@ pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
     let key = route.method.is_write().then(|| given.get_one::<String>("key")).flatten();
     let watch = (route.method == Method::Get).then(|| given.get_one::<u64>("watch")).flatten();
     loop {
-        let told = call::ask(&target, route.method.name(), &path, key.map(String::as_str), body.as_ref())?;
+        let response = call::ask(&target, route.method.name(), &path, key.map(String::as_str), body.as_ref())?;
         if watch.is_some() {
             // Moves the cursor to the top left and clears the screen.
             print!("\x1b[H\x1b[2J");
         }
-        print_response(&told, given)?;
+        print_response(&response, given)?;
         match watch {
             Some(seconds) => pause(Duration::from_secs(*seconds)),
             None => return Ok(true),
@@ -247,18 +247,18 @@ pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
 }
 
 fn pause(pause: Duration) {
-    // Nobody wakes this thread, so it sleeps for the whole time.
+    // Nothing unparks this thread, so it sleeps for the whole time.
     std::thread::park_timeout(pause);
 }
 
-fn print_response(told: &call::AdminResponse, given: &ArgMatches) -> anyhow::Result<()> {
-    let is_json = told.kind.starts_with("application/json") || told.body.is_empty();
+fn print_response(response: &call::AdminResponse, given: &ArgMatches) -> anyhow::Result<()> {
+    let is_json = response.kind.starts_with("application/json") || response.body.is_empty();
     let bytes = match (is_json, given.get_flag("json")) {
-        (true, true) if told.body.is_empty() => Vec::new(),
-        (true, true) => [told.body.as_slice(), b"\n"].concat(),
-        (true, false) if told.body.is_empty() => b"done\n".to_vec(),
-        (true, false) => render(&told.json()?).into_bytes(),
-        (false, _) => told.body.clone(),
+        (true, true) if response.body.is_empty() => Vec::new(),
+        (true, true) => [response.body.as_slice(), b"\n"].concat(),
+        (true, false) if response.body.is_empty() => b"done\n".to_vec(),
+        (true, false) => render(&response.json()?).into_bytes(),
+        (false, _) => response.body.clone(),
     };
     if let Some(file) = given.get_one::<PathBuf>("output") {
         return std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()));
@@ -320,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_route_has_a_command_that_clap_takes() {
+    fn every_route_has_a_valid_command() {
         let root = Command::new("admin").subcommands(commands());
         root.clone().debug_assert();
         let count: usize = root.get_subcommands().map(|noun| noun.get_subcommands().count()).sum();
@@ -333,16 +333,16 @@ mod tests {
         let line = ["admin", "nodes", "set-state", "n2", "--state", "draining"];
         assert!(root.clone().try_get_matches_from(line).is_ok());
         let line = ["admin", "nodes", "set-state", "n2", "--state", "removed"];
-        assert!(root.clone().try_get_matches_from(line).is_err(), "no operator wants that");
+        assert!(root.clone().try_get_matches_from(line).is_err(), "`removed` is not a valid choice");
         let line = ["admin", "agents", "add", "--site", "demo", "--name", "ann", "--password", "x"];
-        assert!(root.clone().try_get_matches_from(line).is_err(), "passwords do not stand in arguments");
+        assert!(root.clone().try_get_matches_from(line).is_err(), "passwords are not accepted as arguments");
         let line = ["admin", "seats", "set", "demo", "a1", "--capacity", "5", "--teams", "t1,t2", "--channels", "[]"];
         let given = root.try_get_matches_from(line).unwrap();
         let (_, seats) = given.subcommand().unwrap();
         let (_, set) = seats.subcommand().unwrap();
         let route = table().into_iter().find(|route| route.words == "seats set").unwrap();
-        let told = Value::Object(values(&fields(&route, &document()), set).unwrap());
-        assert_eq!(told, serde_json::json!({ "capacity": 5, "teams": ["t1", "t2"], "channels": [] }));
+        let body = Value::Object(values(&fields(&route, &document()), set).unwrap());
+        assert_eq!(body, serde_json::json!({ "capacity": 5, "teams": ["t1", "t2"], "channels": [] }));
     }
 
     #[test]

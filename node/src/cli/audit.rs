@@ -1,5 +1,6 @@
-//! `everdesk audit`: reads an audit log through the admin API or from a file, and checks its chain of hashes. It computes every hash itself.
-//! Invariant: there is an exit status of its own for a log that is broken or does not continue a head that was kept.
+//! `everdesk audit` reads an audit log through the admin API or from a file, and verifies its hash chain by recomputing
+//! every hash.
+//! Invariant: a log that is broken, or does not contain a previously saved head, has its own exit status.
 
 use super::admin::escaped;
 use super::output::Output;
@@ -15,11 +16,11 @@ use std::path::{Path, PathBuf};
 
 /// The exit status for a log that is broken.
 pub const BROKEN: u8 = 3;
-/// Entries per request.
+/// The number of entries per request.
 const PAGE: u32 = 1_000;
-/// Format version of exported files.
-const FORM: u32 = 1;
-/// Longest line of an exported file, in bytes.
+/// The format version of exported files.
+const FORMAT_VERSION: u32 = 1;
+/// The maximum length of a line in an exported file, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
 /// Which audit log to read.
@@ -100,12 +101,13 @@ fn page(which: &LogSelector, after: u64, limit: u32) -> anyhow::Result<AuditView
         Some(site) => format!("/admin/v1/sites/{}/audit", escaped(site)),
         None => "/admin/v1/audit".to_owned(),
     };
-    let told = call(&which.target, "GET", &format!("{base}?after={after}&limit={limit}"), None)?;
-    serde_json::from_value(told)
+    let response = call(&which.target, "GET", &format!("{base}?after={after}&limit={limit}"), None)?;
+    serde_json::from_value(response)
         .context("the response is not an audit log page: check that the node runs the same version")
 }
 
-/// Reads an audit log. `begin` gets the first page and says after which entry to start; `each` gets every entry up to the head of the last page.
+/// Reads an audit log. `begin` receives the first page and returns the seq after which to start. `each` receives every
+/// entry up to the head of the last page.
 fn read(
     which: &LogSelector,
     begin: impl FnOnce(&AuditView) -> anyhow::Result<u64>,
@@ -122,7 +124,7 @@ fn read(
         for entry in page.entries {
             each(entry)?;
         }
-        // A node that sends the same entries again and again would keep this loop running for ever.
+        // A node that keeps sending the same entries would otherwise keep this loop running forever.
         if last <= after {
             return Err(Broken { seq: after + 1, why: format!("found entry {last} instead") }.into());
         }
@@ -133,11 +135,11 @@ fn read(
     }
 }
 
-fn verify(which: &LogSelector, kept: Option<PointView>) -> anyhow::Result<()> {
+fn verify(which: &LogSelector, saved_head: Option<PointView>) -> anyhow::Result<()> {
     let verifier = std::cell::RefCell::new(None::<Verifier>);
     let mut entries = 0_u64;
     let begin = |first: &AuditView| {
-        let begun = Verifier::new(&first.chain, first.cut.clone(), kept.clone())?;
+        let begun = Verifier::new(&first.chain, first.cut.clone(), saved_head.clone())?;
         verifier.replace(Some(begun));
         Ok(first.cut.seq)
     };
@@ -149,19 +151,19 @@ fn verify(which: &LogSelector, kept: Option<PointView>) -> anyhow::Result<()> {
         Ok(())
     })?;
     let verifier = verifier.into_inner().context("nothing was read")?;
-    print_result(entries, verifier.end(&head)?, kept.is_some())
+    print_result(entries, verifier.end(&head)?, saved_head.is_some())
 }
 
-fn print_result(entries: u64, head: PointView, is_kept: bool) -> anyhow::Result<()> {
-    let kept = if is_kept { "; the log matches --head" } else { "" };
-    println!("{entries} entries, none modified{kept}");
+fn print_result(entries: u64, head: PointView, has_saved_head: bool) -> anyhow::Result<()> {
+    let suffix = if has_saved_head { "; the log matches --head" } else { "" };
+    println!("{entries} entries, none modified{suffix}");
     println!("{head}");
     Ok(())
 }
 
-fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
+fn verify_file(path: &Path, saved_head: Option<PointView>) -> anyhow::Result<()> {
     let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
-    // PowerShell saves what a command prints as UTF-16.
+    // PowerShell saves redirected output as UTF-16.
     let mut lines = Lines::new(BufReader::new(file), LINE_BYTES_MAX);
     // Editors add blank lines.
     let mut next = || loop {
@@ -170,16 +172,16 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
             line => return line.map_err(|error| anyhow!("{}: {error}", path.display())),
         }
     };
-    let top: ExportHeader = serde_json::from_str(&next()?.unwrap_or_default())
+    let header: ExportHeader = serde_json::from_str(&next()?.unwrap_or_default())
         .context("this file was not created by `everdesk audit export`")?;
-    if top.everdesk_audit != FORM {
+    if header.everdesk_audit != FORMAT_VERSION {
         bail!(
-            "the file has format {}, but this build reads format {FORM}: use the build that exported it",
-            top.everdesk_audit
+            "the file has format {}, but this build reads format {FORMAT_VERSION}: use the build that exported it",
+            header.everdesk_audit
         );
     }
-    let is_kept = kept.is_some();
-    let mut verifier = Verifier::new(&top.chain, top.cut, kept)?;
+    let has_saved_head = saved_head.is_some();
+    let mut verifier = Verifier::new(&header.chain, header.cut, saved_head)?;
     let mut entries = 0;
     while let Some(text) = next()? {
         let seq = verifier.at().seq + 1;
@@ -187,7 +189,7 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
             if next()?.is_some() {
                 return Err(Broken { seq, why: "unexpected data after the end of the log".into() }.into());
             }
-            return print_result(entries, verifier.end(&head)?, is_kept);
+            return print_result(entries, verifier.end(&head)?, has_saved_head);
         }
         let unreadable = |error: serde_json::Error| Broken { seq, why: format!("the entry cannot be parsed: {error}") };
         let entry: EntryView = serde_json::from_str(&text).map_err(unreadable)?;
@@ -202,7 +204,7 @@ fn export(which: &LogSelector, out: &mut impl Write) -> anyhow::Result<()> {
     let put = |text: serde_json::Result<String>| -> anyhow::Result<()> { Ok(writeln!(out.borrow_mut(), "{}", text?)?) };
     let begin = |first: &AuditView| {
         let (chain, cut) = (first.chain.clone(), first.cut.clone());
-        put(serde_json::to_string(&ExportHeader { everdesk_audit: FORM, chain, cut }))?;
+        put(serde_json::to_string(&ExportHeader { everdesk_audit: FORMAT_VERSION, chain, cut }))?;
         Ok(first.cut.seq)
     };
     let head = read(which, begin, |entry| put(serde_json::to_string(&entry)))?;
@@ -269,8 +271,8 @@ mod tests {
     /// An exported log of some entries, and its head.
     fn exported(count: u64) -> (Vec<String>, PointView) {
         let (mut at, mut lines) = (PointView::origin(), Vec::new());
-        let top = ExportHeader { everdesk_audit: FORM, chain: "operators".into(), cut: at.clone() };
-        lines.push(serde_json::to_string(&top).unwrap() + "\n");
+        let header = ExportHeader { everdesk_audit: FORMAT_VERSION, chain: "operators".into(), cut: at.clone() };
+        lines.push(serde_json::to_string(&header).unwrap() + "\n");
         for seq in 1..=count {
             let text = |text: &str| text.to_owned();
             let mut entry = EntryView {
@@ -298,10 +300,10 @@ mod tests {
         (lines, at)
     }
 
-    fn broken_at(lines: &[String], kept: Option<&PointView>) -> Option<u64> {
+    fn broken_at(lines: &[String], saved_head: Option<&PointView>) -> Option<u64> {
         let file = written(lines);
-        let checked = verify_file(file.path(), kept.cloned());
-        checked.err().map(|error| error.downcast::<Broken>().expect("it is broken, and no other error").seq)
+        let checked = verify_file(file.path(), saved_head.cloned());
+        checked.err().map(|error| error.downcast::<Broken>().expect("the only expected error is `Broken`").seq)
     }
 
     #[test]
@@ -326,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exported_file_is_verified_without_a_node_and_every_damage_is_found() {
+    fn exported_file_is_verified_offline_and_damage_is_located() {
         let (lines, head) = exported(9);
         assert_eq!(broken_at(&lines, Some(&head)), None);
         let mut changed = lines.clone();

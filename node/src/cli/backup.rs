@@ -1,4 +1,5 @@
-//! `everdesk backup`: creates, lists, checks, prunes and restores backups. Invariant: damage gives an exit status other than 0.
+//! `everdesk backup` creates, lists, verifies, prunes and restores backups. Invariant: damage causes a nonzero exit
+//! status.
 
 use super::new_directory::NewDirectory;
 use super::{Target, call};
@@ -88,9 +89,9 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
 
 async fn create(target: &Target, place: &str, full: bool, rate: Option<u32>) -> anyhow::Result<()> {
     let body = json!({ "to": place, "full": full, "rate_mib_s": rate });
-    let begun = call(target, "POST", "/admin/v1/backups", Some(body))?;
+    let started = call(target, "POST", "/admin/v1/backups", Some(body))?;
     let id =
-        begun["id"].as_str().context("the response has no id: check that the node runs the same version")?.to_owned();
+        started["id"].as_str().context("the response has no id: check that the node runs the same version")?.to_owned();
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let body = call(target, "GET", "/admin/v1/backups", None)?;
@@ -176,7 +177,7 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
 }
 
 async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
-    // Pruning marks its work at the place, so the place must be ready for writing.
+    // Pruning writes a mark to the location, so it must be opened for writing.
     let place = Place::open(place, true)?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
@@ -226,7 +227,7 @@ async fn restore(
     Ok(())
 }
 
-/// Prints the changes from after the backup that the restore applied again.
+/// Prints the changes made after the backup that the restore reapplied.
 fn print_reapplied(restored: &Restored) {
     if restored.erased > 0 {
         println!("{} visitors who were erased after this backup were erased again", restored.erased);
@@ -281,8 +282,8 @@ fn new_identity_key(site: &str) -> String {
 }
 
 /// Prints the revoked credentials, so that their owners can get new ones.
-fn print_revoked(ended: &RevokedCredentials) {
-    let RevokedCredentials { api_tokens, api_keys, agents } = ended;
+fn print_revoked(revoked: &RevokedCredentials) {
+    let RevokedCredentials { api_tokens, api_keys, agents } = revoked;
     println!(
         "These credentials were revoked because the backup may predate their revocation (use --keep-credentials to keep them):"
     );
@@ -302,7 +303,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commands_for_a_new_identity_key_are_those_of_the_guide() {
+    fn identity_key_commands_match_the_guide() {
         let guide = include_str!("../../../docs/operate/backup.md");
         let text = new_identity_key("shop");
         let commands: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  curl ")).collect();

@@ -1,13 +1,14 @@
-//! Sends the requests of the command line to the admin API. Invariant: a refusal is one line, with the reason that the node gave.
+//! Sends the CLI's requests to the admin API. Invariant: an error response is printed as one line, with the node's
+//! reason.
 
 use anyhow::{Context, bail};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Longest wait for an answer: a profile or a drill takes up to a minute.
+/// The response timeout. A profile or a drill takes up to a minute.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(75);
-/// Longest answer, in bytes: a heap profile.
+/// The maximum size of a response, in bytes. Heap profiles are the largest.
 const RESPONSE_BYTES_MAX: u64 = 64 << 20;
 
 /// Which node to ask.
@@ -32,7 +33,7 @@ pub struct AdminResponse {
 
 impl AdminResponse {
     /// # Errors
-    /// The answer is not JSON.
+    /// The response is not JSON.
     pub fn json(&self) -> anyhow::Result<Value> {
         if self.body.is_empty() {
             return Ok(Value::Null);
@@ -52,7 +53,7 @@ fn credential(dir: &Path) -> anyhow::Result<Value> {
     })
 }
 
-/// The address to ask, and the token to send.
+/// Returns the admin API's URL and the token to send.
 fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
     let (url, token) = match (&target.admin, &target.api_token) {
         (Some(url), Some(token)) => (url.clone(), token.clone()),
@@ -80,10 +81,10 @@ fn send_request(
     path: &str,
     key: Option<&str>,
     body: Option<&Value>,
-    within: Option<Duration>,
+    timeout: Option<Duration>,
 ) -> anyhow::Result<ureq::http::Response<ureq::Body>> {
     let (base, token) = resolve_target(target)?;
-    let agent = http_agent(within);
+    let agent = http_agent(timeout);
     let mut request = ureq::http::Request::builder()
         .method(method)
         .uri(format!("{base}{path}"))
@@ -103,9 +104,9 @@ fn send_request(
         .with_context(|| format!("{base} is not responding; start the node, or specify another one with --admin"))
 }
 
-/// Sends a request to the node and reads the answer.
+/// Sends a request to the node and reads the response.
 /// # Errors
-/// The node does not answer, or it refuses.
+/// The node does not respond, or returns an error.
 pub fn ask(
     target: &Target,
     method: &str,
@@ -119,16 +120,16 @@ pub fn ask(
     let body = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec()?;
     if !status.is_success() {
         let value: Value = serde_json::from_slice(&body).unwrap_or_default();
-        // The clients' listener sends the second form.
-        let told = value["detail"].as_str().or(value["error"]["message"].as_str());
-        bail!("{}", told.map_or_else(|| String::from_utf8_lossy(&body).into_owned(), str::to_owned));
+        // The client listener uses the second format.
+        let detail = value["detail"].as_str().or(value["error"]["message"].as_str());
+        bail!("{}", detail.map_or_else(|| String::from_utf8_lossy(&body).into_owned(), str::to_owned));
     }
     Ok(AdminResponse { kind, body })
 }
 
 /// Copies a stream to standard output until it ends.
 /// # Errors
-/// The node does not answer, or it refuses.
+/// The node does not respond, or returns an error.
 pub fn follow(target: &Target, path: &str) -> anyhow::Result<()> {
     let response = send_request(target, "GET", path, None, None, None)?;
     let status = response.status();
@@ -140,9 +141,9 @@ pub fn follow(target: &Target, path: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Sends a request to the node and reads the answer as JSON.
+/// Sends a request to the node and parses the response as JSON.
 /// # Errors
-/// Those of `ask`, and an answer that is not JSON.
+/// Those of `ask`, or the response is not JSON.
 pub fn call(target: &Target, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<Value> {
     ask(target, method, path, None, body.as_ref())?.json()
 }

@@ -1,4 +1,5 @@
-//! Generates the tables of docs/CONFIGURATION.md from the flags and the cluster settings, and checks that the page is current.
+//! Generates the tables of docs/CONFIGURATION.md from the flags and the cluster settings, and checks that the page is
+//! current.
 //! Invariant: the tables are the same on every machine. They show declared defaults, never values from the environment.
 
 use super::full_command;
@@ -7,7 +8,7 @@ use node_base::settings::{Kind, Setting};
 use std::path::Path;
 
 const PAGE: &str = "../docs/CONFIGURATION.md";
-/// Set to `new`, it makes the test rewrite the tables.
+/// Setting this variable to `new` makes the test rewrite the tables.
 const SWITCH: &str = "EVERDESK_GOLDEN";
 const END_MARKER: &str = "<!-- end generated -->";
 const FLAGS_HEADER: &str = "| Flag | Environment variable | Default | Description |\n|---|---|---|---|\n";

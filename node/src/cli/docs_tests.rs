@@ -23,18 +23,18 @@ const GUIDES: [&str; 17] = [
     "docs/reference/bots.md",
 ];
 
-/// The words after `everdesk` in a line of a code block, as a shell takes them: up to a comment, pipe or redirection.
+/// Splits an `everdesk` command in a line of a code block into words, up to a comment, pipe or redirection.
 fn command_of(line: &str) -> Option<Vec<&str>> {
     let mut words = line.split_whitespace().skip_while(|word| *word != "everdesk").peekable();
     words.peek()?;
     let before = line.split("everdesk").next().unwrap_or_default().trim_end();
-    let stands_first = before.is_empty() || before.ends_with(['|', '$']) || before.ends_with("sudo");
+    let starts_command = before.is_empty() || before.ends_with(['|', '$']) || before.ends_with("sudo");
     let ends = |word: &&str| *word == "<" || word.starts_with(['#', '>', '|', '&', ';']);
-    stands_first.then(|| words.take_while(|word| !ends(word)).collect())
+    starts_command.then(|| words.take_while(|word| !ends(word)).collect())
 }
 
 #[test]
-fn every_command_of_the_guides_is_one() {
+fn every_command_in_the_guides_parses() {
     let root = Path::new("..");
     let (mut checked, mut wrong) = (0, Vec::new());
     for guide in GUIDES {

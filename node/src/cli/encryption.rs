@@ -1,4 +1,5 @@
-//! `everdesk encryption`, and the line about encryption in `everdesk status`. Invariant: a key file is never overwritten.
+//! `everdesk encryption`, and the line about encryption in `everdesk status`. Invariant: a key file is never
+//! overwritten.
 
 use super::call::{Target, call};
 use anyhow::{Context, ensure};
@@ -45,7 +46,7 @@ fn save(path: &Path, key: Key) -> std::io::Result<()> {
     File::open(path.canonicalize()?.parent().unwrap_or(path))?.sync_all()
 }
 
-/// Prints nothing if no node has a key, or the node is too old to tell.
+/// Prints nothing if no node has a key, or if the node is too old to report encryption.
 pub fn print_status(target: &Target) {
     let Ok(view) = call(target, "GET", "/admin/v1/encryption", None) else { return };
     if view["nodes"].as_array().into_iter().flatten().any(|node| node["master_key"].is_string()) {

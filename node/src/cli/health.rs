@@ -1,5 +1,5 @@
-//! `everdesk health`: asks a node whether it can serve clients, for the health checks of containers.
-//! Invariant: it needs no credential and no data directory, and ends within the time that was given.
+//! `everdesk health` checks whether a node can serve clients, for container health checks.
+//! Invariant: it needs no credential and no data directory, and finishes within the given timeout.
 
 use anyhow::{Context, bail};
 use node_base::util::addresses::listen_address;
@@ -24,9 +24,9 @@ pub struct HealthArgs {
     within_ms: u64,
 }
 
-/// Prints `ready` or `live` if the node says so.
+/// Prints `ready` or `live` if the node reports that state.
 /// # Errors
-/// The node does not answer, or says why it cannot serve.
+/// The node does not respond, or reports why it cannot serve.
 pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
     let word = if args.live { "live" } else { "ready" };
     let address = reachable(args.listen);
@@ -71,38 +71,38 @@ mod tests {
         let address = listener.local_addr().expect("bound");
         let thread = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().expect("a connection");
-            let mut asked = [0; 1024];
-            let len = stream.read(&mut asked).expect("a request");
+            let mut request = [0; 1024];
+            let len = stream.read(&mut request).expect("a request");
             stream.write_all(answer.as_bytes()).expect("an answer");
-            String::from_utf8_lossy(&asked[..len]).into_owned()
+            String::from_utf8_lossy(&request[..len]).into_owned()
         });
         (address, thread)
     }
 
     #[test]
-    fn all_addresses_are_asked_on_this_machine() {
-        let asked = |text: &str| reachable(text.parse().expect("an address")).to_string();
-        assert_eq!(asked("0.0.0.0:8080"), "127.0.0.1:8080");
-        assert_eq!(asked("[::]:8080"), "[::1]:8080");
-        assert_eq!(asked("10.0.0.1:80"), "10.0.0.1:80");
+    fn unspecified_address_becomes_loopback() {
+        let target = |text: &str| reachable(text.parse().expect("an address")).to_string();
+        assert_eq!(target("0.0.0.0:8080"), "127.0.0.1:8080");
+        assert_eq!(target("[::]:8080"), "[::1]:8080");
+        assert_eq!(target("10.0.0.1:80"), "10.0.0.1:80");
     }
 
     #[test]
-    fn a_node_that_is_not_ready_says_why() {
+    fn unready_node_reports_the_reason() {
         let body = r#"{"ready":false,"reasons":["this node is going away"]}"#;
         let answer = format!("HTTP/1.1 503 No\r\nContent-Length: {}\r\n\r\n{body}", body.len());
         let (address, thread) = server(Box::leak(answer.into_boxed_str()));
-        let said = check(&args(address)).expect_err("503").to_string();
-        assert_eq!(said, "not ready: this node is going away");
+        let message = check(&args(address)).expect_err("503").to_string();
+        assert_eq!(message, "not ready: this node is going away");
         assert!(thread.join().expect("answered").starts_with("GET /health/ready "));
     }
 
     #[test]
-    fn a_ready_node_is_well_and_nobody_is_not() {
+    fn ready_node_passes_and_closed_port_fails() {
         let (address, thread) = server("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}");
         check(&args(address)).expect("200");
         thread.join().expect("answered");
         // The server's listener is closed now.
-        assert!(check(&args(address)).expect_err("nobody").to_string().contains("is not responding"));
+        assert!(check(&args(address)).expect_err("the port is closed").to_string().contains("is not responding"));
     }
 }

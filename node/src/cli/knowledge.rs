@@ -7,7 +7,7 @@ use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const IMPORT_WITHIN: Duration = Duration::from_secs(120);
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Debug, clap::Subcommand)]
 pub enum KnowledgeCommand {
@@ -60,7 +60,7 @@ fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> anyhow
         .append_pair("file", &file.file_name().unwrap_or_default().to_string_lossy())
         .append_pair("dry_run", &dry_run.to_string())
         .extend_pairs(bot.map(|bot| ("bot", bot)));
-    let request = super::call::http_agent(Some(IMPORT_WITHIN)).put(url.as_str());
+    let request = super::call::http_agent(Some(IMPORT_TIMEOUT)).put(url.as_str());
     let request = request.header("authorization", format!("Bearer {}", api_key.trim()));
     let mut response = request.send(&bytes).context("cannot reach the node: check --url")?;
     let (status, body) = (response.status(), response.body_mut().read_to_vec()?);

@@ -190,7 +190,8 @@ fn full_command() -> clap::Command {
     Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
 }
 
-/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage, an invalid configuration file or a wrong master key, 3 a broken audit log, 75 a full disk.
+/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage, an invalid configuration file or a wrong master key,
+/// 3 a broken audit log, 75 a full disk.
 pub fn main() -> ExitCode {
     output::install_broken_pipe_hook();
     match parse_and_run() {
@@ -223,7 +224,7 @@ const EXIT_USAGE: u8 = 2;
 #[error("the disk is full: free up space, then restart the node")]
 struct DiskFull;
 
-/// How the system words it. Several parts of the program pass this text on.
+/// The operating system's message for a full disk. Several parts of the program pass it on as text.
 const NO_SPACE: &str = "No space left on device";
 
 /// Marks an error that comes from a full disk.
@@ -385,15 +386,15 @@ fn time_text(ms: Option<u64>) -> String {
     at.map_or_else(|| "-".into(), |at| at.strftime("%Y-%m-%d %H:%M:%S").to_string())
 }
 
-/// Prints what was created, and what to do with it.
-fn print_new_cluster(drafted: &RestoreSummary, dir: &Path) {
-    let told = drafted.reconciled;
+/// Prints a summary of the new cluster and how to start it.
+fn print_new_cluster(summary: &RestoreSummary, dir: &Path) {
+    let counts = summary.reconciled;
     println!(
         "single-node cluster {} on {}: {} sessions; {} conversations assigned, {} waiting; {} pending cross-shard messages reconciled",
-        drafted.name, drafted.node, told.sessions, told.assigned, told.waiting, told.mails
+        summary.name, summary.node, counts.sessions, counts.assigned, counts.waiting, counts.mails
     );
-    if !drafted.unknown_agents.is_empty() {
-        println!("conversations are assigned to these agents, who have no account: {:?}", drafted.unknown_agents);
+    if !summary.unknown_agents.is_empty() {
+        println!("conversations are assigned to these agents, who have no account: {:?}", summary.unknown_agents);
     }
     let key = at_rest::Keyring::of(dir)
         .map(|keyring| format!(" and the master key {}", keyring.master().id()))
@@ -412,7 +413,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_on_a_full_disk_is_told_from_other_failures() {
+    fn full_disk_at_startup_is_distinguished_from_other_failures() {
         let failed = |code: i32| {
             let cause = anyhow::Error::from(std::io::Error::from_raw_os_error(code));
             mark_disk_full(cause.context("data directory ./data"))
@@ -433,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn help_tells_nobody_of_what_is_for_tests() {
+    fn help_hides_test_only_flags() {
         let mut line = full_command();
         let start = line.find_subcommand_mut("start").unwrap();
         let help = start.render_long_help().to_string();

@@ -1,5 +1,6 @@
 //! Creates the data directory that a restore or a recovery fills.
-//! Invariant: no node starts from the directory until it is complete, however this process ends. The node would found an empty cluster there.
+//! Invariant: no node starts from the directory until it is complete, however this process ends. Otherwise the node
+//! would create an empty cluster there.
 
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
@@ -21,25 +22,25 @@ impl NewDirectory {
     /// It holds other files, is in use, or cannot be written.
     pub fn make(dir: &Path) -> anyhow::Result<NewDirectory> {
         let claim = DataDir::claim(dir)?;
-        let made = NewDirectory { dir: dir.to_owned(), _claim: claim };
+        let directory = NewDirectory { dir: dir.to_owned(), _claim: claim };
         if is_unfinished(dir) {
-            made.clear()?;
-        } else if made.others()?.next().is_some() {
+            directory.clear()?;
+        } else if directory.other_files()?.next().is_some() {
             bail!("{} is not empty: specify a new directory", dir.display());
         }
         mark_unfinished(dir).with_context(|| format!("cannot write {}", dir.display()))?;
-        Ok(made)
+        Ok(directory)
     }
 
-    /// Marks the directory as complete, or empties it when `made` is an error.
+    /// Marks the directory as complete, or empties it if `result` is an error.
     /// # Errors
-    /// The error of `made`, with what to do next.
-    pub fn finish<T>(self, made: anyhow::Result<T>) -> anyhow::Result<T> {
+    /// The error of `result`, with advice on what to do next.
+    pub fn finish<T>(self, result: anyhow::Result<T>) -> anyhow::Result<T> {
         let dir = self.dir.display();
-        match made {
-            Ok(made) => {
+        match result {
+            Ok(result) => {
                 mark_finished(&self.dir).with_context(|| format!("cannot write {dir}"))?;
-                Ok(made)
+                Ok(result)
             }
             Err(error) => {
                 // Files that cannot be removed do no harm: the directory is still marked as unfinished.
@@ -50,14 +51,14 @@ impl NewDirectory {
         }
     }
 
-    fn others(&self) -> anyhow::Result<impl Iterator<Item = PathBuf>> {
+    fn other_files(&self) -> anyhow::Result<impl Iterator<Item = PathBuf>> {
         let entries = std::fs::read_dir(&self.dir)?.flatten();
         Ok(entries.filter(|entry| entry.file_name() != CLAIM).map(|entry| entry.path()))
     }
 
     /// Removes everything but the lock file and the mark.
     fn clear(&self) -> anyhow::Result<()> {
-        for path in self.others()?.filter(|path| !path.ends_with(cluster::node::UNFINISHED)) {
+        for path in self.other_files()?.filter(|path| !path.ends_with(cluster::node::UNFINISHED)) {
             let removed = if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
             removed.with_context(|| format!("cannot remove {}", path.display()))?;
         }
@@ -70,13 +71,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_restore_leaves_a_directory_that_only_a_restore_may_use() {
-        let place = tempfile::tempdir().unwrap();
-        let dir = place.path().join("data");
-        let made = NewDirectory::make(&dir).unwrap();
+    fn failed_restore_leaves_a_directory_only_a_restore_can_use() {
+        let parent = tempfile::tempdir().unwrap();
+        let dir = parent.path().join("data");
+        let directory = NewDirectory::make(&dir).unwrap();
         std::fs::create_dir(dir.join("db")).unwrap();
-        let told = format!("{:#}", made.finish::<()>(Err(anyhow::anyhow!("chunk x is damaged"))).unwrap_err());
-        assert!(told.contains("run the command again") && told.contains("chunk x is damaged"), "{told}");
+        let message = format!("{:#}", directory.finish::<()>(Err(anyhow::anyhow!("chunk x is damaged"))).unwrap_err());
+        assert!(message.contains("run the command again") && message.contains("chunk x is damaged"), "{message}");
         assert!(is_unfinished(&dir) && !dir.join("db").exists());
 
         // A killed restore leaves its rows, too.
@@ -85,6 +86,6 @@ mod tests {
         assert!(!is_unfinished(&dir) && !dir.join("db").exists());
 
         std::fs::write(dir.join("identity"), "").unwrap();
-        assert!(NewDirectory::make(&dir).is_err(), "somebody's data");
+        assert!(NewDirectory::make(&dir).is_err(), "the directory holds other data");
     }
 }

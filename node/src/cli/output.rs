@@ -1,4 +1,5 @@
-//! Standard output of commands. Invariant: a command ends quietly when nobody reads it any more, as in `everdesk status | head`.
+//! The standard output of commands. Invariant: a command exits quietly when its reader closes the pipe, as in
+//! `everdesk status | head`.
 
 use std::io::{self, ErrorKind, Write};
 
@@ -24,12 +25,13 @@ fn exit_on_broken_pipe<T>(written: io::Result<T>) -> io::Result<T> {
 
 /// Does the same for `println!`, which panics when it cannot write.
 pub fn install_broken_pipe_hook() {
-    let usual = std::panic::take_hook();
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        let is_unread = |text: &String| text.starts_with("failed printing to stdout") && text.contains("Broken pipe");
-        if panic.payload().downcast_ref::<String>().is_some_and(is_unread) {
+        let is_broken_pipe =
+            |text: &String| text.starts_with("failed printing to stdout") && text.contains("Broken pipe");
+        if panic.payload().downcast_ref::<String>().is_some_and(is_broken_pipe) {
             std::process::exit(0);
         }
-        usual(panic);
+        default_hook(panic);
     }));
 }

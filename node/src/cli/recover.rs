@@ -1,5 +1,5 @@
-//! `everdesk recover`: shows what is left of a cluster, asks for its name, and creates a new cluster from it.
-//! Invariant: nothing is written before the name was given, and never into a directory that was read.
+//! `everdesk recover` shows what is left of a cluster, prompts for its name, and creates a new cluster from it.
+//! Invariant: nothing is written before the name is confirmed, and never into a source directory.
 
 use super::new_directory::NewDirectory;
 use super::{print_new_cluster, time_text};
@@ -38,7 +38,7 @@ pub struct RecoverArgs {
 
 pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     // No node may start from these directories while they are read.
-    let held = args.data_dirs.iter().map(|dir| DataDir::lock_for_reading(dir)).collect::<Result<Vec<_>, _>>()?;
+    let locks = args.data_dirs.iter().map(|dir| DataDir::lock_for_reading(dir)).collect::<Result<Vec<_>, _>>()?;
     let masters = args.encryption.source.load()?;
     for dir in &args.data_dirs {
         encryption::unlock(dir, &masters)?;
@@ -60,11 +60,11 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     };
     let recovered =
         args.encryption.open(&args.into, &masters).and_then(|_| Ok(survivors.recover(&args.into, &accepted, &fresh)?));
-    let (drafted, credential) =
-        into.finish(recovered.and_then(|drafted| Ok((drafted, copy_credential(&args.data_dirs, &args.into)?))))?;
-    drop(held);
+    let (summary, credential) =
+        into.finish(recovered.and_then(|summary| Ok((summary, copy_credential(&args.data_dirs, &args.into)?))))?;
+    drop(locks);
     println!("recovered into {}", args.into.display());
-    print_new_cluster(&drafted, &args.into);
+    print_new_cluster(&summary, &args.into);
     if !credential {
         println!(
             "No admin.json was found in any directory. The node generates a token for local commands when it starts."
@@ -119,7 +119,7 @@ fn row(name: &str, choice: &Choice) -> String {
     format!("{name:<6} {from:<10} {last:<16} {committed:<16} {at:<20} {missing} of {voters}{learner}{damage}")
 }
 
-/// Asks for the cluster's name. It is long, so people copy it, and then they have looked at it.
+/// Prompts for the cluster's name. It is long, so people have to look at the output to copy it.
 fn confirm(name: &str, given: Option<&str>) -> anyhow::Result<()> {
     let typed = match given {
         Some(given) => given.to_owned(),
@@ -137,7 +137,7 @@ fn confirm(name: &str, given: Option<&str>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Copies the admin credential of the first directory that has one; false when none has.
+/// Copies the admin credential of the first directory that has one. Returns false if none has.
 fn copy_credential(from: &[PathBuf], into: &Path) -> anyhow::Result<bool> {
     for dir in from {
         let path = dir.join(crate::startup::CREDENTIAL);

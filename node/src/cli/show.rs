@@ -1,13 +1,14 @@
-//! Formats an answer for the terminal: fields line by line, lists as tables. Invariant: every field is shown, except an empty `next`.
+//! Formats a response for the terminal: fields line by line, lists as tables. Invariant: every field is shown, except
+//! an empty `next`.
 
 use serde_json::{Map, Value};
 use std::fmt::Write;
 
-/// The answer as text that ends with a line break.
+/// Renders the response as text that ends with a line break.
 pub fn render(value: &Value) -> String {
     let mut out = String::new();
     match value {
-        Value::Object(object) => facts(&mut out, object),
+        Value::Object(object) => fields(&mut out, object),
         Value::Array(rows) => table(&mut out, rows),
         other => out = format!("{}\n", cell(other)),
     }
@@ -18,7 +19,7 @@ fn is_table(value: &Value) -> bool {
     value.as_array().is_some_and(|rows| rows.iter().any(Value::is_object))
 }
 
-fn facts(out: &mut String, object: &Map<String, Value>) {
+fn fields(out: &mut String, object: &Map<String, Value>) {
     let short: Vec<(&String, &Value)> = object.iter().filter(|(_, value)| !is_table(value)).collect();
     // A list without other fields is printed without its name.
     let lists: Vec<(&String, &Value)> = object.iter().filter(|(_, value)| is_table(value)).collect();
@@ -70,8 +71,8 @@ fn cell(value: &Value) -> String {
         Value::Array(values) if values.is_empty() => "-".into(),
         Value::Array(values) => values.iter().map(cell).collect::<Vec<_>>().join(", "),
         Value::Object(object) => {
-            let facts = object.iter().filter(|(_, value)| !value.is_null());
-            facts.map(|(name, value)| format!("{name}={}", cell(value))).collect::<Vec<_>>().join(" ")
+            let fields = object.iter().filter(|(_, value)| !value.is_null());
+            fields.map(|(name, value)| format!("{name}={}", cell(value))).collect::<Vec<_>>().join(" ")
         }
         other => other.to_string(),
     }
@@ -83,7 +84,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_list_is_a_table_and_facts_are_lines() {
+    fn lists_render_as_tables_and_fields_as_lines() {
         let value = json!({ "ready": true, "nodes": [{ "node": "n1", "up": true }, { "node": "n10", "zone": null }], "next": null });
         assert_eq!(render(&value), "ready  true\n\nnodes:\nnode  up    zone\nn1    true  -\nn10   -     -\n");
     }

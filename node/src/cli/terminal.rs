@@ -1,5 +1,6 @@
-//! `everdesk chat`: sends lines of the terminal as messages and prints what arrives, with the same client as bots and tests.
-//! Invariant: it ends only after every line was acked or finally refused.
+//! `everdesk chat` sends terminal lines as messages and prints incoming events, with the same client that bots and
+//! tests use.
+//! Invariant: it exits only after every line was acked or permanently refused.
 
 use anyhow::{Context, anyhow, bail};
 use everdesk_client::{ChatClient, Config, Item, PendingAck, Via, http};
@@ -11,9 +12,9 @@ use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
 use tokio::sync::mpsc;
 
-/// Most lines without an ack. At the limit, no further line is read.
+/// The maximum number of unacknowledged lines. At the limit, no further line is read.
 const LINES_MAX: usize = 64;
-/// Longest line of standard input, in bytes. The server refuses messages long before.
+/// The maximum length of an input line, in bytes. The server's limit for messages is much lower.
 const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Whom to chat as.
@@ -66,8 +67,8 @@ pub async fn run(args: ChatArgs) -> anyhow::Result<()> {
     let (client, items) = ChatClient::start(Config { raw: args.json, via: args.via, ..config });
     let (acks, acks_in) = mpsc::channel(LINES_MAX);
     let mut screen = Screen { json: args.json, me, session, stopped: false };
-    let talk = ChatHandle { client, acks };
-    chat_loop(talk, items, acks_in, &mut input, &mut screen).await
+    let chat = ChatHandle { client, acks };
+    chat_loop(chat, items, acks_in, &mut input, &mut screen).await
 }
 
 struct ChatHandle {
@@ -76,7 +77,7 @@ struct ChatHandle {
 }
 
 async fn chat_loop(
-    talk: ChatHandle,
+    chat: ChatHandle,
     mut items: mpsc::Receiver<Item>,
     mut acks: mpsc::Receiver<PendingAck>,
     input: &mut mpsc::Receiver<String>,
@@ -91,22 +92,22 @@ async fn chat_loop(
             }
         }
     });
-    let mut talk = Some(talk);
+    let mut chat = Some(chat);
     // Keeps the client alive while the last acks come in.
-    let client = talk.as_ref().map(|talk| talk.client.clone());
+    let client = chat.as_ref().map(|chat| chat.client.clone());
     loop {
         tokio::select! {
             item = items.recv() => match item {
                 Some(item) => screen.show(item)?,
                 None => break,
             },
-            line = input.recv(), if talk.is_some() => {
-                let goes_on = match (&talk, line) {
-                    (Some(talk), Some(line)) => handle_line(talk, &line, screen).await?,
+            line = input.recv(), if chat.is_some() => {
+                let should_continue = match (&chat, line) {
+                    (Some(chat), Some(line)) => handle_line(chat, &line, screen).await?,
                     _ => false,
                 };
-                if !goes_on {
-                    talk = None;
+                if !should_continue {
+                    chat = None;
                 }
             }
             _ = waits.join_next() => break,
@@ -123,8 +124,8 @@ async fn chat_loop(
     Ok(())
 }
 
-/// Does what a line says; false when the user wants to leave.
-async fn handle_line(talk: &ChatHandle, line: &str, screen: &mut Screen) -> anyhow::Result<bool> {
+/// Handles one input line. Returns false if the user wants to quit.
+async fn handle_line(chat: &ChatHandle, line: &str, screen: &mut Screen) -> anyhow::Result<bool> {
     if line == "/quit" {
         return Ok(false);
     }
@@ -142,13 +143,13 @@ async fn handle_line(talk: &ChatHandle, line: &str, screen: &mut Screen) -> anyh
         return Ok(true);
     };
     if line == "/close" {
-        if let Err(error) = talk.client.close(session).await {
+        if let Err(error) = chat.client.close(session).await {
             eprintln!("not closed: {error}");
         }
     } else if !line.is_empty() {
-        let ack = talk.client.enqueue(session, line).await?;
+        let ack = chat.client.enqueue(session, line).await?;
         // A full queue of unacked lines makes the terminal wait; nothing typed is dropped.
-        talk.acks.send(ack).await.ok().context("the waiting task ended")?;
+        chat.acks.send(ack).await.ok().context("the waiting task ended")?;
     }
     Ok(true)
 }
@@ -165,7 +166,7 @@ async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow:
     };
     let mut last = None;
     for node in &args.nodes {
-        let entered = match (args.side, &args.name) {
+        let signed_in = match (args.side, &args.name) {
             (Side::Agent, Some(name)) => http::login(node, &args.site, name, &password)
                 .await
                 .map(|agent| (Config::new(args.nodes.clone(), agent.token, Party::Agent(agent.agent)), None)),
@@ -173,8 +174,8 @@ async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow:
                 (Config::new(args.nodes.clone(), new.token, Party::Visitor(new.visitor)), Some(new.session))
             }),
         };
-        match entered {
-            Ok(entered) => return Ok(entered),
+        match signed_in {
+            Ok(signed_in) => return Ok(signed_in),
             Err(refused @ http::HttpError::Refused(_)) => return Err(refused.into()),
             Err(error) => last = Some((node, error)),
         }
@@ -217,7 +218,7 @@ fn first_line(path: &Path) -> anyhow::Result<String> {
 struct Screen {
     json: bool,
     me: Party,
-    /// The session to which lines are sent: a visitor's own, or the one that spoke last.
+    /// The session to which lines are sent: a visitor's own, or the one with the latest message.
     session: Option<SessionId>,
     stopped: bool,
 }
@@ -227,7 +228,7 @@ impl Screen {
         self.stopped |= matches!(item, Item::Stopped(_));
         if let Item::Event(event) = &item {
             match (&event.kind, self.me) {
-                // Somebody else has the conversation now, so lines for it would be refused.
+                // Another agent has the conversation now, so lines for it would be refused.
                 (EventKind::Assigned { agent, .. }, Party::Agent(me)) if *agent != me => {
                     self.session.take_if(|session| *session == event.session);
                 }
@@ -262,28 +263,28 @@ impl Screen {
 }
 
 fn format_event(event: &Event<'_>) -> String {
-    let place = format!("{} #{}", &event.session.to_string()[..8], event.seq);
+    let prefix = format!("{} #{}", &event.session.to_string()[..8], event.seq);
     match &event.kind {
         EventKind::Message { from, text, attachments, .. } if text.is_empty() && attachments.is_empty() => {
-            format!("{place} {}: (recalled)", party(*from))
+            format!("{prefix} {}: (recalled)", party(*from))
         }
         EventKind::Message { from, text, attachments, .. } => {
             let files: String = attachments.iter().map(|file| format!(" [{}]", clean(&file.name))).collect();
-            format!("{place} {}: {}{files}", party(*from), clean(text))
+            format!("{prefix} {}: {}{files}", party(*from), clean(text))
         }
         EventKind::Assigned { agent, name } => {
             let name = name.as_ref().map_or_else(|| agent.to_string(), |name| clean(name));
-            format!("{place} -- assigned to {name}")
+            format!("{prefix} -- assigned to {name}")
         }
-        EventKind::Closed { by, reason: None } => format!("{place} -- closed by {}", party(*by)),
+        EventKind::Closed { by, reason: None } => format!("{prefix} -- closed by {}", party(*by)),
         EventKind::Closed { by, reason: Some(reason) } => {
-            format!("{place} -- closed by {}: {}", party(*by), clean(reason))
+            format!("{prefix} -- closed by {}: {}", party(*by), clean(reason))
         }
-        EventKind::Queued { by } => format!("{place} -- returned to the queue by {}", party(*by)),
-        EventKind::Act { from, act, .. } => format!("{place} -- {} {}", party(*from), describe_action(act)),
-        EventKind::Gone => format!("{place} -- (erased)"),
-        EventKind::Erased { upto } => format!("{place} -- erased up to #{upto}"),
-        EventKind::Hidden => format!("{place} -- (agents only)"),
+        EventKind::Queued { by } => format!("{prefix} -- returned to the queue by {}", party(*by)),
+        EventKind::Act { from, act, .. } => format!("{prefix} -- {} {}", party(*from), describe_action(act)),
+        EventKind::Gone => format!("{prefix} -- (erased)"),
+        EventKind::Erased { upto } => format!("{prefix} -- erased up to #{upto}"),
+        EventKind::Hidden => format!("{prefix} -- (agents only)"),
     }
 }
 

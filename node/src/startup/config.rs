@@ -13,7 +13,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Most threads of one kind.
+/// The maximum number of threads of one kind.
 const THREADS_MAX: usize = 256;
 
 /// Start a node. The first start creates a cluster, or joins one if you pass `--join`. Later starts resume from the data directory.
@@ -146,10 +146,10 @@ pub struct Config {
     pub log: LogConfig,
 }
 
-/// Longest name of a zone, in bytes.
+/// The maximum length of a zone name, in bytes.
 const ZONE_BYTES_MAX: usize = 64;
 
-/// A setting that cannot work; the text names the flag.
+/// An invalid setting. The message names the flag.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ConfigError(String);
@@ -157,37 +157,37 @@ pub struct ConfigError(String);
 impl Config {
     /// Checks the settings.
     /// # Errors
-    /// Names the first setting that cannot work.
+    /// Names the first invalid setting.
     pub fn validate(&self) -> Result<(), ConfigError> {
-        let wrong = |text: String| Err(ConfigError(text));
+        let invalid = |text: String| Err(ConfigError(text));
         if !(1..=SHARDS_MAX).contains(&self.shards) {
-            return wrong(format!("--shards must be 1 to {SHARDS_MAX}"));
+            return invalid(format!("--shards must be 1 to {SHARDS_MAX}"));
         }
         for (flag, threads) in [("--http-workers", self.http_workers), ("--raft-threads", self.raft_threads)] {
             if threads.is_some_and(|threads| !(1..=THREADS_MAX).contains(&threads)) {
-                return wrong(format!("{flag} must be 1 to {THREADS_MAX}"));
+                return invalid(format!("{flag} must be 1 to {THREADS_MAX}"));
             }
         }
         if self.grpc_listen.is_some_and(|address| !address.ip().is_loopback()) && self.https.address().is_none() {
-            return wrong("--grpc-listen requires --domain or --tls-cert, unless its address is loopback".into());
+            return invalid("--grpc-listen requires --domain or --tls-cert, unless its address is loopback".into());
         }
         if self.dead_after_s == 0 {
-            return wrong("--dead-after-s must be at least 1".into());
+            return invalid("--dead-after-s must be at least 1".into());
         }
         if self.zone.len() > ZONE_BYTES_MAX {
-            return wrong(format!("--zone must be at most {ZONE_BYTES_MAX} bytes"));
+            return invalid(format!("--zone must be at most {ZONE_BYTES_MAX} bytes"));
         }
         if self.join.as_deref().is_some_and(|join| !is_host_port(join)) {
-            return wrong("--join must be HOST:PEERPORT, e.g. 10.0.0.1:7080".into());
+            return invalid("--join must be HOST:PEERPORT, e.g. 10.0.0.1:7080".into());
         }
         if self.token.as_ref().is_some_and(|token| token.expose().is_empty()) {
-            return wrong("--token is empty: create one with `everdesk token create`".into());
+            return invalid("--token is empty: create one with `everdesk token create`".into());
         }
         if self.advertise_host.as_deref().is_some_and(|host| !is_host(host)) {
-            return wrong("--advertise-host must be a host name or an IP address, without a port".into());
+            return invalid("--advertise-host must be a host name or an IP address, without a port".into());
         }
         if self.peer_listen.ip().is_unspecified() && self.advertise_host.is_none() {
-            return wrong(format!(
+            return invalid(format!(
                 "--peer-listen {} requires --advertise-host, so that other nodes know which address to connect to",
                 self.peer_listen
             ));
@@ -197,7 +197,7 @@ impl Config {
         listeners.extend(self.https.address().into_iter().chain(self.https.redirect_listen));
         for (at, one) in listeners.iter().enumerate() {
             if one.port() != 0 && listeners[..at].contains(one) {
-                return wrong(format!("two listeners use {one}: choose another port for one of them"));
+                return invalid(format!("two listeners use {one}: choose another port for one of them"));
             }
         }
         self.timings().validate().map_err(ConfigError)
@@ -253,7 +253,7 @@ mod tests {
     }
 
     fn config(flags: &[&str]) -> Config {
-        Line::try_parse_from(std::iter::once(&"start").chain(flags)).expect("flags that clap takes").config
+        Line::try_parse_from(std::iter::once(&"start").chain(flags)).expect("the flags are valid").config
     }
 
     fn error(flags: &[&str]) -> String {
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_cannot_work_are_named() {
+    fn invalid_settings_are_named_in_the_error() {
         let faulty: [(&[&str], &str); 9] = [
             (&["--shards", "0"], "--shards"),
             (&["--shards", "65"], "--shards"),
@@ -290,8 +290,8 @@ mod tests {
         for (flag, hint) in
             [("--listen", "IP:PORT"), ("--trusted-proxy", "10.0.0.0/8"), ("--metrics-allow", "10.0.0.0/8")]
         {
-            let told = Line::try_parse_from(["start", flag, "nowhere"]).expect_err("no address").to_string();
-            assert!(told.contains(flag) && told.contains(hint), "{told}");
+            let message = Line::try_parse_from(["start", flag, "nowhere"]).expect_err("no address").to_string();
+            assert!(message.contains(flag) && message.contains(hint), "{message}");
         }
     }
 
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn all_addresses_are_advertised_under_the_given_host() {
+    fn unspecified_addresses_are_advertised_under_the_given_host() {
         let named = config(&["--peer-listen", "0.0.0.0:0", "--advertise-host", "node-1.example"]);
         assert_eq!(named.validate(), Ok(()));
         assert_eq!(named.advertised(SocketAddr::from(([0, 0, 0, 0], 9))), "node-1.example:9");
@@ -333,8 +333,8 @@ mod tests {
         let wide = config(&["--listen", "0.0.0.0:8080", "--peer-listen", "10.0.0.1:7080"]);
         assert_eq!(wide.validate(), Ok(()));
         assert_eq!(wide.advertised(wide.listen), "10.0.0.1:8080");
-        let six = config(&["--listen", "[::]:8080", "--peer-listen", "[::1]:7080"]);
-        assert_eq!(six.advertised(six.listen), "[::1]:8080");
+        let ipv6 = config(&["--listen", "[::]:8080", "--peer-listen", "[::1]:7080"]);
+        assert_eq!(ipv6.advertised(ipv6.listen), "[::1]:8080");
     }
 
     #[test]

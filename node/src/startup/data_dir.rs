@@ -1,5 +1,6 @@
 //! Locks a data directory for one process.
-//! Invariant: nothing in the directory is read or written before it is locked. The kernel releases the lock when the process ends.
+//! Invariant: nothing in the directory is read or written before it is locked. The kernel releases the lock when the
+//! process ends.
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{Read, Write};
@@ -13,16 +14,16 @@ pub struct DataDir {
     _lock: File,
 }
 
-/// Why a directory cannot be used; the text names it.
+/// Why a directory cannot be used. The message names the directory.
 #[derive(Debug, thiserror::Error)]
 pub enum ClaimError {
     /// Stop the other process, or start with another directory.
     #[error("data directory {} is in use by another everdesk process{}", dir.display(), owner(*pid))]
     InUse { dir: PathBuf, pid: Option<u32> },
-    /// Give the path of a directory.
+    /// Specify the path of a directory.
     #[error("data directory {} is not a directory", .0.display())]
     NotADirectory(PathBuf),
-    /// The system refuses; the cause says why.
+    /// The operating system returned an error.
     #[error("data directory {}: {cause}", dir.display())]
     Io { dir: PathBuf, cause: std::io::Error },
 }
@@ -33,7 +34,7 @@ fn owner(pid: Option<u32>) -> String {
 
 fn in_use(dir: &Path, lock: &mut File) -> ClaimError {
     let mut pid = String::new();
-    // The pid only helps the reader. That the directory is locked is certain.
+    // The pid is only informational, so a failure to read it is ignored.
     let _ = lock.read_to_string(&mut pid);
     ClaimError::InUse { dir: dir.to_owned(), pid: pid.trim().parse().ok() }
 }
@@ -87,26 +88,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_directory_has_one_owner_at_a_time_and_the_other_is_told_who() {
-        let place = tempfile::tempdir().unwrap();
-        let dir = place.path().join("new/data");
+    fn second_claim_fails_and_names_the_owning_process() {
+        let parent = tempfile::tempdir().unwrap();
+        let dir = parent.path().join("new/data");
         let claim = DataDir::claim(&dir).unwrap();
-        let told = DataDir::claim(&dir).err().unwrap().to_string();
-        assert!(told.contains("is in use") && told.ends_with(&format!("(pid {})", std::process::id())), "{told}");
+        let message = DataDir::claim(&dir).err().unwrap().to_string();
+        assert!(
+            message.contains("is in use") && message.ends_with(&format!("(pid {})", std::process::id())),
+            "{message}"
+        );
         assert!(matches!(DataDir::lock_for_reading(&dir), Err(ClaimError::InUse { .. })));
         drop(claim);
-        let still = DataDir::lock_for_reading(&dir).unwrap();
-        assert!(still.is_some() && DataDir::claim(&dir).is_err());
-        drop(still);
+        let read_lock = DataDir::lock_for_reading(&dir).unwrap();
+        assert!(read_lock.is_some() && DataDir::claim(&dir).is_err());
+        drop(read_lock);
         assert!(DataDir::claim(&dir).is_ok());
         let mode = std::os::unix::fs::PermissionsExt::mode(&dir.metadata().unwrap().permissions());
-        assert_eq!(mode & 0o777, 0o700, "its owner only");
+        assert_eq!(mode & 0o777, 0o700, "only the owner has access");
     }
 
     #[test]
-    fn a_file_is_no_data_directory() {
+    fn regular_file_is_rejected_as_a_data_directory() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let told = DataDir::claim(file.path()).err().unwrap().to_string();
-        assert!(told.ends_with("is not a directory"), "{told}");
+        let message = DataDir::claim(file.path()).err().unwrap().to_string();
+        assert!(message.ends_with("is not a directory"), "{message}");
     }
 }

@@ -1,6 +1,6 @@
-//! Tells the operator what the first start of a data directory created: the cluster's name, the admin password, the link for the first owner, the
-//! credential of the commands.
-//! Invariant: a new cluster is founded only when that was asked for, and a secret is printed only to a terminal.
+//! Reports what the first start of a data directory created: the cluster's name, the admin password, the link for the
+//! first owner, and the CLI's credential.
+//! Invariant: a new cluster is founded only on request, and a secret is printed only to a terminal.
 
 use super::config::Config;
 use super::{CREDENTIAL, save_credential};
@@ -18,7 +18,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
-/// Longest wait for the new cluster before the next steps are printed anyway.
+/// How long to wait for the new cluster before the next steps are printed anyway.
 const READY_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The file for the password when standard output is not a terminal.
@@ -26,7 +26,7 @@ const PASSWORD_FILE: &str = "admin-password";
 
 /// Refuses to found a second cluster when the flags suggest that the operator wants to join one.
 /// # Errors
-/// The flags to use instead.
+/// The flags conflict. The message names the ones to use instead.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     if config.token.is_some() && config.join.is_none() && Identity::load(&config.data_dir)?.is_none() {
         bail!(
@@ -36,8 +36,8 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints which cluster the directory now belongs to. A new cluster also gets its admin password and a link for its first owner, and in a terminal the
-/// next steps.
+/// Prints which cluster the directory now belongs to. A new cluster also gets its admin password and a link for its
+/// first owner, and in a terminal the next steps.
 /// # Errors
 /// The password cannot be written.
 pub fn announce(
@@ -48,9 +48,9 @@ pub fn announce(
     runtime: &Handle,
 ) -> anyhow::Result<()> {
     let shown = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
-    let (cluster, place) = (node.cluster, shown.display());
+    let (cluster, location) = (node.cluster, shown.display());
     if node.founded() {
-        println!("founded cluster {cluster} in {place}");
+        println!("founded cluster {cluster} in {location}");
         let is_terminal = std::io::stdout().is_terminal();
         let password = password_line(&shown, password, is_terminal)?;
         let link = match runtime.block_on(store_link(node)) {
@@ -73,7 +73,7 @@ pub fn announce(
             }
         }
     } else if node.is_first_start() {
-        println!("{} of cluster {cluster} in {place}", node.me);
+        println!("{} of cluster {cluster} in {location}", node.me);
     }
     Ok(())
 }
@@ -94,14 +94,15 @@ fn link_text(link: &str) -> String {
     )
 }
 
-/// Saves the link for the first owner where only the user of this node can read it, and returns the line that names the file.
+/// Saves the link for the first owner where only the user of this node can read it, and returns the line that names the
+/// file.
 fn save_link(dir: &Path, link: &str) -> anyhow::Result<String> {
     cluster::atomic_file::replace(dir, setup_link::FILE, &[link.as_bytes(), b"\n"])
         .context("cannot save the setup link")?;
     Ok(format!("setup link: {}", dir.join(setup_link::FILE).display()))
 }
 
-/// Prints a text below the log lines of the start, so that people see it.
+/// Prints a text after the startup log lines, so that people see it.
 async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
     let until = Instant::now() + READY_TIMEOUT;
     loop {
@@ -117,7 +118,7 @@ async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
     }
 }
 
-/// What to do with a new cluster, with commands that can be copied.
+/// The next steps for a new cluster, with commands that can be copied.
 fn next_steps(address: &NodeAddress, program: &str, dir: &Path) -> String {
     let NodeAddress { client, admin, .. } = address;
     let (program, dir) = (quoted(program), quoted(&dir.display().to_string()));
@@ -140,7 +141,8 @@ fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// The line that tells the password. Without a terminal it names a file, because the output of services is kept for years and read by many.
+/// The output line for the password. Without a terminal it names a file instead, because service logs are kept for
+/// years and widely read.
 pub fn password_line(dir: &Path, password: &Secret, is_terminal: bool) -> anyhow::Result<String> {
     if is_terminal {
         return Ok(format!("admin password: {}", password.expose()));
@@ -151,7 +153,8 @@ pub fn password_line(dir: &Path, password: &Secret, is_terminal: bool) -> anyhow
     Ok(format!("admin password: {}", dir.join(PASSWORD_FILE).display()))
 }
 
-/// Creates a new credential for the commands on this machine when the one in the data directory was the founder's token and that was replaced.
+/// Creates a new credential for local commands if the one in the data directory was the founder token and that token
+/// was rotated.
 pub async fn watch_credential(app: Data<App>, dir: std::path::PathBuf) {
     loop {
         let Some(mut changes) = app.cluster.watch_meta() else {
@@ -200,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn the_password_is_printed_to_people_and_else_written_for_its_owner() {
+    fn password_is_printed_to_a_terminal_or_saved_privately() {
         let dir = tempfile::tempdir().unwrap();
         let password = Secret::new("correct-horse".into());
         assert_eq!(password_line(dir.path(), &password, true).unwrap(), "admin password: correct-horse");
@@ -212,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_link_of_a_first_start_is_saved_for_its_owner_alone() {
+    fn setup_link_is_saved_readable_only_by_its_owner() {
         let dir = tempfile::tempdir().unwrap();
         let link = "http://127.0.0.1:8080/admin/#start=setup.secret";
         let line = save_link(dir.path(), link).unwrap();

@@ -45,29 +45,30 @@ use std::time::Duration;
 use tasks::Services;
 use tokio::runtime::{Builder, Handle};
 
-/// Open files that a process may have when the system does not say.
+/// The assumed limit on open files if it cannot be queried.
 const FILES_DEFAULT: u64 = 1_024;
-/// Longest time from the signal until the replicas have stopped. The process has 10 s in all.
+/// The maximum time from the signal until the replicas have stopped. The process has 10 s in total.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
-/// Time over which clients are disconnected when the node stops.
+/// The period over which clients are disconnected when the node stops.
 const SHUTDOWN_DRAIN_PERIOD: Duration = Duration::from_secs(1);
-/// Longest time for moving the shard leaders to other nodes.
+/// The timeout for moving the shard leaders to other nodes.
 const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Longest time for writing the last erasures to the backup locations.
+/// The timeout for writing the last erasures to the backup locations.
 const ERASURE_LIST_TIMEOUT: Duration = Duration::from_secs(2);
-/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
-/// hundreds alive after a peak, each with a stack and the allocators' caches.
+/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s
+/// the periodic work would keep hundreds alive after a peak, each with a stack and the allocators' caches.
 const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs a node until it is told to stop.
+/// Runs a node until it is stopped.
 /// # Errors
-/// What keeps the node from starting, as one line.
+/// The node cannot start. The message is one line.
 pub fn run(config: Config) -> anyhow::Result<()> {
     config.validate()?;
     #[cfg(feature = "failpoints")]
     proto::testing::failpoints::arm_from_environment().map_err(anyhow::Error::msg)?;
     node_base::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;
-    // Locked before the ports are opened: a second node that is started by mistake is told about the directory, not about a port.
+    // Lock before opening the ports, so that a second node started by mistake reports the directory, not a port
+    // conflict.
     let _claim = open_data_dir(&config)?;
     tracing::debug!(?config, "starting");
     let capacity = capacity();
@@ -157,7 +158,7 @@ pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
 
 /// Raises the limit of open files as far as the system allows, and computes how many clients that allows.
 fn capacity() -> Capacity {
-    // If the system does not say, this is what every Linux allows.
+    // Every Linux allows at least the default.
     let files = rlimit::increase_nofile_limit(u64::MAX).unwrap_or(FILES_DEFAULT);
     let capacity = Capacity::of(files);
     tracing::info!(files, sockets = capacity.sockets, "limits for open files and client connections");
@@ -267,7 +268,8 @@ fn serve(
     let data_dir = config.data_dir.clone();
     let system = actix_web::rt::System::new();
     system.block_on(async move {
-        // Before anybody can learn that the node is ready: until then, a signal ends the process like a crash.
+        // Install the handlers before the node reports that it is ready. Until then, a signal ends the process like a
+        // crash.
         let signalled = catch_signals().context("cannot install signal handlers")?;
         print_addresses(address);
         let threads = (workers, capacity.per_worker(workers));
@@ -286,7 +288,7 @@ fn serve(
                 () = wait_for_forced_stop(&app) => {}
             }
             let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
-            // A node that is stopping cannot be told to serve again.
+            // A node that is stopping must not be returned to service.
             follower.abort();
             app.draining.store(true, Ordering::Release);
             let cluster = app.cluster.clone();
@@ -316,7 +318,7 @@ fn serve(
     })
 }
 
-/// How long sockets are told to wait before they connect elsewhere.
+/// How long clients are asked to wait before they connect to another node.
 fn drain_retry(app: &App) -> Duration {
     Duration::from_millis(number(&app.cluster, DRAIN_RETRY))
 }
@@ -329,21 +331,21 @@ async fn wait_for_forced_stop(app: &App) {
 }
 
 async fn removed(app: &App) {
-    let mut wanted = app.cluster.watch_desired_state();
-    if wanted.wait_for(|state| *state == NodeState::Removed).await.is_err() {
+    let mut desired = app.cluster.watch_desired_state();
+    if desired.wait_for(|state| *state == NodeState::Removed).await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
 /// Disconnects the clients while this node is being drained, and accepts them again afterwards.
 async fn watch_desired_state(app: Data<App>) {
-    let mut wanted = app.cluster.watch_desired_state();
+    let mut desired = app.cluster.watch_desired_state();
     // A node that was drained and restarted already has its state, and would see no change.
-    wanted.mark_changed();
-    while wanted.changed().await.is_ok() {
-        let goes = *wanted.borrow_and_update() != NodeState::Active;
-        let went = app.draining.swap(goes, Ordering::AcqRel);
-        if goes && !went {
+    desired.mark_changed();
+    while desired.changed().await.is_ok() {
+        let should_drain = *desired.borrow_and_update() != NodeState::Active;
+        let was_draining = app.draining.swap(should_drain, Ordering::AcqRel);
+        if should_drain && !was_draining {
             let over = Duration::from_secs(number(&app.cluster, DRAIN_OVER));
             app.hub.drain(drain_retry(&app), over).await;
         }

@@ -6,11 +6,11 @@ use node_services::app::App;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Longest wait for the meta group.
+/// The timeout for a proposal to the meta group.
 const META_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Ends the link and removes its file once the cluster has an owner, however that owner was created. Otherwise the link would work again after the
-/// owner got another role.
+/// Revokes the link and removes its file once the cluster has an owner, however that owner was created. Otherwise the
+/// link would work again after the owner's role changed.
 pub async fn revoke_after_first_owner(app: Data<App>, dir: PathBuf) {
     let mut file = Some(dir.join(FILE));
     loop {
@@ -31,7 +31,7 @@ pub async fn revoke_after_first_owner(app: Data<App>, dir: PathBuf) {
             }
             if is_over && is_stored {
                 let node = app.cluster.clone();
-                // Without an answer, the next change of the meta state leads here again.
+                // If this fails, the next change of the meta state retries it.
                 let _ = app.on_raft(async move { node.meta_propose(revoke(), META_TIMEOUT).await }).await;
             }
             if changes.changed().await.is_err() {

@@ -1,5 +1,6 @@
 //! Lists the background tasks of a node, in the order in which they start.
-//! Invariant: a task that starts with the hooks waits for the node, which is attached to the hub only after the cluster has started.
+//! Invariant: a task that starts with the hooks waits for the node, which is attached to the hub only after the cluster
+//! has started.
 
 use super::founding;
 use crate::peer_requests;
@@ -31,7 +32,7 @@ use std::time::Duration;
 pub struct Services {
     /// The addresses to which webhooks and notices may be sent.
     pub allowed: Arc<Allowed>,
-    /// `None`: no emails are sent.
+    /// `None` if this node sends no emails.
     pub mailer: Option<Arc<Mailer>>,
     pub aging: Aging,
     pub bots: Arc<Bots>,
@@ -120,7 +121,8 @@ async fn report_repeated_lines() {
     }
 }
 
-/// Whom the operators of push services may write to: the sender of this cluster's emails. Some refuse a notice that names nobody.
+/// The contact address for operators of push services, which is the sender of this cluster's emails. Some services
+/// reject notifications without one.
 fn contact(mailer: Option<&Mailer>) -> String {
     mailer.map_or_else(|| "mailto:everdesk@example.com".to_owned(), |mailer| format!("mailto:{}", mailer.from()))
 }

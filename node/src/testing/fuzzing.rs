@@ -16,7 +16,7 @@ use std::net::SocketAddr;
 
 /// Reads the headers of WebSocket frames, once as a whole and once in pieces.
 /// # Panics
-/// The two readings do not stop at the same byte.
+/// The two scans stop at different bytes.
 pub fn heads(bytes: &[u8], piece: usize) {
     let whole = HeaderScanner::default().take(bytes);
     let (mut heads, mut before) = (HeaderScanner::default(), 0);
@@ -60,7 +60,7 @@ pub fn chunk(bytes: &[u8]) {
 
 /// Reads tokens, admin tokens and stored password hashes.
 /// # Panics
-/// A token does not have the text from which it was read.
+/// A parsed token does not format back to its original text.
 pub fn token(text: &str) {
     if let Some((bearer, hash)) = secrets::parse_token(text) {
         let secret = text.rsplit('.').next().unwrap_or_default();
@@ -88,12 +88,12 @@ pub fn flags(text: &str) -> bool {
     let Ok(Flags { config }) = Flags::try_parse_from(std::iter::once("start").chain(text.lines())) else {
         return false;
     };
-    let told = config.advertised(SocketAddr::from(([0, 0, 0, 0], 9)));
-    assert!(told.ends_with(":9"));
+    let advertised = config.advertised(SocketAddr::from(([0, 0, 0, 0], 9)));
+    assert!(advertised.ends_with(":9"));
     config.validate().is_ok()
 }
 
-/// Reads the name of a backup's place. S3 is left out: each call would start an HTTP client.
+/// Parses a backup location. S3 is excluded, because each call would start an HTTP client.
 pub fn place(text: &str) {
     if !text.starts_with("s3://") {
         let _ = Place::open(text, false);
@@ -109,7 +109,7 @@ pub fn packed(rows: &[(&[u8], &[u8])]) -> (Vec<u8>, Vec<u8>) {
     (chunk.pack(), chunk.bytes)
 }
 
-/// What the Rust client reads, one frame per line.
+/// Feeds frames to the Rust client, one per line.
 pub fn client(frames: &str) {
     everdesk_client::fuzzing::hear(frames);
 }

@@ -1,4 +1,4 @@
-//! Entry points for the simulation, the fuzzers and unit tests.
+//! Entry points for the simulation and the fuzzers.
 
 #[doc(hidden)]
 pub mod fuzzing;

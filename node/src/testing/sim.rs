@@ -30,16 +30,17 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
 
 /// How long a call may wait for the cluster.
-const META_WITHIN: Duration = Duration::from_secs(5);
-/// Longest line of a call, in bytes.
+const META_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum length of a call's line, in bytes.
 const LINE_BYTES_MAX: usize = 4 << 10;
-/// Most steps of an erasure, for a conversation that begins meanwhile or a session with many events.
+/// The maximum number of steps of an erasure. Several are needed if a conversation begins meanwhile or the session has
+/// many events.
 const ERASE_TRIES: usize = 20;
-/// The stored password of every agent in a simulation. Nobody checks it, because the real hash is slow on purpose.
+/// The stored password of every agent in a simulation. It is never checked, because the real hash is deliberately slow.
 const NO_PASSWORD: &str = "none";
 
-/// Requests beside the sockets; real nodes get these over HTTP. Each is one line of JSON, and so is its answer:
-/// `{"ok":...}`, or `{"refused":CODE}` for good, or `{"unknown":...}` when it may have been done or not.
+/// The requests that real nodes receive over HTTP. Each request and response is one line of JSON. The response is
+/// `{"ok":...}`, `{"refused":CODE}` for a permanent refusal, or `{"unknown":...}` if the outcome is unknown.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Call {
@@ -55,7 +56,8 @@ pub enum Call {
         name: String,
     },
     JoinToken,
-    /// Creates a team for all agents. They are asked before they get a conversation, and have this long to accept; 0: they are not asked.
+    /// Creates a team for all agents. They are offered each conversation and have `accept_ms` to accept it. With 0,
+    /// conversations are assigned without an offer.
     SetTeam {
         site: String,
         accept_ms: u32,
@@ -66,7 +68,7 @@ pub enum Call {
         agent: String,
         capacity: u32,
     },
-    /// Erases everything in a session, and all that is known of its visitor.
+    /// Erases all events of a session and all data about its visitor.
     Erase {
         session: String,
     },
@@ -85,7 +87,7 @@ pub enum Call {
     Status,
 }
 
-/// Whether `everdesk status` at this node would say `HEALTHY`.
+/// Whether `everdesk status` on this node would report `HEALTHY`.
 pub async fn is_healthy(cluster: &ClusterNode) -> bool {
     let (nodes, shards, links) = node_admin::api::nodes::survey(cluster).await;
     assess(&nodes, &shards, links, Vec::new()).state == Health::Healthy
@@ -110,7 +112,7 @@ impl SimNode {
         Ok(Arc::new(SimNode { cluster, hub }))
     }
 
-    /// Serves sockets of clients for ever.
+    /// Serves client sockets forever.
     pub async fn serve_clients(self: Arc<Self>, listener: Listener) {
         while let Ok(stream) = listener.accept().await {
             let node = self.clone();
@@ -120,13 +122,13 @@ impl SimNode {
 
     async fn client(&self, stream: Stream) {
         #[expect(clippy::result_large_err, reason = "the library's type")]
-        let agree = |request: &Request, mut response: Response| -> Result<Response, ErrorResponse> {
+        let accept_protocol = |request: &Request, mut response: Response| -> Result<Response, ErrorResponse> {
             if let Some(offered) = request.headers().get("sec-websocket-protocol") {
                 response.headers_mut().insert("sec-websocket-protocol", offered.clone());
             }
             Ok(response)
         };
-        let Ok(stream) = tokio_tungstenite::accept_hdr_async(stream, agree).await else { return };
+        let Ok(stream) = tokio_tungstenite::accept_hdr_async(stream, accept_protocol).await else { return };
         let socket = Socket::new(self.hub.clone(), None, None, Default::default());
         if self.hub.opened(&socket) {
             pump(stream, &socket).await;
@@ -134,12 +136,12 @@ impl SimNode {
         }
     }
 
-    /// Answers calls for ever.
+    /// Answers calls forever.
     pub async fn serve_calls(self: Arc<Self>, listener: Listener) {
         while let Ok(stream) = listener.accept().await {
             let node = self.clone();
             self.hub.spawn(async move {
-                // A caller that went away needs no answer.
+                // A caller that has disconnected needs no answer.
                 let _ = node.answer(stream).await;
             });
         }
@@ -151,15 +153,15 @@ impl SimNode {
         stream.read_line(&mut line).await?;
         anyhow::ensure!(line.len() <= LINE_BYTES_MAX, "a line that long is no call");
         let call: Call = serde_json::from_str(&line)?;
-        let answer = self.take(call).await.unwrap_or_else(|error| json!({ "unknown": format!("{error:#}") }));
+        let answer = self.handle_call(call).await.unwrap_or_else(|error| json!({ "unknown": format!("{error:#}") }));
         stream.write_all(format!("{answer}\n").as_bytes()).await?;
         stream.flush().await?;
         Ok(())
     }
 
-    async fn take(&self, call: Call) -> anyhow::Result<Value> {
+    async fn handle_call(&self, call: Call) -> anyhow::Result<Value> {
         match call {
-            Call::Visitor { site } => Ok(answered(new_visitor(&self.cluster, &site).await)),
+            Call::Visitor { site } => Ok(to_response(new_visitor(&self.cluster, &site).await)),
             Call::AddAgent { site, name } => {
                 let password = NO_PASSWORD.to_owned();
                 Ok(self.meta(MetaCommand::AddAgent { site, name, password }).await)
@@ -177,13 +179,13 @@ impl SimNode {
             Call::SetTeam { site, accept_ms } => {
                 let rules = TeamRules { name: "all".to_owned(), accept_ms, hashed: true, ..TeamRules::default() };
                 let rules = Some(rules);
-                self.at_desk(&site, |site| Command::PutTeam { site, team: TeamId(1), rules }).await
+                self.propose_at_desk(&site, |site| Command::PutTeam { site, team: TeamId(1), rules }).await
             }
             Call::SetSeat { site, agent, capacity } => {
                 let agent = agent.parse()?;
                 let teams = vec![TeamId(1)];
                 let rules = SeatRules { capacity, teams, channels: Vec::new(), skills: Vec::new() };
-                self.at_desk(&site, |site| Command::PutSeat { site, agent, rules }).await
+                self.propose_at_desk(&site, |site| Command::PutSeat { site, agent, rules }).await
             }
             Call::SetNode { node, drain } => {
                 let state = if drain { NodeState::Draining } else { NodeState::Active };
@@ -198,7 +200,7 @@ impl SimNode {
     }
 
     async fn meta(&self, command: MetaCommand) -> Value {
-        match self.cluster.meta_propose(command, META_WITHIN).await {
+        match self.cluster.meta_propose(command, META_TIMEOUT).await {
             MetaReply::Refused { reason } => json!({ "refused": reason }),
             MetaReply::Unknown | MetaReply::NotLeader { .. } => json!({ "unknown": "meta" }),
             _ => json!({ "ok": null }),
@@ -206,22 +208,22 @@ impl SimNode {
     }
 
     async fn log_in(&self, site: &str, name: String) -> anyhow::Result<Value> {
-        self.cluster.meta_catch_up(META_WITHIN).await;
+        self.cluster.meta_catch_up(META_TIMEOUT).await;
         let found = self.cluster.with_meta(|state| {
             let (site, _) = state.site_by_name(site)?;
             state.agent_by_name(site, &name).map(|(agent, _)| (agent, site, state.generation(agent)))
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
         let login = NewLogin { agent, site, name, generation, device: String::new() };
-        Ok(answered(new_token(&self.cluster, login).await.map(|login| json!(login))))
+        Ok(to_response(new_token(&self.cluster, login).await.map(|login| json!(login))))
     }
 
-    async fn at_desk(&self, site: &str, command: impl FnOnce(SiteId) -> Command) -> anyhow::Result<Value> {
+    async fn propose_at_desk(&self, site: &str, command: impl FnOnce(SiteId) -> Command) -> anyhow::Result<Value> {
         let found = self.cluster.with_meta(|state| state.site_by_name(site).map(|(site, _)| site));
         let site = found.flatten().context("no such site here yet")?;
         let router = &self.cluster.router;
-        let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Propose(command(site))).await;
-        Ok(match asked {
+        let reply = router.call(router.shard_of(Target::Desk(site)), ShardCall::Propose(command(site))).await;
+        Ok(match reply {
             ShardReply::Done => json!({ "ok": null }),
             ShardReply::Refused(refused) => json!({ "refused": format!("{refused:?}") }),
             other => json!({ "unknown": format!("{other:?}") }),
@@ -232,8 +234,8 @@ impl SimNode {
         let router = &self.cluster.router;
         let shard = router.shard_of(Target::Session(session));
         // Like the admin API: reads the session first, then moves what it has seen.
-        let look = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
-        let seen = match router.call(shard, look).await {
+        let read_head = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
+        let seen = match router.call(shard, read_head).await {
             ShardReply::History { head, .. } => head,
             other => return Ok(json!({ "unknown": format!("{other:?}") })),
         };
@@ -249,8 +251,8 @@ impl SimNode {
     async fn erase(&self, session: SessionId) -> anyhow::Result<Value> {
         let router = &self.cluster.router;
         let shard = router.shard_of(Target::Session(session));
-        let look = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
-        let ShardReply::History { head: mut upto, .. } = router.call(shard, look.clone()).await else {
+        let read_head = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
+        let ShardReply::History { head: mut upto, .. } = router.call(shard, read_head.clone()).await else {
             return Ok(json!({ "unknown": "head" }));
         };
         for _ in 0..ERASE_TRIES {
@@ -259,7 +261,7 @@ impl SimNode {
                 ShardReply::Refused(Refused::Changed) => {
                     let close = Command::Close { session, by: Party::System };
                     let _ = router.call(shard, ShardCall::Propose(close)).await;
-                    if let ShardReply::History { head, .. } = router.call(shard, look.clone()).await {
+                    if let ShardReply::History { head, .. } = router.call(shard, read_head.clone()).await {
                         upto = head;
                     }
                 }
@@ -288,7 +290,7 @@ impl SimNode {
     }
 }
 
-fn answered(result: Result<Value, ErrorInfo<'static>>) -> Value {
+fn to_response(result: Result<Value, ErrorInfo<'static>>) -> Value {
     match result {
         Ok(body) => json!({ "ok": body }),
         Err(error) if error.retry_after_ms.is_some() => json!({ "unknown": error.code.as_str() }),
@@ -299,8 +301,8 @@ fn answered(result: Result<Value, ErrorInfo<'static>>) -> Value {
 /// Moves frames between the stream and the socket until one of them ends.
 async fn pump(mut stream: WebSocketStream<Stream>, socket: &Arc<Socket>) {
     enum Step {
-        Came(Option<Result<Message, tokio_tungstenite::tungstenite::Error>>),
-        Goes(Option<String>),
+        Inbound(Option<Result<Message, tokio_tungstenite::tungstenite::Error>>),
+        Outbound(Option<String>),
     }
     loop {
         let next = poll_fn(|cx| {
@@ -314,23 +316,23 @@ async fn pump(mut stream: WebSocketStream<Stream>, socket: &Arc<Socket>) {
         });
         let step = tokio::select! {
             biased;
-            frame = next => Step::Goes(frame),
-            message = stream.next() => Step::Came(message),
+            frame = next => Step::Outbound(frame),
+            message = stream.next() => Step::Inbound(message),
         };
         match step {
-            Step::Goes(Some(frame)) => {
+            Step::Outbound(Some(frame)) => {
                 if stream.send(Message::text(frame)).await.is_err() {
                     return;
                 }
             }
-            Step::Goes(None) => {
+            Step::Outbound(None) => {
                 // The other side may be gone already.
                 let _ = stream.close(None).await;
                 return;
             }
-            Step::Came(Some(Ok(Message::Text(text)))) => take(socket, text.as_bytes(), std::time::Instant::now()),
-            Step::Came(Some(Ok(Message::Close(_)) | Err(_)) | None) => return,
-            Step::Came(Some(Ok(_))) => {}
+            Step::Inbound(Some(Ok(Message::Text(text)))) => take(socket, text.as_bytes(), std::time::Instant::now()),
+            Step::Inbound(Some(Ok(Message::Close(_)) | Err(_)) | None) => return,
+            Step::Inbound(Some(Ok(_))) => {}
         }
     }
 }

@@ -12,7 +12,8 @@ use node_services::email::Mailer;
 
 const HIDDEN: &str = "***";
 
-/// Prints each value as TOML, with its source in a comment. The values come first because they help to explain an error.
+/// Prints each value as TOML, with its source in a comment. The values come first because they help to explain an
+/// error.
 /// # Errors
 /// A node would not start with this configuration.
 pub fn check(config: &Config, matches: &ArgMatches, file: Option<&ConfigFile>) -> anyhow::Result<()> {
@@ -34,7 +35,7 @@ pub fn check(config: &Config, matches: &ArgMatches, file: Option<&ConfigFile>) -
     Ok(())
 }
 
-/// `None`: the flag is for tests and is not set.
+/// Returns `None` for a test-only flag that is not set.
 fn describe(key: &Key, matches: &ArgMatches, file: Option<&ConfigFile>) -> Option<String> {
     let entry = file.and_then(|file| {
         let entry = file.entries.iter().find(|entry| entry.id == key.id())?;
@@ -47,8 +48,8 @@ fn describe(key: &Key, matches: &ArgMatches, file: Option<&ConfigFile>) -> Optio
         _ => "default".to_owned(),
     };
     let source = match entry {
-        Some((true, place)) => format!("{source}, overrides {place}"),
-        Some((false, place)) => place,
+        Some((true, location)) => format!("{source}, overrides {location}"),
+        Some((false, location)) => location,
         None => source,
     };
     let Some(values) = matches.get_raw(key.id()) else { return Some(format!("# {} is not set", key.name)) };

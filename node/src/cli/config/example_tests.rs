@@ -5,7 +5,7 @@ use super::keys::{Key, Kind};
 use std::path::Path;
 
 const EXAMPLE: &str = "../docker/everdesk.toml";
-/// Set to `new`, it makes the test rewrite the example.
+/// Setting this variable to `new` makes the test rewrite the example.
 const SWITCH: &str = "EVERDESK_GOLDEN";
 const COLUMNS_MAX: usize = 100;
 const HEADER: &str = "\

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// The largest file. The example, which describes every key, is about 5 KiB.
+/// The maximum file size. The example, which describes every key, is about 5 KiB.
 pub const FILE_BYTES_MAX: usize = 256 << 10;
 
 const BACKSLASH: &str = "a backslash starts an escape sequence in double quotes: write paths with slashes, \

@@ -59,7 +59,7 @@ impl Key {
 
     /// The flags that have the same effect as this value.
     /// # Errors
-    /// The rest of a sentence that starts with the key.
+    /// Why the value is invalid, as a phrase that follows the key's name.
     pub fn flags(&self, value: &DeValue<'_>) -> Result<Vec<String>, String> {
         match value {
             DeValue::Boolean(is_on) if matches!(self.arg.get_action(), ArgAction::SetTrue) => {

@@ -49,7 +49,8 @@ pub fn apply(command: clap::Command, args: &mut Vec<OsString>) -> Result<Option<
     Ok(Some(file))
 }
 
-/// The number of words in the command's name, and its flags. `None`: the command does not take a node's flags.
+/// Returns the number of words in the command's name and its flags, or `None` if the command does not take a node's
+/// flags.
 fn node_flags(matches: &ArgMatches) -> Option<(usize, &ArgMatches)> {
     COMMANDS.iter().find_map(|words| {
         let matches = words.iter().try_fold(matches, |matches, word| matches.subcommand_matches(word))?;
