@@ -8,7 +8,7 @@ use anyhow::{Context, bail};
 use at_rest::MasterKeys;
 use cluster::meta::{NewClusterParams, RevokedCredentials};
 use cluster::shard::now_ms;
-use node_backup::backup::{self, Manifest, Place, Restored};
+use node_backup::backup::{self, BackupLocation, Manifest, Restored};
 use node_backup::encryption::{EncryptionSettings, KeySource};
 use node_base::util::secrets::{self, Secret};
 use serde_json::{Value, json};
@@ -129,7 +129,7 @@ fn time(ms: u64) -> String {
 }
 
 async fn list(place: &str) -> anyhow::Result<()> {
-    let place = Place::open(place, false)?;
+    let place = BackupLocation::open(place, false)?;
     println!("{:<26} {:<20} {:>7} {:>12} {:>10}  cluster", "backup", "begun (UTC)", "shards", "rows", "MiB");
     let mut damaged = 0;
     for id in backup::ids(&place).await? {
@@ -160,7 +160,7 @@ async fn list(place: &str) -> anyhow::Result<()> {
 }
 
 async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::Result<()> {
-    let place = Place::open(place, false)?;
+    let place = BackupLocation::open(place, false)?;
     let verified = backup::verify(&place, id, masters).await?;
     verified.damage.iter().for_each(|line| println!("{line}"));
     let (backups, chunks) = (verified.backups, verified.chunks);
@@ -178,7 +178,7 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
 
 async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     // Pruning writes a mark to the location, so it must be opened for writing.
-    let place = Place::open(place, true)?;
+    let place = BackupLocation::open(place, true)?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
         "deleted {} backups and {} chunks; {} backups and {} chunks remain",
@@ -198,7 +198,7 @@ async fn restore(
     encryption: &EncryptionSettings,
     masters: &MasterKeys,
 ) -> anyhow::Result<()> {
-    let place = Place::open(place, false)?;
+    let place = BackupLocation::open(place, false)?;
     let new = NewDirectory::make(&dir)?;
     let filled = async {
         encryption.open(&dir, masters)?;
@@ -250,7 +250,7 @@ fn print_reapplied(restored: &Restored) {
 
 /// Fills the directory. Returns the new admin password, unless credentials are kept.
 async fn restore_into(
-    place: &Place,
+    place: &BackupLocation,
     id: Option<&str>,
     masters: &MasterKeys,
     dir: &Path,

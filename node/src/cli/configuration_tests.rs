@@ -42,7 +42,7 @@ fn variables_without_a_flag_are_documented() {
     let generated: String = sections().into_iter().map(|(_, tables)| tables).collect();
     let page = format!("{}{generated}", include_str!("../../../docs/CONFIGURATION.md"));
     let mut variables = Vec::new();
-    collect_variables(Path::new("src"), &mut variables);
+    collect_variables(Path::new("."), &mut variables);
     assert!(variables.iter().any(|name| name == "EVERDESK_S3_STYLE"), "the search found only {variables:?}");
     variables.retain(|name| name != SWITCH && !page.contains(&format!("`{name}`")));
     assert!(variables.is_empty(), "add these variables to docs/CONFIGURATION.md: {variables:?}");

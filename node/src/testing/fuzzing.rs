@@ -9,7 +9,7 @@ pub use node_admin::api::fuzzing::{json as admin_json, text as admin_text};
 use crate::startup::config::Config;
 use clap::Parser;
 use node_backup::backup::chunk::Chunk;
-use node_backup::backup::{Manifest, Place};
+use node_backup::backup::{BackupLocation, Manifest};
 use node_base::util::secrets::{self, Bearer};
 use node_sockets::connection::frame_limit::HeaderScanner;
 use std::net::SocketAddr;
@@ -96,7 +96,7 @@ pub fn flags(text: &str) -> bool {
 /// Parses a backup location. S3 is excluded, because each call would start an HTTP client.
 pub fn place(text: &str) {
     if !text.starts_with("s3://") {
-        let _ = Place::open(text, false);
+        let _ = BackupLocation::open(text, false);
     }
 }
 

@@ -50,7 +50,7 @@ impl Agents {
     }
 
     fn activate(&self, agent: AgentId, shard: &Arc<Shard>) -> Option<ActorRef<AgentMessage>> {
-        if self.actors.len() >= ACTORS_MAX && !self.actors.contains(agent) {
+        if self.actors.count() >= ACTORS_MAX && !self.actors.contains(agent) {
             return None;
         }
         self.actors.get(agent, shard.id, |supervisor| {

@@ -50,14 +50,14 @@ async fn a_passivated_session_answers_its_mailbox_and_comes_back_with_the_next_c
     let fixture = Fixture::start().await;
     let waiting: Vec<_> = (2..=21).map(|n| fixture.deliver(send(TARGET, n))).collect();
     fixture.sessions.left(ONE);
-    assert_eq!(fixture.sessions.actors.len(), 0);
+    assert_eq!(fixture.sessions.actors.count(), 0);
     for (n, reply) in (2..).zip(waiting) {
         let reply = answer(reply).await;
         assert!(matches!(reply, ShardReply::Sent { seq, .. } if seq == n), "send {n}: {reply:?}");
     }
     let reply = fixture.call(send(TARGET, 22)).await;
     assert!(matches!(reply, ShardReply::Sent { seq: 22, .. }), "{reply:?}");
-    assert_eq!(fixture.sessions.actors.len(), 1);
+    assert_eq!(fixture.sessions.actors.count(), 1);
     fixture.node.cluster.stop().await;
 }
 
@@ -71,7 +71,7 @@ async fn the_longest_idle_sessions_go_when_a_node_has_too_many_actors() {
     }
     fixture.sessions.sweep();
     let actors = &fixture.sessions.actors;
-    assert!(actors.len() <= ACTORS_MAX && actors.len() >= ACTORS_MAX - 10, "{}", actors.len());
+    assert!(actors.count() <= ACTORS_MAX && actors.count() >= ACTORS_MAX - 10, "{}", actors.count());
     assert!(!actors.contains(id(0)) && actors.contains(id(last)));
     fixture.node.cluster.stop().await;
 }
@@ -82,7 +82,7 @@ async fn node_with_full_mailboxes_replies_overloaded_at_once() {
     let all = fixture.sessions.permits.clone().try_acquire_many_owned(CALLS_MAX as u32).unwrap();
     let reply = fixture.call(history(TARGET, 10)).await;
     assert!(matches!(reply, ShardReply::Overloaded { .. }), "{reply:?}");
-    assert_eq!(fixture.sessions.actors.len(), 0, "nothing was activated for it");
+    assert_eq!(fixture.sessions.actors.count(), 0, "nothing was activated for it");
     drop(all);
     let reply = fixture.call(history(TARGET, 10)).await;
     assert!(matches!(reply, ShardReply::History { head: 1, .. }), "{reply:?}");

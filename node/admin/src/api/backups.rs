@@ -4,7 +4,7 @@
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use cluster::shard::now_ms;
-use node_backup::backup::{self, BackupError, BackupOptions, JobState, Place};
+use node_backup::backup::{self, BackupError, BackupLocation, BackupOptions, JobState};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -36,7 +36,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
     if rate_mib_s == Some(0) {
         return Err(Problem::refused("rate_mib_s must be at least 1"));
     }
-    let opened = Place::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
+    let opened = BackupLocation::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
     let (place, id) = opened.map_err(|error| Problem::refused(error_chain(&error)))?;
     let Some(job) = app.backups.begin(id, to) else {
         return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));

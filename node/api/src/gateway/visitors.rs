@@ -27,11 +27,8 @@ use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
-use std::time::Duration;
 use utoipa::ToSchema;
 
-/// Maximum wait for the meta group when this node does not know the site.
-const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// With this many random IDs per shard, the only available shard is missed about once in nine million times.
 const ID_TRIES_PER_SHARD: u32 = 16;
 

@@ -11,7 +11,7 @@ pub mod retention;
 #[cfg(test)]
 mod tests;
 
-use crate::backup::{BackupError, Place};
+use crate::backup::{BackupError, BackupLocation};
 use actix_web::web::Bytes;
 use chat::Archived;
 use cluster::shard::ObjectEvents;
@@ -44,7 +44,7 @@ pub const MARKER: &str = "everdesk-archive";
 /// A node's access to the archive.
 pub struct Archive {
     /// `None` if no archive is configured. Nothing is moved in that case.
-    place: Option<Place>,
+    place: Option<BackupLocation>,
     /// True for an S3-compatible store, false for a directory.
     is_store: bool,
     events: Mutex<Cache<String, ObjectEvents>>,
@@ -67,7 +67,7 @@ pub enum ArchiveError {
     None,
     /// Check the directory or the store.
     #[error("{0}")]
-    Place(#[from] BackupError),
+    Location(#[from] BackupError),
     #[error("the archive request timed out")]
     Timeout,
     #[error("archive requests are paused after repeated failures")]
@@ -91,12 +91,12 @@ pub enum ArchiveError {
 }
 
 impl Archive {
-    /// `place` is a directory or an `s3://` URL, as for [`Place::open`].
+    /// `place` is a directory or an `s3://` URL, as for [`BackupLocation::open`].
     /// # Errors
     /// The location has an unknown format.
     pub fn open(place: Option<&str>) -> Result<Arc<Archive>, BackupError> {
         let is_store = place.is_some_and(|text| text.starts_with("s3://"));
-        let place = place.map(|text| Place::open(text, true)).transpose()?;
+        let place = place.map(|text| BackupLocation::open(text, true)).transpose()?;
         Ok(Arc::new(Archive {
             place,
             is_store,
@@ -110,7 +110,7 @@ impl Archive {
         }))
     }
 
-    fn place(&self) -> Result<&Place, ArchiveError> {
+    fn place(&self) -> Result<&BackupLocation, ArchiveError> {
         self.place.as_ref().ok_or(ArchiveError::None)
     }
 

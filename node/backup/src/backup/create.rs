@@ -5,7 +5,7 @@
 use super::chunk::{self, Chunk};
 use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
 use super::work::{Job, Progress, Work, mark, unmark};
-use super::{BackupError, Place};
+use super::{BackupError, BackupLocation};
 use crate::encryption::Encryption;
 use at_rest::{Cipher, Key};
 use cluster::meta::SECRET_KINDS;
@@ -44,7 +44,7 @@ pub struct BackupOptions {
 /// `Cut`: a group has no leader. `Place`. `Busy`: chunks are being deleted there, or the backup took too long.
 pub async fn create(
     node: Arc<ClusterNode>,
-    place: Place,
+    place: BackupLocation,
     options: BackupOptions,
     job: Arc<Job>,
 ) -> Result<Manifest, BackupError> {
@@ -59,7 +59,7 @@ pub async fn create(
 
 async fn run(
     node: &Arc<ClusterNode>,
-    place: &Place,
+    place: &BackupLocation,
     options: BackupOptions,
     job: &Arc<Job>,
     started_ms: u64,
@@ -108,7 +108,7 @@ async fn run(
 
 /// The stored chunks that other backups use. Unused chunks are not relied upon, because they may be left over from a
 /// failed backup.
-async fn referenced(place: &Place) -> Result<HashSet<String>, BackupError> {
+async fn referenced(place: &BackupLocation) -> Result<HashSet<String>, BackupError> {
     let names = place.list("chunks/").await?;
     let existing: HashSet<&str> = names.iter().filter_map(|name| chunk::name_of(name)).collect();
     let mut found = HashSet::new();
@@ -123,7 +123,7 @@ async fn referenced(place: &Place) -> Result<HashSet<String>, BackupError> {
 
 struct BackupWriter {
     node: Arc<ClusterNode>,
-    place: Place,
+    place: BackupLocation,
     /// The names of chunks that are stored already.
     known: Arc<Mutex<HashSet<String>>>,
     job: Arc<Job>,

@@ -4,7 +4,7 @@
 //!
 //! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every location where it has made a backup.
 
-use super::{BackupError, Manifest, Place};
+use super::{BackupError, BackupLocation, Manifest};
 use cluster::meta::{AccountRow, MetaState};
 use cluster::node::ClusterNode;
 use cluster::offline::Erasure;
@@ -95,7 +95,7 @@ fn folder_path(cluster: ClusterId, node: &str) -> String {
     format!("erasures/{cluster}-{node}.json")
 }
 
-async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
+async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupError> {
     let Some(bytes) = place.get(path, BYTES_MAX).await? else {
         return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
     };
@@ -110,7 +110,7 @@ async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
 /// Reads the erased sessions of the cluster `name`, and the newest list of agents if it is newer than the backup.
 /// # Errors
 /// `Place`, `Damaged`.
-pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
+pub async fn since(place: &BackupLocation, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
     let (mut since, mut lists) = (ChangesSinceBackup::default(), Vec::new());
     for object in place.list("erasures/").await? {
         if object.starts_with(&name.to_string()) && object.ends_with(".json") {
@@ -130,7 +130,7 @@ pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Cha
 }
 
 /// Updates this node's list at a backup location.
-async fn write(node: &ClusterNode, place: &Place, now: &CurrentState) -> Result<(), BackupError> {
+async fn write(node: &ClusterNode, place: &BackupLocation, now: &CurrentState) -> Result<(), BackupError> {
     // The last update before a stop must not overlap with another, or the older state could be written last.
     static WRITER: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(1);
     let _permit = WRITER.acquire().await;
@@ -192,7 +192,7 @@ async fn update(node: &ClusterNode, written: &mut Option<Written>) -> bool {
     }
     let mut is_done = true;
     for text in &places {
-        if let Err(error) = async { write(node, &Place::open(text, true)?, &now).await }.await {
+        if let Err(error) = async { write(node, &BackupLocation::open(text, true)?, &now).await }.await {
             is_done = false;
             tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location");
         }
@@ -233,7 +233,7 @@ mod tests {
     #[tokio::test]
     async fn erasure_lists_of_all_nodes_of_a_cluster_are_merged() {
         let dir = tempfile::tempdir().unwrap();
-        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         let (mine, other) = (ClusterId(7), ClusterId(8));
         for (cluster, node, id) in [(mine, "n1", 1), (mine, "n2", 2), (other, "n1", 3)] {
             // Only the first node has a build that lists times and roles.

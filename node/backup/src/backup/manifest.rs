@@ -1,7 +1,7 @@
 //! The manifest of a backup, with its checksum. Invariant: a manifest that was changed is not accepted.
 
 use super::chunk::{hash_of, is_name};
-use super::{BackupError, Place};
+use super::{BackupError, BackupLocation};
 use at_rest::{Key, KeyId, MasterKeys};
 use proto::ids::{ClusterId, NodeId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -127,7 +127,7 @@ impl Manifest {
 
     /// # Errors
     /// `Place`.
-    pub async fn write(&self, place: &Place) -> Result<(), BackupError> {
+    pub async fn write(&self, place: &BackupLocation) -> Result<(), BackupError> {
         place.put(&path(&self.id), self.sealed()).await
     }
 
@@ -139,7 +139,7 @@ impl Manifest {
 
     /// # Errors
     /// `Damaged`: missing, changed, or written by a newer program. `Place`.
-    pub async fn read(place: &Place, id: &str) -> Result<Manifest, BackupError> {
+    pub async fn read(place: &BackupLocation, id: &str) -> Result<Manifest, BackupError> {
         let bytes = place.get(&path(id), BYTES_MAX).await?;
         let bytes = bytes.ok_or_else(|| BackupError::Damaged(format!("there is no backup {id}")))?;
         Manifest::parse(id, &bytes)
@@ -212,7 +212,7 @@ impl Manifest {
 /// The ids of all backups, oldest first.
 /// # Errors
 /// `Place`.
-pub async fn ids(place: &Place) -> Result<Vec<String>, BackupError> {
+pub async fn ids(place: &BackupLocation) -> Result<Vec<String>, BackupError> {
     let names = place.list("manifests/").await?;
     let mut ids: Vec<String> = names.iter().filter_map(|name| name.strip_suffix(".json")).map(str::to_owned).collect();
     ids.sort_unstable();
@@ -221,7 +221,7 @@ pub async fn ids(place: &Place) -> Result<Vec<String>, BackupError> {
 
 /// # Errors
 /// `Place`.
-pub async fn delete(place: &Place, ids: &[String]) -> Result<(), BackupError> {
+pub async fn delete(place: &BackupLocation, ids: &[String]) -> Result<(), BackupError> {
     place.delete(ids.iter().map(|id| path(id))).await
 }
 
@@ -277,7 +277,7 @@ mod tests {
     #[tokio::test]
     async fn manifest_round_trips_and_changes_are_detected() {
         let dir = tempfile::tempdir().unwrap();
-        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         let manifest = manifest();
         manifest.write(&place).await.unwrap();
         assert_eq!(Manifest::read(&place, &manifest.id).await.unwrap(), manifest);

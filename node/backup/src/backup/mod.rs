@@ -19,7 +19,7 @@ mod work;
 pub use create::{BackupOptions, create};
 pub use erasures::{flush, remember, since, watch};
 pub use manifest::{Group, Manifest, ids, new_id};
-pub use place::Place;
+pub use place::BackupLocation;
 pub use prune::{Pruned, prune};
 pub use restore::{Restored, restore};
 pub use verify::{Verified, verify};

@@ -29,19 +29,19 @@ const CHECKSUM: &str = "EVERDESK_S3_CHECKSUM";
 
 /// The location of backups or of the archive: a directory or an object store.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct BackupLocation {
     store: Operator,
     /// The writer, if the location is a directory.
     directory: Option<Arc<Directory>>,
     text: String,
 }
 
-impl Place {
+impl BackupLocation {
     /// Opens a directory (`/dir`, `file:///dir`) or a store (`s3://bucket/prefix`, with the usual `AWS_…` variables).
     /// With `make`, a missing directory is created.
     /// # Errors
     /// `Invalid`: the location has an unknown format, the path is not absolute, or there is no such directory.
-    pub fn open(text: &str, make: bool) -> Result<Place, BackupError> {
+    pub fn open(text: &str, make: bool) -> Result<BackupLocation, BackupError> {
         if text.len() > PLACE_BYTES_MAX || text.chars().any(char::is_control) {
             return Err(BackupError::Invalid(format!(
                 "the location must be plain text of at most {PLACE_BYTES_MAX} bytes"
@@ -57,7 +57,7 @@ impl Place {
         }?;
         let retry = RetryLayer::new().with_jitter().with_max_times(RETRIES_MAX);
         let timeout = TimeoutLayer::new().with_timeout(REQUEST_TIMEOUT).with_io_timeout(REQUEST_TIMEOUT);
-        Ok(Place { store: store.layer(timeout).layer(retry), directory, text: text.to_owned() })
+        Ok(BackupLocation { store: store.layer(timeout).layer(retry), directory, text: text.to_owned() })
     }
 
     /// The location as the operator wrote it.
@@ -132,7 +132,7 @@ impl Place {
         Ok(paths.iter().filter_map(|path| path.rsplit('/').next()).map(str::to_owned).collect())
     }
 
-    /// Like [`Place::list`], but with the whole paths.
+    /// Like [`BackupLocation::list`], but with the whole paths.
     /// # Errors
     /// `Place`.
     pub async fn list_paths(&self, folder: &str) -> Result<Vec<String>, BackupError> {
@@ -277,7 +277,7 @@ mod tests {
         let path = dir.path().to_str().unwrap();
         for good in [path.to_owned(), format!("file://{path}"), "s3://bucket/some/prefix".into(), "s3://bucket".into()]
         {
-            assert!(Place::open(&good, true).is_ok(), "{good}");
+            assert!(BackupLocation::open(&good, true).is_ok(), "{good}");
         }
         let missing = format!("{path}/missing");
         let long = format!("/{}", "x".repeat(2000));
@@ -291,7 +291,7 @@ mod tests {
             &missing,
             &long,
         ] {
-            assert!(matches!(Place::open(bad, false), Err(BackupError::Invalid(_))), "{bad}");
+            assert!(matches!(BackupLocation::open(bad, false), Err(BackupError::Invalid(_))), "{bad}");
         }
     }
     /// Returns the address and the header names of the request that writes an object.
@@ -324,7 +324,8 @@ mod tests {
     async fn access_denied_error_lists_the_required_permissions() {
         let refused = || opendal::Error::new(ErrorKind::PermissionDenied, "403");
         let dir = tempfile::tempdir().unwrap();
-        let (store, directory) = (Place::open("s3://desk", false), Place::open(dir.path().to_str().unwrap(), false));
+        let (store, directory) =
+            (BackupLocation::open("s3://desk", false), BackupLocation::open(dir.path().to_str().unwrap(), false));
         let text = store.unwrap().failed("read", "everdesk-archive", refused()).to_string();
         assert!(text.starts_with("cannot read everdesk-archive") && text.contains("s3:ListBucket"), "{text}");
         let text = directory.unwrap().failed("read", "everdesk-archive", refused()).to_string();

@@ -3,7 +3,7 @@
 
 use super::manifest::{self, Manifest};
 use super::work::{Work, mark, unmark};
-use super::{BackupError, Place, chunk, new_id};
+use super::{BackupError, BackupLocation, chunk, new_id};
 use std::collections::HashSet;
 
 /// The deleted backups and chunks, and those that are left.
@@ -19,7 +19,7 @@ pub struct Pruned {
 /// # Errors
 /// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest of a backup to keep
 /// cannot be read, so its chunks are not known. `Place`.
-pub async fn prune(place: &Place, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
+pub async fn prune(place: &BackupLocation, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
     if keep == 0 {
         return Err(BackupError::Invalid("at least one backup must be kept".into()));
     }
@@ -32,7 +32,7 @@ pub async fn prune(place: &Place, keep: usize, now_ms: u64) -> Result<Pruned, Ba
     unmarked.map(|()| pruned)
 }
 
-async fn run(place: &Place, keep: usize) -> Result<Pruned, BackupError> {
+async fn run(place: &BackupLocation, keep: usize) -> Result<Pruned, BackupError> {
     let mut ids = manifest::ids(place).await?;
     let kept = ids.split_off(ids.len().saturating_sub(keep));
     let mut needed = HashSet::new();
@@ -57,7 +57,7 @@ mod tests {
     use crate::backup::verify;
     use proto::ids::{ClusterId, NodeId, ShardId};
 
-    async fn backup(place: &Place, at_ms: u64, values: &[&str]) -> Manifest {
+    async fn backup(place: &BackupLocation, at_ms: u64, values: &[&str]) -> Manifest {
         let mut groups = Vec::new();
         for (shard, value) in (0..).zip(values) {
             let mut chunk = Chunk::default();
@@ -93,7 +93,7 @@ mod tests {
     #[tokio::test]
     async fn prune_deletes_old_backups_and_keeps_shared_chunks() {
         let dir = tempfile::tempdir().unwrap();
-        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         let old = backup(&place, 1_000, &["same", "old"]).await;
         let new = backup(&place, 9_000, &["same", "new"]).await;
         assert!(prune(&place, 0, 10_000).await.is_err());
@@ -107,7 +107,7 @@ mod tests {
     #[tokio::test]
     async fn verify_reports_each_damaged_chunk_with_its_backups() {
         let dir = tempfile::tempdir().unwrap();
-        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         let first = backup(&place, 1_000, &["same", "old"]).await;
         let second = backup(&place, 9_000, &["same", "new"]).await;
         let name = |manifest: &Manifest, group: usize| manifest.groups[group].chunks[0].name.clone();

@@ -4,7 +4,7 @@
 use super::erasures::erasure_of;
 use super::manifest::{self, Group, Manifest};
 use super::verify::{READS_MAX, fetch};
-use super::{BackupError, Place, since};
+use super::{BackupError, BackupLocation, since};
 use at_rest::{Key, MasterKeys};
 use cluster::meta::{MetaState, NewClusterParams};
 use cluster::offline::{Draft, ErasureOutcome, OfflineError, RestoreSummary};
@@ -37,7 +37,7 @@ pub struct Restored {
 /// # Errors
 /// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Place`, `Offline`.
 pub async fn restore(
-    place: &Place,
+    place: &BackupLocation,
     id: Option<&str>,
     masters: &MasterKeys,
     dir: &Path,
@@ -100,7 +100,7 @@ fn at(group: &Group) -> LogPoint {
 
 /// Calls `row` for every row of a group, in order.
 async fn rows(
-    place: &Place,
+    place: &BackupLocation,
     master: Option<&Key>,
     group: &Group,
     mut row: impl FnMut(&[u8], &[u8]) -> Result<(), BackupError>,

@@ -3,7 +3,7 @@
 
 use super::chunk::{self, Chunk, UNPACKED_BYTES_MAX};
 use super::manifest::{self, Manifest};
-use super::{BackupError, Place};
+use super::{BackupError, BackupLocation};
 use at_rest::{Key, MasterKeys};
 use futures_util::StreamExt;
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ struct Needed {
 /// # Errors
 /// `Place`: the location cannot be read. `Damaged`: there is no such backup. Damage inside a backup is part of the
 /// result, not an error.
-pub async fn verify(place: &Place, id: Option<&str>, masters: &MasterKeys) -> Result<Verified, BackupError> {
+pub async fn verify(place: &BackupLocation, id: Option<&str>, masters: &MasterKeys) -> Result<Verified, BackupError> {
     let ids = match id {
         Some(id) => vec![id.to_owned()],
         None => manifest::ids(place).await?,
@@ -99,7 +99,7 @@ pub async fn verify(place: &Place, id: Option<&str>, masters: &MasterKeys) -> Re
 /// Reads one chunk and checks it against its name.
 /// # Errors
 /// `Place`; `Damaged`: missing or changed.
-pub async fn fetch(place: &Place, master: Option<&Key>, name: &str) -> Result<Chunk, BackupError> {
+pub async fn fetch(place: &BackupLocation, master: Option<&Key>, name: &str) -> Result<Chunk, BackupError> {
     // Rows that do not compress grow by less than 1%.
     let packed = place.get(&chunk::path(name), UNPACKED_BYTES_MAX * 101 / 100).await?;
     let packed = packed.ok_or_else(|| BackupError::Damaged(format!("chunk {name} is missing")))?;

@@ -2,7 +2,7 @@
 //! Invariant: chunks are deleted only while no backup to that location is running. A backup may rely on a chunk that no
 //! manifest refers to yet.
 
-use super::{BackupError, Manifest, Place};
+use super::{BackupError, BackupLocation, Manifest};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -33,7 +33,7 @@ impl Work {
 /// the same time, at least one sees the other.
 /// # Errors
 /// `Busy`, `Place`. In that case the mark is removed again, if the location is writable.
-pub async fn mark(place: &Place, work: Work, id: &str, now_ms: u64) -> Result<(), BackupError> {
+pub async fn mark(place: &BackupLocation, work: Work, id: &str, now_ms: u64) -> Result<(), BackupError> {
     let path = format!("running/{}-{id}", work.name());
     place.put(&path, now_ms.to_string().into_bytes()).await?;
     let free = check_for_conflicts(place, work, &path, now_ms).await;
@@ -43,7 +43,7 @@ pub async fn mark(place: &Place, work: Work, id: &str, now_ms: u64) -> Result<()
     free
 }
 
-async fn check_for_conflicts(place: &Place, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
+async fn check_for_conflicts(place: &BackupLocation, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
     for other in place.list("running/").await? {
         // Backups do not conflict with each other.
         let conflicts = other.starts_with(Work::Prune.name()) || work == Work::Prune;
@@ -65,7 +65,7 @@ async fn check_for_conflicts(place: &Place, work: Work, path: &str, now_ms: u64)
 /// Removes the mark.
 /// # Errors
 /// `Place`: the mark stays, and is ignored after a day.
-pub async fn unmark(place: &Place, work: Work, id: &str) -> Result<(), BackupError> {
+pub async fn unmark(place: &BackupLocation, work: Work, id: &str) -> Result<(), BackupError> {
     place.delete([format!("running/{}-{id}", work.name())].into_iter()).await
 }
 
@@ -134,7 +134,7 @@ mod tests {
     #[tokio::test]
     async fn backups_run_concurrently_but_prune_is_exclusive() {
         let dir = tempfile::tempdir().unwrap();
-        let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         mark(&place, Work::Backup, "a", 1_000).await.unwrap();
         mark(&place, Work::Backup, "b", 1_000).await.unwrap();
         assert!(matches!(mark(&place, Work::Prune, "c", 2_000).await, Err(BackupError::Busy(_))));

@@ -2,8 +2,8 @@
 //! Invariant: a refusal is problem+json with the status of its code, and contains the `error` that a socket would send.
 
 use crate::http::problem::PROBLEM_JSON;
+use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
-use actix_web::{HttpMessage, HttpResponse};
 use proto::client::{ErrorCode, ErrorInfo};
 use std::time::Duration;
 

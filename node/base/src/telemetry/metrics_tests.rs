@@ -21,7 +21,7 @@ fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>
                 let literal = call.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next());
                 let Some(name) = literal else {
                     assert!(
-                        entry.ends_with("node/src/telemetry/metrics.rs"),
+                        entry.ends_with("base/src/telemetry/metrics.rs"),
                         "{}: a name is not literal",
                         entry.display()
                     );
@@ -106,7 +106,7 @@ fn labeled_counters_are_exported_before_their_first_increment() {
 #[test]
 fn every_label_that_is_emitted_is_registered() {
     let mut found = BTreeSet::new();
-    calls_below(Path::new("src"), &mut found);
+    calls_below(Path::new(".."), &mut found);
     let known: BTreeSet<(String, String)> =
         labeled_counters().into_iter().map(|(name, label, _)| (name.to_owned(), label.to_owned())).collect();
     assert_eq!(found, known);

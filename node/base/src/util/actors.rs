@@ -71,7 +71,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         self.active.lock().contains_key(&id)
     }
 
-    pub fn len(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.active.lock().len()
     }
 
