@@ -126,6 +126,7 @@ impl ClusterNode {
         self.router.remove_local(running.group.shard, replica);
         // An error means that raft has already stopped.
         let _ = running.group.raft.shutdown().await;
+        self.feeds.lock().retain(|(_, to), _| *to != replica);
         self.destroy_rows(replica).await;
         tracing::info!(shard = %running.group.shard, %replica, "replica removed");
     }

@@ -8,34 +8,31 @@ use crate::raft::inbound::{AppendFeed, election, refuse, take_replica, wait_link
 use crate::raft::snapshot_receiver::SnapshotFeed;
 use crate::transport::{Caller, Inbound, Lane, Message, MessageKind, Peer};
 use futures_util::future::BoxFuture;
-use parking_lot::Mutex;
 use proto::codec;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::NodeState;
 use proto::peer::backup::{CutCall, CutReply};
 use proto::peer::{Hello, HelloReply, MetaCall, MetaReply, Pushes};
 use proto::version::{VERSION_MIN, version_text};
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 /// Implements the functions that the transport calls in this node.
 pub struct NodeInbound {
     node: Weak<ClusterNode>,
-    feeds: Mutex<HashMap<(u64, ReplicaId), Feeds>>,
 }
 
 /// The queues from one link to one replica.
-struct Feeds {
+pub(super) struct Feeds {
     appends: AppendFeed,
     snapshots: SnapshotFeed,
 }
 
 impl NodeInbound {
     pub fn new(node: Weak<ClusterNode>) -> Self {
-        NodeInbound { node, feeds: Mutex::default() }
+        NodeInbound { node }
     }
 
-    fn raft_message(&self, node: &Arc<ClusterNode>, caller: &Caller, mut message: Message) {
+    fn raft_message(node: &Arc<ClusterNode>, caller: &Caller, mut message: Message) {
         let Some(replica) = take_replica(&mut message).map(ReplicaId) else { return };
         let Some(group) = node.group_of(replica) else {
             refuse(caller, &message);
@@ -46,7 +43,7 @@ impl NodeInbound {
         };
         match message.kind {
             MessageKind::Append | MessageKind::Snapshot => {
-                let mut feeds = self.feeds.lock();
+                let mut feeds = node.feeds.lock();
                 let feed = feeds.entry((caller.link(), replica)).or_insert_with(|| Feeds {
                     appends: AppendFeed::start(group.clone(), &node.tasks),
                     snapshots: SnapshotFeed::start(group.clone(), node.hooks.clone(), &node.tasks),
@@ -121,7 +118,7 @@ impl Inbound for NodeInbound {
                 | MessageKind::Vote
                 | MessageKind::PreVote
                 | MessageKind::Transfer
-                | MessageKind::Lost => self.raft_message(&node, caller, message),
+                | MessageKind::Lost => Self::raft_message(&node, caller, message),
                 MessageKind::ShardCall => node.router.handle_call(caller, message),
                 MessageKind::ShardReply => node.router.handle_reply(peer.node, &message),
                 MessageKind::MetaCall => Self::meta_call(&node, caller, message),
@@ -144,7 +141,7 @@ impl Inbound for NodeInbound {
     fn link(&self, peer: &Arc<Peer>, link: u64, up: bool) {
         let Some(node) = self.node.upgrade() else { return };
         if !up {
-            self.feeds.lock().retain(|(feed_link, _), _| *feed_link != link);
+            node.feeds.lock().retain(|(feed_link, _), _| *feed_link != link);
             node.leader_links_broke(peer.node);
         }
         node.router.peer_changed(peer.node, up);

@@ -96,6 +96,8 @@ pub struct ClusterNode {
     /// When this node learned of the removal of each removed node.
     pub(crate) removals: Mutex<BTreeMap<NodeId, Instant>>,
     pub(crate) running: RwLock<BTreeMap<ReplicaId, Running>>,
+    /// The queues of incoming Raft calls, by link and replica. Each keeps its replica in memory.
+    feeds: Mutex<BTreeMap<(u64, ReplicaId), inbound::Feeds>>,
     pub(crate) meta: RwLock<Option<Arc<MetaMachine>>>,
     /// Replicas that lost their log. They never run again, and are reported to the meta group.
     pub(crate) amnesiac: Mutex<Vec<(ReplicaId, ShardId, String)>>,

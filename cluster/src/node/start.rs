@@ -349,6 +349,7 @@ fn assemble(
             shutdown_reason: watch::channel(None).0,
             removals: Mutex::default(),
             running: RwLock::default(),
+            feeds: Mutex::default(),
             meta: RwLock::default(),
             amnesiac: Mutex::default(),
             suspects: Mutex::default(),
