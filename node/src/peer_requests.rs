@@ -46,80 +46,92 @@ use proto::ids::{SessionId, ShardId};
 use serde_json::Value;
 use std::sync::Arc;
 
-/// Selects a handler by the request's name. The compiler checks each response type, and warns about a name that is used
-/// twice.
-macro_rules! dispatch {
-    ($name:expr, $fields:expr, $($request:ident => |$argument:pat_param| $response:expr,)*) => {
-        match $name {
-            $($request::NAME => {
-                let $argument: $request = serde_json::from_str($fields).map_err(|_| unsupported())?;
-                encode_response::<$request>($response)
-            })*
-            _ => Err(unsupported()),
-        }
-    };
-}
-
 /// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
 pub async fn answer(local: &Local, allow_drills: bool, request: &[u8]) -> Vec<u8> {
     serde_json::to_vec(&handle(local, allow_drills, request).await).expect("a response is plain data")
 }
 
-async fn handle(local: &Local, allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
-    let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
-    let (node, Local { hub, activity, .. }) = (&local.node.upgrade().ok_or_else(stopping)?, local);
-    dispatch! { name, fields,
-        ReplicasRequest => |_| Ok(Held::all(node)),
-        ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
-        ClockRequest => |_| Ok(cluster::shard::now_ms()),
-        WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
-        WarningsRequest => |_| Ok(warnings::all()),
-        EncoderRequest => |_| Ok(node_services::bots::encoder::status()),
-        HttpsRequest => |_| Ok(node_listeners::https::status()),
-        EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
-        UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
-        FiguresRequest => |_| Ok(activity.figures.all()),
-        LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
-        AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
-        LeaderHistoryRequest => |_| Ok(activity.leaders.remembered()),
-        TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),
-        TraceRequest => |request| Ok(message_trace::steps(hub, node.me, request.session, request.seq)),
-        SocketsRequest => |request| Ok(sockets::page(hub, request.after, request.limit)),
-        LogFilterRequest => |_| Ok(node_base::telemetry::filter().unwrap_or_default()),
-        SetLogFilterRequest => |request| set_log_filter(request.filter.as_deref()),
-        Fault => |fault| drills::cause(allow_drills, node, &fault),
-        SessionsRequest => |request| session_list::find(node, &request),
-        SessionRequest => |request| inspect_session(local, node, request.session).await,
-        SeatRequest => |request| agents::seat(node, request.agent).await,
-        OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
-        LoginsRequest => |request| agents::local_logins(node, request.agent).await,
-        DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
-        DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
-        PictureRequest => |request| node_api::gateway::kept_picture(node, request.site, request.agent).await,
-        FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
-        PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
-        InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
-        CountsRequest => |request| read(node, move |node| inbox::local_counts(node, request.site)).await,
-        LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
-        ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
-        CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
-        CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
-        OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
-        BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,
-        UsageRequest => |_| Ok(hub.storage_quotas.measured()),
-        EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
-        DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
-        PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
-        PresenceRequest => |request| Ok(node_services::email::on_this_node(hub, request.session)),
-        PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
-        ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
-        NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::agents_here(node))).await,
-        EnableNoticesRequest => |request| {
-            hub.notices.want([request.agent]);
-            Ok(())
-        },
-        AtWorkRequest => |request| Ok(notices::local_activity(hub, request.agent)),
-    }
+/// Defines `handle`, which selects a handler by the request's name. The first line names the handlers' variables.
+/// The compiler checks each response type, and warns about a name that is used twice.
+macro_rules! handlers {
+    (
+        $local:ident, $node:ident, $hub:ident, $activity:ident, $allow_drills:ident;
+        $($request:ident => |$argument:pat_param| $response:expr,)*
+    ) => {
+        async fn handle($local: &Local, $allow_drills: bool, request: &[u8]) -> Result<Value, Problem> {
+            let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
+            let ($node, $hub, $activity) = (&$local.node.upgrade().ok_or_else(stopping)?, &$local.hub, &$local.activity);
+            match name {
+                $($request::NAME => {
+                    let $argument: $request = serde_json::from_str(fields).map_err(|_| unsupported())?;
+                    encode_response::<$request>($response)
+                })*
+                _ => Err(unsupported()),
+            }
+        }
+
+        /// Decodes a request and encodes it again. Returns `None` if it is not a valid request.
+        pub(crate) fn reencode(request: &[u8]) -> Option<Vec<u8>> {
+            match peer_request::split(request)? {
+                $(($request::NAME, fields) => serde_json::from_str::<$request>(fields).ok()?.encode().ok(),)*
+                _ => None,
+            }
+        }
+    };
+}
+
+handlers! {
+    local, node, hub, activity, allow_drills;
+    ReplicasRequest => |_| Ok(Held::all(node)),
+    ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
+    ClockRequest => |_| Ok(cluster::shard::now_ms()),
+    WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
+    WarningsRequest => |_| Ok(warnings::all()),
+    EncoderRequest => |_| Ok(node_services::bots::encoder::status()),
+    HttpsRequest => |_| Ok(node_listeners::https::status()),
+    EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,
+    UnreachablePeersRequest => |_| Ok(node.unreachable_nodes()),
+    FiguresRequest => |_| Ok(activity.figures.all()),
+    LoadRequest => |_| read(node, |node| Ok(node_admin::api::load::local(node))).await,
+    AlertReportRequest => |_| Ok(node_admin::alerts::local_report()),
+    LeaderHistoryRequest => |_| Ok(activity.leaders.remembered()),
+    TransferLeaderRequest => |request| node.transfer(request.shard, request.to).await.map_err(transfer_problem),
+    TraceRequest => |request| Ok(message_trace::steps(hub, node.me, request.session, request.seq)),
+    SocketsRequest => |request| Ok(sockets::page(hub, request.after, request.limit)),
+    LogFilterRequest => |_| Ok(node_base::telemetry::filter().unwrap_or_default()),
+    SetLogFilterRequest => |request| set_log_filter(request.filter.as_deref()),
+    Fault => |fault| drills::cause(allow_drills, node, &fault),
+    SessionsRequest => |request| session_list::find(node, &request),
+    SessionRequest => |request| inspect_session(local, node, request.session).await,
+    SeatRequest => |request| agents::seat(node, request.agent).await,
+    OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
+    LoginsRequest => |request| agents::local_logins(node, request.agent).await,
+    DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
+    DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
+    PictureRequest => |request| node_api::gateway::kept_picture(node, request.site, request.agent).await,
+    FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
+    PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
+    InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
+    CountsRequest => |request| read(node, move |node| inbox::local_counts(node, request.site)).await,
+    LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
+    ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
+    CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
+    CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
+    OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
+    BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,
+    UsageRequest => |_| Ok(hub.storage_quotas.measured()),
+    EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
+    DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
+    PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
+    PresenceRequest => |request| Ok(node_services::email::on_this_node(hub, request.session)),
+    PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
+    ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
+    NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::agents_here(node))).await,
+    EnableNoticesRequest => |request| {
+        hub.notices.want([request.agent]);
+        Ok(())
+    },
+    AtWorkRequest => |request| Ok(notices::local_activity(hub, request.agent)),
 }
 
 fn encode_response<R: PeerRequest>(response: Result<R::Response, Problem>) -> Result<Value, Problem> {
@@ -168,22 +180,18 @@ async fn inspect_session(local: &Local, node: &ClusterNode, session: SessionId) 
 mod tests {
     use super::*;
 
-    /// Decodes a request as a released build writes it, and checks that this build writes the same bytes.
-    fn check<R: PeerRequest>(released: &str) {
-        let (name, fields) = peer_request::split(released.as_bytes()).unwrap();
-        assert_eq!(name, R::NAME);
-        let request: R = serde_json::from_str(fields).unwrap();
-        assert_eq!(String::from_utf8(request.encode().unwrap()).unwrap(), released);
-    }
-
     #[test]
     fn every_form_of_request_has_its_released_bytes() {
-        check::<ReplicasRequest>(r#""held""#);
-        check::<TransferLeaderRequest>(r#"{"lead":{"shard":"g1","to":"n2"}}"#);
-        check::<SetLogFilterRequest>(r#"{"set_log_filter":{"filter":null}}"#);
-        check::<EncryptionRequest>(r#"{"encryption":"status"}"#);
-        check::<Fault>(r#"{"fault":{"mute":{"shard":"g1","for_ms":5}}}"#);
-        check::<OnlineRequest>(r#"{"online":{"site":"site1","after":null,"limit":9,"sessions":[]}}"#);
+        for released in [
+            r#""held""#,
+            r#"{"lead":{"shard":"g1","to":"n2"}}"#,
+            r#"{"set_log_filter":{"filter":null}}"#,
+            r#"{"encryption":"status"}"#,
+            r#"{"fault":{"mute":{"shard":"g1","for_ms":5}}}"#,
+            r#"{"online":{"site":"site1","after":null,"limit":9,"sessions":[]}}"#,
+        ] {
+            assert_eq!(reencode(released.as_bytes()).as_deref(), Some(released.as_bytes()), "{released}");
+        }
     }
 
     #[test]

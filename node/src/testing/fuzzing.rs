@@ -4,8 +4,9 @@
 pub use channels::email::fuzz as email;
 pub use channels::fuzzing as channel;
 
-pub use node_admin::api::fuzzing::{json as admin_json, text as admin_text};
+pub use node_admin::api::fuzzing::text as admin_text;
 
+use crate::peer_requests::reencode;
 use crate::startup::config::Config;
 use clap::Parser;
 use node_backup::backup::chunk::Chunk;
@@ -112,4 +113,12 @@ pub fn packed(rows: &[(&[u8], &[u8])]) -> (Vec<u8>, Vec<u8>) {
 /// Feeds frames to the Rust client, one per line.
 pub fn client(frames: &str) {
     everdesk_client::fuzzing::hear(frames);
+}
+
+/// Reads bytes as the body of every admin route, and as requests and responses between nodes.
+pub fn admin_json(bytes: &[u8]) {
+    node_admin::api::fuzzing::json(bytes);
+    if let Some(encoded) = reencode(bytes) {
+        assert!(reencode(&encoded).is_some(), "an encoded request can be decoded");
+    }
 }

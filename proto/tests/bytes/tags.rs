@@ -27,7 +27,9 @@ fn sources_below(dir: &Path, found: &mut Vec<PathBuf>) {
 /// Tag and type of every `frozen!` in the sources of the workspace.
 fn tags() -> Vec<(u8, String)> {
     let mut sources = Vec::new();
-    let crates = [root(), root().join("extensions")].into_iter().flat_map(|dir| std::fs::read_dir(dir).unwrap());
+    let crates = [root(), root().join("extensions"), root().join("node")]
+        .into_iter()
+        .flat_map(|dir| std::fs::read_dir(dir).unwrap());
     for part in crates.map(|entry| entry.unwrap().path().join("src")) {
         if part.is_dir() {
             sources_below(&part, &mut sources);

@@ -3,7 +3,7 @@
 
 use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery};
 use super::backups::NewBackup;
-use super::drills::{DrillBody, Fault};
+use super::drills::DrillBody;
 use super::log::LogBody;
 use super::move_session::MoveSession;
 use super::nodes::{MoveBody, NodeStateBody};
@@ -19,9 +19,8 @@ use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::settings::check;
 use node_sockets::calls::agents::Seat;
-use node_sockets::calls::session_list::{SessionsRequest, SessionsResponse};
+use node_sockets::calls::session_list::SessionsResponse;
 use node_sockets::calls::sessions::{SessionView, known};
-use node_sockets::reads::inbox::InboxRequest;
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};
 use serde::de::DeserializeOwned;
 
@@ -57,7 +56,7 @@ fn ids(text: &str) {
     one::<VisitorId>(text);
 }
 
-/// Parses bytes as the body of every route, and as requests and responses between nodes.
+/// Parses bytes as the body of every route, and as responses of other nodes.
 pub fn json(bytes: &[u8]) {
     fn read<T: DeserializeOwned>(bytes: &[u8]) {
         let _ = serde_json::from_slice::<T>(bytes);
@@ -79,9 +78,4 @@ pub fn json(bytes: &[u8]) {
     read::<Vec<Held>>(bytes);
     read::<Seat>(bytes);
     read::<Sockets>(bytes);
-    if let Some((_, fields)) = node_base::peer_request::split(bytes) {
-        read::<SessionsRequest>(fields.as_bytes());
-        read::<InboxRequest>(fields.as_bytes());
-        read::<Fault>(fields.as_bytes());
-    }
 }

@@ -42,6 +42,7 @@ pub struct Held {
 struct Progress {
     is_current: bool,
     /// Whether the node serves no clients yet, because not all of its replicas have caught up since its start.
+    #[serde(default)]
     is_starting: bool,
     voter_sets: Vec<BTreeSet<u64>>,
     /// In the order of `Held::lags`.

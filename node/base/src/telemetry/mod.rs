@@ -125,7 +125,8 @@ pub fn filter() -> Option<String> {
 pub fn parse(text: &str) -> Result<EnvFilter, String> {
     let parts: Vec<&str> = text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
     let is_level = |word: &str| LEVELS.iter().any(|level| level.eq_ignore_ascii_case(word));
-    let is_known = |word: &str| word.contains(['=', '[', ':']) || is_level(word) || TARGETS.contains(&word);
+    let is_crate = |word: &str| TARGETS.contains(&word) || word.starts_with("node_");
+    let is_known = |word: &str| word.contains(['=', '[', ':']) || is_level(word) || is_crate(word);
     if let Some(unknown) = parts.iter().find(|part| !is_known(part)) {
         return Err(format!("`{unknown}` is not a log level: use one of {}, or TARGET=LEVEL", LEVELS.join(", ")));
     }
@@ -182,7 +183,7 @@ mod tests {
             assert!(parse(plain).unwrap().to_string().contains("openraft=error"), "{plain}");
         }
         assert!(parse(FILTER_DEFAULT).unwrap().to_string().contains("ractor=warn"));
-        for own in ["info,openraft=info", "off", "node=debug", "openraft"] {
+        for own in ["info,openraft=info", "off", "node=debug", "node_search", "openraft"] {
             assert!(!parse(own).unwrap().to_string().contains("openraft=error"), "{own}");
         }
     }
