@@ -4,6 +4,7 @@ use super::test_cluster::{SHARD, TestCluster};
 use super::test_node::until;
 use crate::raft::{CopyProgress, Disk, Group, LAG_MAX};
 use crate::transport::{Lane, MessageKind};
+use openraft::async_runtime::watch::WatchReceiver;
 use proto::codec;
 use proto::ids::NodeId;
 use proto::log::command::MetaCommand;
@@ -65,6 +66,54 @@ async fn a_slow_copy_to_a_busy_shard_happens_once_and_shows_its_progress() {
     assert!(!leader.in_sync().contains(&u64::from(cluster.group(4).unwrap().replica.0)));
     cluster.write_until("node 4 catches up", |cluster| is_current(cluster, 4)).await;
     assert_eq!(cluster.group(4).unwrap().core.table.generation(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_leader_completes_the_copy_while_writes_continue() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    cluster.nodes().for_each(|node| node.set_copy_rate(1));
+    move_to_new_node(&mut cluster, 1 << 40).await;
+    let is_copying = |cluster: &TestCluster| copy_to(cluster, 4).is_some_and(|copy| copy.total_bytes > 0);
+    cluster.write_until("the copy runs", is_copying).await;
+    let (old, group) = until("the shard has a leader", || cluster.leader(SHARD)).await;
+    let goal = group.core.applied_index() + 100;
+    cluster.stop(old).await;
+    let has_written = |all: &TestCluster| all.leader(SHARD).is_some_and(|(_, new)| new.core.applied_index() > goal);
+    cluster.write_until("the new leader copies and writes", |all| is_copying(all) && has_written(all)).await;
+    cluster.nodes().for_each(|node| node.set_copy_rate(1 << 30));
+    cluster.write_until("node 4 catches up", |cluster| is_current(cluster, 4)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_is_not_repeated_when_its_last_answer_is_lost() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    move_to_new_node(&mut cluster, 0).await;
+    until("the copy is refused", || copy_to(&cluster, 4)).await;
+
+    // The lock keeps node 4 from finishing the installation, and so from answering.
+    let receiver = cluster.group(4).unwrap();
+    let (core, (release, released)) = (receiver.core.clone(), tokio::sync::oneshot::channel::<()>());
+    let blocker = std::thread::spawn(move || {
+        let _blocked = core.checkpointing.lock();
+        released.blocking_recv().ok();
+    });
+    until("installations are blocked", || receiver.core.checkpointing.is_locked().then_some(())).await;
+    cluster.node(4).set_disk(Disk { bytes: 1 << 40, free_bytes: 1 << 30, reserved_bytes: 0 });
+    let has_all_parts = |_: &TestCluster| receiver.raft.metrics().borrow_watched().last_log_index.is_some();
+    cluster.write_until("all parts have arrived", has_all_parts).await;
+
+    let (number, leader) = until("the shard has a leader", || cluster.leader(SHARD)).await;
+    let (transport, address) = (cluster.node(number).transport.clone(), cluster.address(4));
+    transport.forget_peer(NodeId(4));
+    transport.add_peer(NodeId(4), &address);
+    let goal = leader.core.applied_index() + 50;
+    cluster.write_until("the leader has a newer snapshot", |_| leader.flushed_index() > Some(goal)).await;
+    drop(release);
+    blocker.join().unwrap();
+    cluster.write_until("node 4 catches up", |cluster| is_current(cluster, 4)).await;
+    assert_eq!(receiver.core.table.generation(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

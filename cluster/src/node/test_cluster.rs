@@ -57,7 +57,7 @@ impl TestCluster {
             let token = format!("join.{number}.{}", founder.join_pins());
             let create = MetaCommand::CreateJoinToken { token: Sha256::digest(&token).into(), expires_ms: u64::MAX };
             founder.meta_propose(create, Duration::from_secs(30)).await;
-            join = Some(Join { address: self.machines[0].listener.local_addr().unwrap().to_string(), token });
+            join = Some(Join { address: self.address(1), token });
         }
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         listener.set_nonblocking(true).unwrap();
@@ -93,6 +93,10 @@ impl TestCluster {
         let machine = &mut self.machines[number - 1];
         machine.node.take().unwrap().stop().await;
         machine.engine = machine.engine.restart();
+    }
+
+    pub fn address(&self, number: usize) -> String {
+        self.machines[number - 1].listener.local_addr().unwrap().to_string()
     }
 
     pub fn node(&self, number: usize) -> Arc<ClusterNode> {

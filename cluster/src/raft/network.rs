@@ -4,7 +4,7 @@
 use super::answers::Answers;
 use super::snapshot_sender::SnapshotSender;
 use super::spare::{Follower, Followers};
-use super::types::{TypeConfig, Vote};
+use super::types::{LogId, TypeConfig, Vote};
 use super::window::{Window, is_backlog};
 use super::wire;
 use crate::raft::state_machine::SnapshotData;
@@ -159,6 +159,13 @@ impl Network {
         let answer = self.start(Lane::Pulse, kind, VOTE_WITHIN, |out| codec::encode_into(&call, out)).await?;
         let reply: VoteReply = decode(&answer)?;
         Ok(wire::vote_response(&reply))
+    }
+
+    /// Sends an empty append, which succeeds only if the replica has this entry on its disk. `None` if it does not
+    /// answer.
+    pub(super) async fn probe(&self, vote: Vote, entry: Option<LogId>) -> Option<AppendEntriesResponse<TypeConfig>> {
+        let request = AppendEntriesRequest { vote, prev_log_id: entry, entries: Vec::new(), leader_commit: None };
+        self.start_append(Lane::Pulse, &request).await.ok()
     }
 
     pub(super) async fn send_part(&self, part: &SnapshotCall, within: Duration) -> Result<SnapshotReply, String> {

@@ -5,7 +5,8 @@
 use super::network::Network;
 use super::snapshot_limits::SnapshotLimits;
 use super::state_machine::{Core, SnapshotData};
-use super::types::{TypeConfig, Vote, applied_row, vote, vote_row};
+use super::types::{LogId, TypeConfig, Vote, applied_row, vote, vote_row};
+use openraft::raft::AppendEntriesResponse;
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
@@ -143,7 +144,8 @@ impl SnapshotSender {
             let (returned_rows, chunk) = crate::blocking(read).await.map_err(|error| error.to_string())?;
             rows = returned_rows;
             let Some(chunk) = chunk.map_err(|error| error.to_string())? else {
-                return to.send_part(&SnapshotCall::End { vote: vote_row(&from), chunks }, END_WITHIN).await;
+                drop(rows);
+                return finish(to, from, snapshot.meta.last_log_id, chunks).await;
             };
             let is_paced = !self.is_urgent();
             if is_paced {
@@ -178,4 +180,23 @@ impl SnapshotSender {
         let has_waiting = self.log.state().last.is_some_and(|(last, _)| last > applied);
         self.shard == META_SHARD || has_waiting && self.core.history.applied_before(STALLED_AFTER) == applied
     }
+}
+
+/// Tells the receiver to switch to the new rows. If its answer is lost, this asks whether it has the snapshot's last
+/// entry, because Raft would otherwise send the whole snapshot again.
+async fn finish(to: &Network, from: Vote, last: Option<LogId>, chunks: u32) -> Result<SnapshotReply, String> {
+    let (deadline, vote) = (Instant::now() + END_WITHIN, vote_row(&from));
+    let lost = match to.send_part(&SnapshotCall::End { vote, chunks }, END_WITHIN).await {
+        Ok(reply) => return Ok(reply),
+        Err(reason) => reason,
+    };
+    while Instant::now() < deadline {
+        tokio::time::sleep(PAUSE).await;
+        match to.probe(from, last).await {
+            Some(AppendEntriesResponse::Success) => return Ok(SnapshotReply::Installed { vote }),
+            Some(_) => break,
+            None => {}
+        }
+    }
+    Err(lost)
 }

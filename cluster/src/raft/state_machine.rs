@@ -64,7 +64,8 @@ pub struct Core {
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index
     /// 0 is an entry too.
     checkpointed: AtomicU64,
-    checkpointing: Mutex<()>,
+    /// Held while a checkpoint is written or a snapshot is installed.
+    pub(crate) checkpointing: Mutex<()>,
     /// Whether an entry failed, possibly after some of its commands had changed the state. Set and read under
     /// `applied`.
     has_halted: AtomicBool,
