@@ -27,8 +27,11 @@ impl MetaState {
             return MetaReply::Done;
         }
         let is_scope = |scope: &String| (1..=SCOPE_BYTES_MAX).contains(&scope.len());
-        if !is_valid_name(&row.name) || row.scopes.len() > SCOPES_MAX || !row.scopes.iter().all(is_scope) {
+        if !is_valid_name(&row.name) {
             return refused("the key name must be 1 to 64 letters, digits or -_.@");
+        }
+        if row.scopes.len() > SCOPES_MAX || !row.scopes.iter().all(is_scope) {
+            return refused("the key has too many scopes, or a scope that is empty or too long");
         }
         if !self.sites.contains_key(&row.site) {
             return refused("no such site");

@@ -23,8 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of nodes per cluster.
 const NODES_MAX: usize = 64;
-/// Maximum number of stored join tokens, used or not.
+/// Maximum number of stored join tokens. A used one is kept while its node is a member, so that the node can retry.
 const TOKENS_MAX: usize = 1_000;
+/// Before this format version, the tokens of removed nodes were kept too.
+const TOKEN_CLEANUP_SINCE: u16 = 5;
 /// Maximum number of sites per cluster.
 const SITES_MAX: usize = 10_000;
 /// Longest name of a site or agent, in bytes.
@@ -202,13 +204,13 @@ impl MetaState {
     }
 
     fn create_token(&mut self, now_ms: u64, token: TokenHash, expires_ms: u64) -> MetaReply {
-        let expired: Vec<TokenHash> = self
-            .tokens
-            .iter()
-            .filter(|(_, row)| row.spent.is_none() && row.expires_ms <= now_ms)
-            .map(|(hash, _)| *hash)
-            .collect();
-        for hash in expired {
+        let is_obsolete = |row: &TokenRow| match row.spent {
+            None => row.expires_ms <= now_ms,
+            Some((_, node)) => self.version() >= TOKEN_CLEANUP_SINCE && !self.is_member(node),
+        };
+        let obsolete: Vec<TokenHash> =
+            self.tokens.iter().filter(|(_, row)| is_obsolete(row)).map(|(hash, _)| *hash).collect();
+        for hash in obsolete {
             self.tokens.remove(&hash);
             self.dirty.insert(token_key(&hash));
         }
@@ -387,8 +389,11 @@ impl MetaState {
         if let Some((site, _)) = self.exact_site(name) {
             return MetaReply::Site { site };
         }
-        if !is_valid_name(name) || self.sites.len() >= SITES_MAX {
+        if !is_valid_name(name) {
             return refused("the site name must be 1 to 64 letters, digits or -_.@");
+        }
+        if self.sites.len() >= SITES_MAX {
+            return refused("the cluster has reached its limit of 10,000 sites");
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let site = SiteId(cluster.next_site);

@@ -54,6 +54,34 @@ fn join_token_admits_one_machine_until_it_expires() {
 }
 
 #[test]
+fn join_tokens_of_removed_nodes_do_not_count_toward_the_limit() {
+    let mut state = cluster();
+    let token = |number: usize| std::array::from_fn(|byte| (number >> (8 * (byte % 2))) as u8);
+    let create = |number| MetaCommand::CreateJoinToken { token: token(number), expires_ms: 100 };
+    let join = |number| MetaCommand::Join { token: token(number), request: 1, address: address() };
+    for number in 0..TOKENS_MAX {
+        state.apply(1, create(number));
+        let MetaReply::Node { node, .. } = state.apply(1, join(number)) else { panic!("join {number} was refused") };
+        if number > 0 {
+            state.change_node(node, |row| row.state = NodeState::Removed);
+        }
+    }
+    assert!(matches!(state.apply(1, create(TOKENS_MAX)), MetaReply::Refused { .. }), "old logs replay unchanged");
+    state.cluster.as_mut().unwrap().version = TOKEN_CLEANUP_SINCE;
+    assert_eq!(state.apply(1, create(TOKENS_MAX)), MetaReply::Done);
+    assert_eq!(state.apply(1, join(0)), MetaReply::Node { node: NodeId(2), shards: 6 }, "a member can retry");
+    assert!(matches!(state.apply(1, join(1)), MetaReply::Refused { .. }), "a removed node cannot return");
+}
+
+#[test]
+fn site_limit_is_named_as_the_reason() {
+    let mut state = cluster();
+    let mut replies = (0..SITES_MAX).map(|number| state.apply(1, MetaCommand::AddSite { name: format!("s{number}") }));
+    let refusal = replies.find(|reply| matches!(reply, MetaReply::Refused { .. }));
+    assert_eq!(refusal, Some(refused("the cluster has reached its limit of 10,000 sites")));
+}
+
+#[test]
 fn replica_ids_are_never_used_twice() {
     let mut state = cluster();
     assert_eq!(
