@@ -12,10 +12,16 @@ export async function chooseStore(
   nodes: readonly string[],
   open: (name?: string) => Promise<Store>,
 ): Promise<[Store, readonly string[]]> {
-  const named = Array.from(nodes, String)
+  const named = Array.from(nodes, node => toBaseUrl(String(node)))
   const unlisted = named.filter(node => !isListed(node))
   const shared = await open()
   if (unlisted.length === 0 || (await shared.get(['account', site]).catch(() => true)))
     return [shared, named.filter(isListed)]
   return [await open(`everdesk ${JSON.stringify(unlisted.sort())}`), named]
+}
+
+/** Completes `host:port`, and a URL without its final slash. Paths on the widget's own origin stay relative. */
+function toBaseUrl(node: string): string {
+  const url = /^(https?:\/\/|[./])/i.test(node) ? node : `${location.protocol}//${node}`
+  return url.endsWith('/') ? url : `${url}/`
 }

@@ -71,6 +71,15 @@ test('unlisted nodes share a store only with pages that name the same ones', asy
   expect(await read('https://n2:8080/')).toBeUndefined()
 })
 
+test.each([
+  ['n2:8080', 'https://n2:8080/'],
+  ['https://n2:8080', 'https://n2:8080/'],
+  ['other.example/desk', 'https://other.example/desk/'],
+  ['/n2/', '/n2/'],
+])('a host page can name a node as %s', async (named, url) => {
+  expect((await choose('spellings', named))[1]).toEqual([url])
+})
+
 test('a visitor in the shared store is kept, without the unlisted nodes', async () => {
   const key = ['account', 'demo']
   const [early] = await choose('demo', 'https://other/')

@@ -78,7 +78,7 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow::Result<()> {
+async fn an_agent_connects_and_searches_while_a_shard_is_down() -> anyhow::Result<()> {
     let mut cluster = start().await?;
     let status = cluster.overview().await?;
     let shard_of = |target: Target| u64::from(target.shard(status.data_shards().count() as u32).0);
@@ -125,6 +125,7 @@ async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow:
         anyhow::Ok(())
     };
     both_receive(&visitors[1]).await.context("in a shard that works")?;
+    check_partial_search(&addr, &ann.token, visitors[1].0).await?;
     cluster.restart(&victims).await?;
     both_receive(&visitors[0]).await.context("in the shard that is back")?;
     ensure!(stranger.received.lock().events.is_empty(), "an agent of another site received events");
@@ -166,6 +167,21 @@ async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Resu
         ensure!(texts.eq([QUESTION, ANSWER]), "session {session} has {events:?}");
     }
     println!("{tally:?}; p99 and longest wait for an ack: {:?}", load.ack_latencies());
+    Ok(())
+}
+
+/// Checks that a search finds only the available session, and only if the caller accepts a partial result.
+async fn check_partial_search(addr: &str, token: &str, available: SessionId) -> anyhow::Result<()> {
+    let search = async |more: &str| call(addr, token, "GET", &format!("/v1/search?q=anybody{more}"), None).await;
+    let has_hits = async || {
+        let found = json_of(&search("&allow_partial=true").await.ok()?).ok()?;
+        found["hits"][0].is_object().then_some(found)
+    };
+    let found = wait::until("the search has hits", SOON, has_hits).await?;
+    let mut hits = found["hits"].as_array().into_iter().flatten();
+    ensure!(found["partial"] == true && hits.all(|hit| hit["session"] == available.to_string()), "{found}");
+    let complete = search("").await?;
+    ensure!(complete.status == 503, "{}", complete.text());
     Ok(())
 }
 

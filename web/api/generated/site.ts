@@ -1396,6 +1396,7 @@ export interface components {
             readonly behind: number;
             readonly hits: readonly components["schemas"]["HitView"][];
             readonly next?: string | null;
+            readonly partial: boolean;
         };
         readonly Seat: {
             readonly capacity: number;

@@ -2,7 +2,7 @@
 // Most views come from the inbox API (inbox.ts), and the agent's own conversations come from the socket. The rows of
 // other sessions are loaded on demand (row-loader.ts).
 
-import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary } from '../../api/site-api.ts'
 import type { HitView, OnlineView } from '../../api/types.ts'
 import type { InboxChanges, LineView } from '../../protocol/agent-frames.ts'
@@ -16,6 +16,7 @@ import { Inbox } from './inbox.ts'
 import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
+import { searchMessages } from './search-messages.ts'
 import { type SearchItems, searchPages } from './search-pages.ts'
 import { plainSnippet } from './snippet.ts'
 import {
@@ -358,8 +359,8 @@ export class Lists extends Observable<ListState> {
     const { q, by, ...others } = filters
     const byName = `inbox?who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
     const [messages, customers] = await Promise.all([
-      // The message search fails entirely while one shard is unavailable, but names can still match.
-      api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&${queryOf(filters)}`).catch(error => {
+      // Names can still match while the message search fails.
+      searchMessages(api, `limit=${HITS_MAX}&${queryOf(filters)}`).catch(error => {
         if (!isTemporary(error)) throw error
       }),
       q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX) : { items: [], isPartial: false },
@@ -370,7 +371,7 @@ export class Lists extends Observable<ListState> {
       const { session, seq } = hit
       if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet: plainSnippet(hit) } })
     }
-    const isPartial = !messages || customers.isPartial
+    const isPartial = !messages || messages.partial || customers.isPartial
     // Results that are already shown stay until a complete response replaces them.
     for (const shown of isPartial ? this.#results : []) {
       if (!messages || !found.has(shown.session)) found.set(shown.session, shown)

@@ -102,7 +102,7 @@ test('a steady stream of changes does not freeze the counts', async () => {
   expect(openCount()?.value).toBe(3)
 })
 
-test('a search lists matching names while messages cannot be searched', async () => {
+test('a search lists the hits of the other shards, and keeps those already shown', async () => {
   site.missing = ['s1']
   await open('filter:q=tent')
   expect([lists.state.isPartial, sessions()]).toEqual([true, ['s2']])

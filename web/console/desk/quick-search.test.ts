@@ -9,11 +9,12 @@ afterEach(() => {
 })
 
 /** Returns each report as its status and its numbers of hits and customers. */
-async function search({ status = 200, delay_ms = 0, partial = false }) {
+async function search({ status = 200, delay_ms = 0, partial = false, isShardDown = false, isOldNode = false }) {
   vi.stubGlobal('fetch', async (url: string) => {
     if (url.includes('/customers')) return Response.json({ customers: [{}], next: null, partial })
     await new Promise(resolve => setTimeout(resolve, delay_ms))
-    return Response.json({ hits: [{}] }, { status })
+    if (isOldNode && url.includes('allow_partial')) return Response.json({}, { status: 400 })
+    return Response.json({ hits: [{}], partial: isShardDown }, { status })
   })
   const reports: string[] = []
   void quickSearch(new SiteApi(['http://node/'], 'at_1', () => {}), 'tent', ({ status, hits, customers }) =>
@@ -33,6 +34,14 @@ test('customers are shown while the message search hangs, and after it fails', a
 
 test('a partial list of customers marks the search as partial', async () => {
   expect(await search({ partial: true })).toEqual(['partial 1 1'])
+})
+
+test('hits from the other shards are shown while one is down', async () => {
+  expect(await search({ isShardDown: true })).toEqual(['partial 1 1'])
+})
+
+test('a node without partial searches is searched in full', async () => {
+  expect(await search({ isOldNode: true })).toEqual(['done 1 1'])
 })
 
 test('an invalid query is not reported as an outage', async () => {

@@ -2,15 +2,16 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import type { HitView } from '../../api/types.ts'
+import { searchMessages } from './search-messages.ts'
 import { searchPages } from './search-pages.ts'
 
 const RESULTS_MAX = 6
-/** A message search waits ten seconds for a shard that has no leader, which is too long to show nothing. */
+/** A message search can wait ten seconds for a shard's new leader, which is too long to show nothing. */
 const SLOW_MS = 1500
 
 type Customer = SiteResponse<'Customer'>
 
-/** `failed`: messages could not be searched. `partial`: some customers may be missing. */
+/** `failed`: messages could not be searched. `partial`: some results may be missing. */
 export type QuickSearchStatus = 'slow' | 'done' | 'partial' | 'failed'
 
 export interface QuickSearchResults {
@@ -39,12 +40,15 @@ export async function quickSearch(
     isSlow = true
     reportProgress()
   }, SLOW_MS)
-  const [hasFailed, isPartial] = await Promise.all([
-    api.get<SiteResponse<'SearchView'>>(`search?limit=${RESULTS_MAX}&q=${query}`).then(({ hits }) => {
-      results.hits = hits
-      reportProgress()
-      return false
-    }, isTemporary),
+  const [messageStatus, isPartial] = await Promise.all([
+    searchMessages(api, `limit=${RESULTS_MAX}&q=${query}`).then<QuickSearchStatus, QuickSearchStatus>(
+      ({ hits, partial }) => {
+        results.hits = hits
+        reportProgress()
+        return partial ? 'partial' : 'done'
+      },
+      error => (isTemporary(error) ? 'failed' : 'done'),
+    ),
     searchPages<Customer>(api, `customers?q=${query}`, 'customers', RESULTS_MAX).then(({ items, isPartial }) => {
       results.customers = items
       reportProgress()
@@ -52,5 +56,5 @@ export async function quickSearch(
     }),
   ])
   clearTimeout(timer)
-  onResults({ ...results, status: hasFailed ? 'failed' : isPartial ? 'partial' : 'done' })
+  onResults({ ...results, status: messageStatus === 'done' && isPartial ? 'partial' : messageStatus })
 }

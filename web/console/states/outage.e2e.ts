@@ -39,11 +39,11 @@ it('the inbox warns of an outage, hides its empty state and recovers', async () 
   await page.getByRole('button', { name: 'All open 17' }).waitFor()
 })
 
-it('the palette reports a failed search, and finds the hits on a retry', async () => {
+it('the palette reports an incomplete search, and finds the hits on a retry', async () => {
   const page = await show('outage')
   await page.keyboard.press('Control+k')
   await page.getByRole('combobox').fill('Norway')
-  await notice(page, "Couldn't search messages").waitFor()
+  await notice(page, 'Some results are temporarily missing').waitFor()
   await endOutage(page)
   await page.getByRole('button', { name: 'Try again' }).click()
   await page.getByRole('dialog').getByRole('option', { name: 'Do you ship to Norway' }).waitFor()

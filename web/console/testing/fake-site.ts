@@ -280,7 +280,7 @@ export class FakeSite {
     if (first === 'me' && session === 'mentions') this.updateSeat({ mentions: [] })
     if (first === 'views' && session) return this.#changeView(method, decodeURIComponent(session), body)
     const partial = this.missing.length > 0
-    if (path === 'search' && partial) return { status: 503 }
+    if (path === 'search' && partial && !query.has('allow_partial')) return { status: 503 }
     const available = [...this.sessions.values()].filter(({ view }) => !this.missing.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
@@ -327,7 +327,7 @@ export class FakeSite {
           return { lines: stored.map(lineView), partial }
         },
       }),
-      search: () => ({ hits: this.#search(query), next: null }),
+      search: () => ({ hits: this.#search(query), next: null, partial }),
     }
     const response = routes[path]
     return response ? ok(response()) : { status: method === 'GET' ? 404 : 204 }
@@ -357,6 +357,7 @@ export class FakeSite {
   #search(query: URLSearchParams) {
     const [q, state] = [query.get('q')?.toLowerCase() ?? '', query.get('state')]
     return [...this.sessions.values()]
+      .filter(({ view }) => !this.missing.includes(view.session))
       .filter(({ view }) => !state || state.split(',').includes(view.state))
       .flatMap(({ view, events }) =>
         events

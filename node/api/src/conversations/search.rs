@@ -7,6 +7,7 @@ use crate::names::{agent_filter, team_filter};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
+use futures_util::future::join_all;
 use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
 use node_search::ParsedQuery;
@@ -16,7 +17,7 @@ use node_services::http::query::QueryTime;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::calls::shards::{call_shard, refusal};
 use node_sockets::site::desk::ChannelName;
-use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::ids::{AgentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::Party;
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
 use proto::peer::{ShardCall, ShardReply};
@@ -83,6 +84,9 @@ pub struct SearchQuery {
     after: Option<String>,
     #[param(minimum = 1, maximum = 100, nullable = false)]
     limit: Option<u32>,
+    /// If true, shards that are unavailable are skipped, and `partial` reports that. Otherwise they cause a 503.
+    #[param(nullable = false)]
+    allow_partial: Option<bool>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -94,6 +98,8 @@ pub struct SearchView {
     pub next: Option<String>,
     /// The number of events not yet indexed. It usually drops to 0 a second or two after the last event.
     pub behind: u64,
+    /// Whether hits may be missing because a shard is unavailable. Always false without `allow_partial`.
+    pub partial: bool,
 }
 
 /// A matching message or note.
@@ -233,8 +239,10 @@ impl Filters {
 }
 
 pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
-    let SearchQuery { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel, after, limit } =
-        query.into_inner();
+    let allow_partial = query.allow_partial.unwrap_or(false);
+    let SearchQuery {
+        q, by, from, to, agent, team, label, state, rating_min, rating_max, channel, after, limit, ..
+    } = query.into_inner();
     let limit = limit.unwrap_or(LIMIT_DEFAULT);
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 100"));
@@ -252,24 +260,37 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     let request = filters.to_request(&app, site).await?;
     let states = states(filters.state.as_deref())?;
     let request = SearchRequest { after, limit, ..request };
-    let pages = app.cluster.router.shards().into_iter().map(|shard| {
-        let (app, call, states) = (app.clone(), ShardCall::Search(Box::new(request.clone())), &states);
-        async move {
-            match call_shard(&app, shard, call).await {
-                ShardReply::Found(mut page) => {
-                    page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
-                    Ok(page)
-                }
-                ShardReply::Refused(refused) => Err(refusal(&refused)),
-                _ => Err(Problem::unavailable(format!(
-                    "{shard} has no leader or no search index right now: try again in a moment"
-                ))),
+    let shards = app.cluster.router.shards();
+    let replies = join_all(shards.iter().map(|shard| search_shard(&app, *shard, &request, allow_partial))).await;
+    let mut pages = Vec::new();
+    for (shard, reply) in shards.iter().zip(replies) {
+        match reply {
+            ShardReply::Found(mut page) => {
+                page.hits.retain(|hit| states.is_empty() || states.contains(&hit.standing.into()));
+                pages.push(page);
+            }
+            ShardReply::Refused(refused) => return Err(refusal(&refused)),
+            _ if allow_partial => {}
+            _ => {
+                let detail = format!("{shard} has no leader or no search index right now: try again in a moment");
+                return Err(Problem::unavailable(detail));
             }
         }
-    });
-    let pages: Result<Vec<SearchPage>, Problem> = futures_util::future::join_all(pages).await.into_iter().collect();
-    let SearchPage { hits, next, behind } = merge(pages?, limit as usize);
-    Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(format_cursor), behind }))
+    }
+    if pages.is_empty() {
+        return Err(Problem::unavailable("no shard can be searched right now: try again in a moment"));
+    }
+    let partial = pages.len() < shards.len();
+    let SearchPage { hits, next, behind } = merge(pages, limit as usize);
+    Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(format_cursor), behind, partial }))
+}
+
+/// A partial search does not wait for a shard that has lost its quorum.
+async fn search_shard(app: &App, shard: ShardId, request: &SearchRequest, allow_partial: bool) -> ShardReply {
+    if allow_partial && !app.cluster.missing_for(shard).is_empty() {
+        return ShardReply::Unknown;
+    }
+    call_shard(app, shard, ShardCall::Search(Box::new(request.clone()))).await
 }
 
 /// Merges the pages of all shards into one.
