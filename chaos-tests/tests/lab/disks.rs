@@ -256,10 +256,14 @@ fn node_with_damaged_files_recovers_or_reports_the_cause() -> anyhow::Result<()>
         rig.start(3)?;
         let ready = rig.wait_ready(3);
         let line = rig.log_tail(3).lines().last().unwrap_or_default().to_owned();
-        match ready {
-            Ok(took) => println!("{what}: ready in {took:?}, replicated {:?}", rig.wait_replicated().is_ok()),
-            Err(_) if rig.exit_status(3).is_some() => println!("{what}: exited with {:?}: {line}", rig.exit_status(3)),
-            Err(error) => return Err(error).context(format!("{what}: neither ready nor exited")),
+        match (ready, rig.exit_status(3)) {
+            (Ok(took), _) => println!("{what}: ready in {took:?}, replicated {:?}", rig.wait_replicated().is_ok()),
+            (Err(_), Some(status)) => {
+                println!("{what}: exited with {status}: {line}");
+                // 101 is a panic, and a process that a signal ended has no code.
+                ensure!(!matches!(status.code(), None | Some(0 | 101)), "{what}: the node crashed or reported success");
+            }
+            (Err(error), None) => return Err(error).context(format!("{what}: neither ready nor exited")),
         }
         if !rig.is_ready(3) {
             rig.kill(3);

@@ -66,14 +66,11 @@ fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
     let sent_at = Instant::now();
     let found = rig.send_message(&[victim, other], Duration::from_secs(60)).map(|acked| acked.took);
     println!("a client of n{victim}, then n{other}, after {:?}: {found:?}", sent_at.elapsed());
-    let unready = until("the isolated node reports that it is not ready", Duration::from_secs(10), || {
+    until("the isolated node reports that it is not ready", Duration::from_secs(10), || {
         (rig.ready_status(victim) == Some(503)).then_some(())
-    });
-    let served = rig.send_message(&[victim], Duration::from_secs(8)).map(|acked| acked.took);
-    match (unready, served) {
-        (Err(_), Err(error)) => println!("FOUND: n{victim} is cut off and answers 200 to /health/ready, and {error:#}"),
-        (unready, served) => println!("n{victim}, cut off: unready {unready:?}, serves {served:?}"),
-    }
+    })?;
+    let served = rig.send_message(&[victim], Duration::from_secs(8));
+    ensure!(served.is_err(), "n{victim} acknowledged a message while it was isolated");
     let start = Instant::now();
     rig.network.heal_all()?;
     let healed = start.elapsed();
