@@ -13,7 +13,7 @@ use node_admin::api::message_trace::{self, TraceRequest};
 use node_admin::api::node_requests::{
     EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
 };
-use node_admin::api::replicas::{Held, ReplicasRequest};
+use node_admin::api::replicas::{ReplicaState, ReplicasRequest};
 use node_admin::api::shards::TransferLeaderRequest;
 use node_admin::api::sockets::{self, SocketsRequest};
 use node_api::customers::CustomersRequest;
@@ -82,7 +82,7 @@ macro_rules! handlers {
 
 handlers! {
     local, node, hub, activity, allow_drills;
-    ReplicasRequest => |_| Ok(Held::all(node)),
+    ReplicasRequest => |_| Ok(ReplicaState::all(node)),
     ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
     WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),

@@ -13,7 +13,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::resources::remove_all as remove_resources;
 use node_sockets::calls::meta::{propose, read_meta};
-use node_sockets::calls::session_list::{SessionsRequest, find_in_shard};
+use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::of;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
@@ -55,7 +55,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
         after,
         limit: SESSIONS_PER_REQUEST,
     };
-    let found = find_in_shard(&app, request).await;
+    let found = find_sessions(&app, request).await;
     if let Some(shard) = found.missing.first() {
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }

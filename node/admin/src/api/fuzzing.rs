@@ -8,7 +8,7 @@ use super::log::LogBody;
 use super::move_session::MoveSession;
 use super::nodes::{MoveBody, NodeStateBody};
 use super::profile::{CpuQuery, HeapQuery};
-use super::replicas::Held;
+use super::replicas::ReplicaState;
 use super::sessions::SessionsQuery;
 use super::settings::SettingBody;
 use super::shards::LeaderBody;
@@ -75,7 +75,7 @@ pub fn json(bytes: &[u8]) {
     read::<Result<serde_json::Value, Problem>>(bytes);
     read::<SessionsResponse>(bytes);
     read::<SessionView>(bytes);
-    read::<Vec<Held>>(bytes);
+    read::<Vec<ReplicaState>>(bytes);
     read::<Seat>(bytes);
     read::<Sockets>(bytes);
 }

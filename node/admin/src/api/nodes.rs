@@ -258,7 +258,8 @@ fn founder_token_warning(app: &App) -> Option<Warning> {
 /// down or catching up.
 async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
     let cluster = app.cluster.clone();
-    let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await.unwrap_or_default();
+    let nodes = app.on_raft(async move { gather(&cluster).await.0 }).await;
+    let nodes = nodes.ok_or_else(|| Problem::unavailable("this node is shutting down"))?;
     let is_awaited = |other: &&NodeView| other.state == State::Active && !other.is_serving();
     let awaited: Vec<NodeId> = nodes.iter().filter(is_awaited).map(|other| other.node).collect();
     if serving_nodes(&nodes) != [node] || awaited.is_empty() {

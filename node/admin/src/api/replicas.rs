@@ -21,7 +21,7 @@ const LAG_ENTRIES_MAX: u64 = 500;
 
 /// A node's report about one of its replicas.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Held {
+pub struct ReplicaState {
     shard: ShardId,
     leader: Option<NodeId>,
     epoch: u64,
@@ -45,7 +45,7 @@ struct Progress {
     #[serde(default)]
     is_starting: bool,
     voter_sets: Vec<BTreeSet<u64>>,
-    /// In the order of `Held::lags`.
+    /// In the order of `ReplicaState::lags`.
     members: Vec<Member>,
 }
 
@@ -60,14 +60,14 @@ fn yes() -> bool {
     true
 }
 
-impl Held {
+impl ReplicaState {
     /// The state of each replica on this node.
-    pub fn all(node: &ClusterNode) -> Vec<Held> {
+    pub fn all(node: &ClusterNode) -> Vec<ReplicaState> {
         let is_starting = !node.has_caught_up();
-        node.own_shards().into_iter().map(|shard| Held::of(shard, is_starting)).collect()
+        node.own_shards().into_iter().map(|shard| ReplicaState::of(shard, is_starting)).collect()
     }
 
-    fn of((status, bytes): (ShardStatus, (u64, u64)), is_starting: bool) -> Held {
+    fn of((status, bytes): (ShardStatus, (u64, u64)), is_starting: bool) -> ReplicaState {
         let ShardStatus {
             shard,
             leader,
@@ -85,7 +85,7 @@ impl Held {
             |of: ReplicaStatus| Member { node: of.node, is_in_sync: of.is_in_sync, copy: of.copy.map(copy_view) };
         let progress =
             Some(Progress { is_current, is_starting, voter_sets, members: replicas.into_iter().map(member).collect() });
-        Held { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
+        ReplicaState { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
     }
 }
 
@@ -126,7 +126,7 @@ fn view_of(status: ShardStatus) -> ShardView {
 
 /// Takes the members and their progress from the shard's leader. This node's own list is out of date while its replica
 /// is behind.
-fn apply_leader(shard: &mut ShardView, leader: &Held) {
+fn apply_leader(shard: &mut ShardView, leader: &ReplicaState) {
     // This node may have been partitioned. If so, it learns here that another node leads the shard.
     shard.serving &= leader.epoch == shard.epoch;
     (shard.leader, shard.epoch) = (leader.leader, leader.epoch);
@@ -151,7 +151,7 @@ fn apply_leader(shard: &mut ShardView, leader: &Held) {
 }
 
 /// Completes this node's view of a shard with the responses of the nodes that hold it.
-fn merge(shard: &mut ShardView, answers: &[(NodeId, &Held)]) {
+fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     let leaders = answers.iter().map(|(_, held)| *held).filter(|held| held.serving && held.is_led);
     if let Some(leader) = leaders.max_by_key(|held| held.epoch).filter(|held| held.epoch >= shard.epoch) {
         apply_leader(shard, leader);
@@ -169,7 +169,7 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &Held)]) {
 }
 
 /// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
-fn is_starting(replicas: &[Held]) -> bool {
+fn is_starting(replicas: &[ReplicaState]) -> bool {
     replicas.is_empty() || replicas.iter().any(|held| held.progress.as_ref().is_some_and(|own| own.is_starting))
 }
 
@@ -184,7 +184,7 @@ pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
     for shard in &mut shards {
         let of_shard =
             answers.iter().filter_map(|(node, held)| Some((*node, held.iter().find(|one| one.shard == shard.shard)?)));
-        let of_shard: Vec<(NodeId, &Held)> = of_shard.collect();
+        let of_shard: Vec<(NodeId, &ReplicaState)> = of_shard.collect();
         merge(shard, &of_shard);
         // A leader still remembers the progress of nodes that have gone down since.
         for replica in shard.replicas.iter_mut().filter(|replica| is_down(replica.node)) {
@@ -204,7 +204,7 @@ pub struct ReplicasRequest;
 
 impl PeerRequest for ReplicasRequest {
     const NAME: &str = "held";
-    type Response = Vec<Held>;
+    type Response = Vec<ReplicaState>;
 }
 
 #[cfg(test)]
@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn lag_decides_caught_up_when_the_leader_is_an_older_build() {
-        let held = |serving: bool| -> Held {
+        let state = |serving: bool| -> ReplicaState {
             let lags = json!([["r1", 0, true], ["r2", 3, true], ["r3", 4_511, true]]);
             let held =
                 json!({ "shard": "g1", "leader": "n1", "epoch": 2, "serving": serving, "bytes": [0, 0], "lags": lags });
@@ -232,7 +232,7 @@ mod tests {
             replicas,
             voter_sets,
         };
-        let (leader, follower) = (held(true), held(false));
+        let (leader, follower) = (state(true), state(false));
         merge(&mut shard, &[(NodeId(1), &leader), (NodeId(2), &follower), (NodeId(3), &follower)]);
         assert_eq!(shard.replicas.iter().map(|replica| replica.caught_up).collect::<Vec<_>>(), [true, true, false]);
         assert_eq!(shard.voter_sets, [BTreeSet::from([1, 2, 3])]);

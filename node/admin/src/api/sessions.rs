@@ -9,7 +9,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_in_shard};
+use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{SessionState, SessionView, known, of};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SessionId;
@@ -55,7 +55,7 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
         after: id_of("after", query.after.as_deref())?,
         limit,
     };
-    Ok(Json(find_in_shard(&app, request).await))
+    Ok(Json(find_sessions(&app, request).await))
 }
 
 pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {

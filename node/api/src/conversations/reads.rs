@@ -9,7 +9,7 @@ use node_base::http::paging::{id_of, limit};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::session_list::{SessionsRequest, find_in_shard};
+use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, own};
 use node_sockets::calls::shards::call_session;
 use node_sockets::compression::{compressed, has_secrets};
@@ -73,7 +73,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
         after: id_of("after", query.after.as_deref())?,
         limit: limit(query.limit)?,
     };
-    let found = find_in_shard(&app, request).await;
+    let found = find_sessions(&app, request).await;
     let line = |line: node_sockets::calls::session_list::SessionLine| ConversationLine {
         session: line.session,
         visitor: line.visitor,

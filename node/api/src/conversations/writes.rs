@@ -152,7 +152,7 @@ impl<'a> SessionWriter<'a> {
         };
         self.last_written = self.last_written.max(Some(sent.seq));
         // The leader does not push the event to the node that sent it, so this node notifies its own sockets.
-        self.app.hub.heard(session, sent.seq);
+        self.app.hub.deliver_up_to(session, sent.seq);
         Ok(sent)
     }
 

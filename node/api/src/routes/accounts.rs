@@ -36,7 +36,7 @@ fn login_routes() -> Vec<Route<Access>> {
         Route::delete("/v1/me/logins", own, "me log-out-everywhere", "Sign out everywhere", || {
             web::delete().to(accounts::end_own_logins)
         })
-        .daily(),
+        .unaudited(),
         Route::delete(
             "/v1/me/logins/{login}",
             own,
@@ -44,7 +44,7 @@ fn login_routes() -> Vec<Route<Access>> {
             "Revoke one of your logins (use `current` for the login that makes the request)",
             || web::delete().to(accounts::end_login),
         )
-        .daily(),
+        .unaudited(),
         Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reactivate an agent", || {
             web::put().to(accounts::suspend)
         })

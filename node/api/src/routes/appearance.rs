@@ -68,7 +68,7 @@ fn agent_routes() -> Vec<Route<Access>> {
         Route::put("/v1/me/profile", own, "me set-profile", "Set your display name", || {
             web::put().to(profile::set_mine)
         })
-        .daily()
+        .unaudited()
         .takes::<profile::ProfileBody>()
         .answers::<ProfileView>(200),
         Route::put(
@@ -79,7 +79,7 @@ fn agent_routes() -> Vec<Route<Access>> {
             || web::put().to(profile::set_my_picture),
         )
         .takes_file()
-        .daily()
+        .unaudited()
         .answers::<ProfileView>(200),
         Route::get(
             "/v1/agents/{agent}/profile",

@@ -27,7 +27,7 @@ pub(crate) fn bot_routes() -> Vec<Route<Access>> {
             "Test a bot with a question",
             || web::post().to(settings::test),
         )
-        .daily()
+        .unaudited()
         .once()
         .takes::<settings::BotTestBody>()
         .answers::<settings::BotTest>(200),
@@ -135,7 +135,7 @@ pub(crate) fn assist_routes() -> Vec<Route<Access>> {
             "Take over a conversation from its bot",
             || web::post().to(conversations::take_over),
         )
-        .daily()
+        .unaudited()
         .once(),
         Route::post(
             "/v1/conversations/{session}/answers",
@@ -144,7 +144,7 @@ pub(crate) fn assist_routes() -> Vec<Route<Access>> {
             "Answer a question as a custom bot",
             || web::post().to(conversations::answer),
         )
-        .daily()
+        .unaudited()
         .once()
         .takes::<conversations::BotAnswerBody>(),
         Route::post(
@@ -154,7 +154,7 @@ pub(crate) fn assist_routes() -> Vec<Route<Access>> {
             "Suggest replies from the knowledge base",
             || web::post().to(assist::suggestions),
         )
-        .daily()
+        .unaudited()
         .once()
         .takes::<assist::SuggestionsBody>()
         .answers::<assist::Suggestions>(200),
@@ -169,7 +169,7 @@ pub(crate) fn assist_routes() -> Vec<Route<Access>> {
             "Draft, rewrite, summarize or translate with an LLM",
             || web::post().to(assist::assist),
         )
-        .daily()
+        .unaudited()
         .once()
         .takes::<assist::AssistBody>()
         .sends(&["text/event-stream"]),

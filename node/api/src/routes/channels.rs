@@ -34,7 +34,7 @@ pub fn channel_routes() -> Vec<Route<Access>> {
             "Resend a message that a channel did not deliver",
             || web::post().to(accounts::resend),
         )
-        .daily()
+        .unaudited()
         .takes::<accounts::ResendBody>(),
         Route::post(
             "/v1/conversations/{session}/template",
@@ -43,7 +43,7 @@ pub fn channel_routes() -> Vec<Route<Access>> {
             "Send the channel's message template, at most once a day",
             || web::post().to(outreach::send_template),
         )
-        .daily(),
+        .unaudited(),
         Route::get("/v1/mailboxes", reply, "mailboxes list", "List the mailboxes of email channels", || {
             web::get().to(outreach::mailboxes)
         })
@@ -51,7 +51,7 @@ pub fn channel_routes() -> Vec<Route<Access>> {
         Route::post("/v1/mailboxes/{name}/sessions", reply, "mailboxes open", "Open a session for a new email", || {
             web::post().to(outreach::new_email)
         })
-        .daily()
+        .unaudited()
         .takes::<outreach::NewEmailBody>()
         .answers::<outreach::NewEmail>(200),
     ]

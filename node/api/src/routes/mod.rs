@@ -121,7 +121,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
             "Send a message, note or other action",
             || web::post().to(writes::send),
         )
-        .daily()
+        .unaudited()
         .takes::<writes::SendBody>()
         .answers::<writes::SentView>(200)
         .once(),
@@ -141,7 +141,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
             "Close the open conversation",
             || web::post().to(writes::close),
         )
-        .daily()
+        .unaudited()
         .takes::<writes::CloseBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200),
         Route::post(
@@ -151,7 +151,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
             "Transfer the open conversation",
             || web::post().to(writes::transfer),
         )
-        .daily()
+        .unaudited()
         .takes::<writes::TransferBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200),
     ]
@@ -169,7 +169,7 @@ fn file_routes() -> Vec<Route<Access>> {
         )
         .query::<node_services::attachments::UploadQuery>()
         .takes_file()
-        .daily()
+        .unaudited()
         .answers::<node_services::attachments::Uploaded>(200)
         .once(),
     ]
@@ -241,7 +241,7 @@ fn desk_routes() -> Vec<Route<Access>> {
             "Preview how a conversation would be routed",
             || web::post().to(dry_run::dry_run),
         )
-        .daily()
+        .unaudited()
         .takes::<dry_run::DryRunBody>()
         .answers::<dry_run::DryRunView>(200),
         Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", || {
@@ -312,7 +312,7 @@ fn resource_routes() -> Vec<Route<Access>> {
         Route::post("/v1/conversations/{session}/macros/{name}", run, "macros run", "Run a macro in a session", || {
             web::post().to(macros::run)
         })
-        .daily()
+        .unaudited()
         .answers::<macros::MacroDone>(200),
     ]
 }

@@ -18,13 +18,13 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
         Route::put("/v1/me/seat", own, "me set-seat", "Set your status to online, busy or away", || {
             web::put().to(seat::set)
         })
-        .daily()
+        .unaudited()
         .takes::<seat::SeatBody>()
         .answers::<seat::SeatOfMine>(200),
         Route::delete("/v1/me/mentions/{session}/{seq}", own, "me dismiss", "Dismiss a mention", || {
             web::delete().to(seat::dismiss)
         })
-        .daily(),
+        .unaudited(),
         Route::post(
             "/v1/conversations/{session}/accept",
             own,
@@ -32,7 +32,7 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
             "Accept an offered conversation",
             || web::post().to(seat::accept),
         )
-        .daily()
+        .unaudited()
         .takes::<seat::OfferBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200),
         Route::post(
@@ -42,7 +42,7 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
             "Decline an offered conversation",
             || web::post().to(seat::decline),
         )
-        .daily()
+        .unaudited()
         .takes::<seat::OfferBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200),
         Route::post(
@@ -52,13 +52,13 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
             "Assign a queued conversation to yourself",
             || web::post().to(seat::take),
         )
-        .daily()
+        .unaudited()
         .takes::<seat::TakeBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200),
         Route::put("/v1/conversations/{session}/cursor", own, "conversations read", "Set your read position", || {
             web::put().to(seat::cursor)
         })
-        .daily()
+        .unaudited()
         .takes::<seat::CursorBody>()
         .answers::<seat::CursorBody>(200),
         Route::put(
@@ -68,7 +68,7 @@ pub fn own_seat_routes() -> Vec<Route<Access>> {
             "Set the typing indicator",
             || web::put().to(seat::typing),
         )
-        .daily()
+        .unaudited()
         .takes::<seat::TypingBody>(),
     ]
 }
@@ -84,12 +84,12 @@ pub fn notification_routes() -> Vec<Route<Access>> {
         Route::put("/v1/me/push", own, "me set-push", "Enable push notifications for this login", || {
             web::put().to(notices::set)
         })
-        .daily()
+        .unaudited()
         .takes::<notices::PushBody>()
         .answers::<notices::PushView>(200),
         Route::delete("/v1/me/push", own, "me remove-push", "Disable push notifications for this login", || {
             web::delete().to(notices::remove)
         })
-        .daily(),
+        .unaudited(),
     ]
 }

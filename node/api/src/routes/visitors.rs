@@ -23,7 +23,7 @@ pub fn visitor_routes() -> Vec<Route<Access>> {
         )
         .takes::<attributes::ValuesBody>()
         .answers::<node_sockets::calls::sessions::Conversation>(200)
-        .daily(),
+        .unaudited(),
         Route::put(
             "/v1/conversations/{session}/block",
             Access::new(Supervisor, Scope::WriteConversations),
@@ -105,7 +105,7 @@ pub fn outreach_routes() -> Vec<Route<Access>> {
         )
         .takes::<invitations::InviteBody>()
         .answers::<writes::SentView>(200)
-        .daily()
+        .unaudited()
         .once(),
         Route::get(
             "/v1/triggers",
@@ -247,7 +247,7 @@ pub fn mail_routes() -> Vec<Route<Access>> {
         )
         .takes::<mail::TranscriptBody>()
         .also(&[429])
-        .daily(),
+        .unaudited(),
         Route::get("/v1/mail", read, "mail show", "Get the email settings", || web::get().to(mail::show))
             .answers::<mail::MailView>(200),
         Route::put("/v1/mail", write, "mail set", "Update the email settings", || web::put().to(mail::set))
@@ -296,6 +296,6 @@ pub fn mail_reply_routes() -> Vec<Route<Access>> {
         .also(&[404])
         .answers::<mail_replies::ReceivedView>(200)
         .once()
-        .daily(),
+        .unaudited(),
     ]
 }

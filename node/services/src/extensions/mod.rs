@@ -27,7 +27,7 @@ impl Host for NodeHost {
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
-            app.hub.heard(session, *seq);
+            app.hub.deliver_up_to(session, *seq);
         }
         Ok(reply)
     }

@@ -257,12 +257,12 @@ impl<A> Route<A> {
 
     /// Marks agents' routine work, which is recorded in the sessions but not in the audit log. It also marks queries
     /// that have a body but change nothing.
-    pub fn daily(mut self) -> Route<A> {
+    pub fn unaudited(mut self) -> Route<A> {
         self.audit = Some(false);
         self
     }
 
-    /// Whether the audit log records it. This is true for every write that is not marked `daily`, and for reads marked
+    /// Whether the audit log records it. This is true for every write that is not marked `unaudited`, and for reads marked
     /// `audited`.
     pub fn is_audited(&self) -> bool {
         self.audit.unwrap_or(self.method.is_write())

@@ -121,7 +121,7 @@ impl Writer<'_> {
         let reply = self.node.router.call(shard, ShardCall::Propose(command)).await.without_text();
         if let ShardReply::Sent { seq, .. } = reply {
             // The leader does not push an event to the node that proposed it.
-            self.hub.heard(self.session, seq);
+            self.hub.deliver_up_to(self.session, seq);
         }
         reply
     }

@@ -72,7 +72,7 @@ pub struct Sessions {
 }
 
 /// Searches all nodes that lead a shard.
-pub async fn find_in_shard(client: &ClusterClient, request: SessionsRequest) -> Sessions {
+pub async fn find_sessions(client: &ClusterClient, request: SessionsRequest) -> Sessions {
     let limit = request.limit;
     let found: Vec<(NodeId, SessionsResponse)> = ask_all(client, &request).await;
     let mut missing: BTreeSet<ShardId> = (1..=client.cluster.shards).map(ShardId).collect();

@@ -23,7 +23,7 @@ impl Hub {
     }
 
     /// Makes the session's sockets on this node read up to `seq`.
-    pub fn heard(self: &Arc<Self>, session: SessionId, seq: u64) {
+    pub fn deliver_up_to(self: &Arc<Self>, session: SessionId, seq: u64) {
         for socket in self.sockets_of(session) {
             self.resume_reading(socket, session, seq);
         }
