@@ -1,7 +1,7 @@
 //! Fills a release with the features of format version 4, in the sites `shop` and `vault`.
 //! Invariant: no remaining timer changes a recorded response later, and nothing is waiting to be sent.
 
-use super::secrets::{Secrets, totp_code};
+use super::secrets::{EncryptedSession, Secrets, totp_code};
 use super::*;
 use crate::bots::plugins;
 use crate::bots::shop::{Shop, Visitor};
@@ -48,7 +48,7 @@ pub async fn all(cluster: Cluster) -> anyhow::Result<Filled> {
     Ok(Filled { cluster: vault.cluster, requests, secrets })
 }
 
-async fn add_site(cluster: Cluster, name: &'static str) -> anyhow::Result<Shop> {
+pub async fn add_site(cluster: Cluster, name: &'static str) -> anyhow::Result<Shop> {
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": name })).await?;
     let shop = Shop::on(cluster, name).await?;
     shop.put("/v1/settings", endless_logins()).await?;
@@ -305,7 +305,7 @@ async fn close_and_list(shop: &Shop) -> anyhow::Result<Vec<Request>> {
 }
 
 /// A keyring with an approved device, and an encrypted conversation. Returns its session and the keys of both sides.
-async fn end_to_end(vault: &Shop, signing: &SigningKey) -> anyhow::Result<(SessionId, VisitorSession, DeviceKey)> {
+pub async fn end_to_end(vault: &Shop, signing: &SigningKey) -> anyhow::Result<EncryptedSession> {
     // This conversation stays with its bot. It is not recorded, because it ends when the bot's timer fires.
     vault.set_bot("helper", json!({})).await?;
     vault.ask_first("When are you open?").await?;

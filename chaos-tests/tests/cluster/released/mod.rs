@@ -11,6 +11,8 @@ mod fill_v4;
 
 /// Tests that stored secrets, modules and keys still work.
 mod secrets;
+/// Records and tests an agent who is linked to single sign-on, and end-to-end encryption with the SM suite.
+mod sso_and_sm;
 /// Compares routes, commands, metrics, variables and socket frames with those of a release.
 mod surface;
 

@@ -16,7 +16,7 @@ const REPORTS_COMPARED_MS: u64 = 390 * 86_400_000;
 /// Counters for recent days, and measurements. They are not recorded.
 const RECENT: [&str; 4] = ["tokens_today", "answered", "handed_off", "used_bytes"];
 
-fn out_directory() -> anyhow::Result<PathBuf> {
+pub fn out_directory() -> anyhow::Result<PathBuf> {
     std::env::var_os("EVERDESK_RELEASED_OUT").map(PathBuf::from).context("EVERDESK_RELEASED_OUT is not set")
 }
 
@@ -81,12 +81,12 @@ async fn keep_a_release_s_surface() -> anyhow::Result<()> {
     surface::keep(&out).await
 }
 
-async fn back_up(cluster: &Cluster) -> anyhow::Result<()> {
+pub async fn back_up(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.command(&["backup", "create", &cluster.dir().join("backups").display().to_string()], "").await.map(drop)
 }
 
 /// Stops the node and packs its files. Then records the release's responses from a copy of them, and from their backup.
-async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Result<()> {
+pub async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Result<()> {
     cluster.process(1).context("not running")?.terminate(WITHIN).await?;
     std::fs::create_dir_all(out)?;
     std::fs::rename(&cluster.node(1).data_dir, cluster.dir().join("data"))?;

@@ -13,6 +13,9 @@ use totp_rs::{Builder, Secret};
 pub const QUESTION: &str = "What is my balance?";
 pub const REPLY: &str = "It is 17 euros.";
 
+/// An end-to-end encrypted session, and the keys of its visitor and its agent.
+pub type EncryptedSession = (SessionId, VisitorSession, DeviceKey);
+
 /// The credentials and keys that the users of the recorded cluster have kept.
 #[derive(Serialize, Deserialize)]
 pub struct Secrets {
@@ -47,7 +50,7 @@ async fn third_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
     wait::until("the node serves the stored certificate", WITHIN, has_certificate).await?;
     check_second_factors(&cluster, &secrets).await?;
     check_extensions(&cluster, &secrets.shop_owner).await?;
-    check_decryption(&cluster, secrets).await
+    check_decryption(&cluster, &secrets.vault_owner, (secrets.session, secrets.visitor, secrets.device)).await
 }
 
 async fn check_second_factors(cluster: &Cluster, secrets: &Secrets) -> anyhow::Result<()> {
@@ -85,10 +88,10 @@ async fn check_extensions(cluster: &Cluster, owner: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-async fn check_decryption(cluster: &Cluster, secrets: Secrets) -> anyhow::Result<()> {
-    let Secrets { vault_owner, session, mut visitor, mut device, .. } = secrets;
-    let site_secrets = device.unlock(&KeyringApi::new(&cluster.node(1).client, &vault_owner).get().await?)?;
-    let page = Request::new(&vault_owner, format!("/v1/conversations/{session}/events")).send(cluster).await?;
+pub async fn check_decryption(cluster: &Cluster, owner: &str, encrypted: EncryptedSession) -> anyhow::Result<()> {
+    let (session, mut visitor, mut device) = encrypted;
+    let site_secrets = device.unlock(&KeyringApi::new(&cluster.node(1).client, owner).get().await?)?;
+    let page = Request::new(owner, format!("/v1/conversations/{session}/events")).send(cluster).await?;
     let text = page["events"].to_string();
     let events: Vec<Event<'_>> = serde_json::from_str(&text)?;
     let encrypted: Vec<_> = events.iter().filter(|event| event.encrypted.is_some()).collect();

@@ -63,7 +63,11 @@ type Response = (u16, Vec<u8>, bool);
 
 impl Mock {
     pub async fn start(kind: Kind) -> anyhow::Result<Mock> {
-        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        Mock::start_at(kind, "127.0.0.1:0").await
+    }
+
+    pub async fn start_at(kind: Kind, address: &str) -> anyhow::Result<Mock> {
+        let listener = TcpListener::bind(address).await?;
         let url = format!("http://{}", listener.local_addr()?);
         let shared = Arc::new(Shared { kind, url: url.clone(), state: Mutex::default(), releases: Default::default() });
         let (mut tasks, served) = (JoinSet::new(), shared.clone());
