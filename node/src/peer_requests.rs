@@ -29,6 +29,7 @@ use node_backup::encryption::requests::Request as EncryptionRequest;
 use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
+use node_services::appearance::last_known::{self, LastAppearanceRequest};
 use node_services::email::presence::PresenceRequest;
 use node_services::health::peer_watch::ClockRequest;
 use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll};
@@ -107,6 +108,7 @@ handlers! {
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
+    LastAppearanceRequest => |request| read(node, move |node| last_known::on_this_node(node, request.site)).await,
     DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
     PictureRequest => |request| node_api::gateway::kept_picture(node, request.site, request.agent).await,
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),

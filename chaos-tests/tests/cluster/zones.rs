@@ -20,6 +20,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::requests::{call, json_of};
+use crate::rest_api::{add_account, call_ok};
 
 /// In this join order, the first five nodes have a majority in zone a.
 const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
@@ -29,6 +30,7 @@ const PROMPTLY: Duration = Duration::from_secs(2);
 const READY: &str = "/health/ready";
 const ALL_READY: &str = "/health/ready?all=1";
 const HAPROXY: &str = "/usr/sbin/haproxy";
+const SHOP_ORIGIN: &str = "https://shop.example";
 const QUESTION: &str = "is anybody there?";
 const ANSWER: &str = "how can I help?";
 
@@ -58,6 +60,9 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     while stopped.contains(&desk_of(add_site(&cluster, 1, &shop).await?)) {
         shop.push('s');
     }
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let appearance = json!({ "name": "Tents", "origins": [SHOP_ORIGIN] });
+    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(appearance)).await?;
 
     let survivors = kill(&mut cluster, &victims);
     for &number in &survivors {
@@ -68,6 +73,9 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     }
     wait_for_health(&cluster, &survivors, ALL_READY, 503).await?;
     wait_for_health(&cluster, &survivors, READY, 200).await?;
+    for &number in &survivors {
+        check_widget_without_desk(&cluster.node(number).client).await.with_context(|| format!("node {number}"))?;
+    }
     for site in [shop.as_str(), SITE] {
         for &number in survivors.iter().cycle().take(18) {
             let sent = new_visitor_writes(&cluster.node(number).client, site, PROMPTLY).await;
@@ -167,6 +175,15 @@ async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Resu
         ensure!(texts.eq([QUESTION, ANSWER]), "session {session} has {events:?}");
     }
     println!("{tally:?}; p99 and longest wait for an ack: {:?}", load.ack_latencies());
+    Ok(())
+}
+
+/// Checks that a node that has cached nothing serves the widget with the site's settings, and promises no agent.
+async fn check_widget_without_desk(addr: &str) -> anyhow::Result<()> {
+    let page = plain::get(addr, &format!("/widget/?site={SITE}"), &[]).await?;
+    ensure!(page.head.contains(&format!("frame-ancestors 'self' {SHOP_ORIGIN}")), "{}", page.head);
+    let widget = json_of(&plain::get(addr, &format!("/v1/sites/{SITE}/widget"), &[]).await?)?;
+    ensure!(widget["appearance"]["name"] == "Tents" && widget["available"] == false, "{widget}");
     Ok(())
 }
 

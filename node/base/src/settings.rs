@@ -116,7 +116,7 @@ impl Setting {
         match self.kind {
             Kind::Number { least, most } => match value.parse::<u64>() {
                 Ok(number) if (least..=most).contains(&number) => Ok(()),
-                _ => Err(Problem::refused(format!("{} must be a number from {least} to {most}", self.name))),
+                _ => Err(Problem::refused(format!("{} must be a whole number from {least} to {most}", self.name))),
             },
             Kind::Choice(choices) if choices.contains(&value) => Ok(()),
             Kind::Choice(choices) => {

@@ -25,8 +25,12 @@ const BATCH_ITEMS_MAX: usize = 256;
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn all<T: DeserializeOwned>(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<(String, T)>, Problem> {
+    items(app, site, kind).await.map(parse)
+}
+
+pub(crate) fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|value| (name, value));
-    Ok(items(app, site, kind).await?.into_iter().filter_map(read).collect())
+    items.into_iter().filter_map(read).collect()
 }
 
 pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {

@@ -285,9 +285,9 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     Ok(Json(SearchView { hits: hits.into_iter().map(view).collect(), next: next.map(format_cursor), behind, partial }))
 }
 
-/// A partial search does not wait for a shard that has lost its quorum.
+/// A partial search does not wait for a shard that has no leader.
 async fn search_shard(app: &App, shard: ShardId, request: &SearchRequest, allow_partial: bool) -> ShardReply {
-    if allow_partial && !app.cluster.missing_for(shard).is_empty() {
+    if allow_partial && !app.cluster.is_available(shard) {
         return ShardReply::Unknown;
     }
     call_shard(app, shard, ShardCall::Search(Box::new(request.clone()))).await

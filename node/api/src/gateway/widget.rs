@@ -12,12 +12,12 @@ use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_services::app::App;
 use node_services::appearance::widget_view::{AgentOfWidget, ProfileView, TeamOfWidget, WidgetView};
-use node_services::appearance::{has_tag, of_site as appearance_of, tag_of};
+use node_services::appearance::{has_tag, last_known, tag_of};
 use node_services::bots::Bots;
 use node_services::email::site_of;
 use node_services::resources::all as all_resources;
 use node_sockets::calls::meta::{read_meta, site_named};
-use node_sockets::site::desk::State;
+use node_sockets::site::desk::{DeskView, SeatView, State, TeamView};
 use node_sockets::triggers::Rule;
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
@@ -86,16 +86,16 @@ pub async fn site_key(app: Data<App>, site: Path<String>) -> Result<HttpResponse
 }
 
 async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
-    let mut appearance = appearance_of(app, site).await?;
-    let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
+    let mut appearance = last_known::of_site(app, site).await?;
+    let Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes } = load_staffing(app, site).await?;
     let offered: BTreeSet<TeamId> = std::mem::take(&mut appearance.teams).into_iter().collect();
     // The list of allowed pages stays secret: a page only learns from response headers whether it is allowed.
     appearance.origins.clear();
-    let open = desk.closed_until_ms.is_none();
-    let online_seats = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
+    let open = closed_until_ms.is_none();
+    let online_seats = || seats.iter().filter(|seat| matches!(seat.state, State::Online));
     let available_seats = || online_seats().filter(|seat| open && seat.rules.capacity > 0);
     let staffed: BTreeSet<TeamId> = available_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect();
-    let teams = desk.teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
+    let teams = teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
     let teams: Vec<TeamOfWidget> = teams
         .map(|team| TeamOfWidget {
             team: team.team,
@@ -113,11 +113,6 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     })?;
     agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
-    let pace = app.public_sites.pace(site, async {
-        let median_ms = median_response_ms(app, site).await?;
-        Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
-    });
-    let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
     let (_, email) = site_of(app, site)?;
     let can_email = app.mailer.is_some() && email.on;
     let experiments = node_services::experiments::of_site(&app.cluster, site);
@@ -125,19 +120,44 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     Ok(WidgetView {
         end_to_end,
         open,
-        opens: desk.closed_until_ms.filter(|opens| *opens > 0),
+        opens: closed_until_ms.filter(|opens| *opens > 0),
         available: available_seats().next().is_some(),
         bot: !end_to_end && has_bot_on_duty(app, bots, site, open)?,
         email_replies: !end_to_end && can_email && email.missed_after_s > 0,
         email_transcripts: !end_to_end && can_email,
-        triggers: triggers.iter().any(|(_, rule)| rule.enabled),
+        triggers: has_triggers,
         choose_team: !offered.is_empty() && teams.len() > 1,
         greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),
         appearance,
         teams,
         agents,
-        reply_minutes: pace.await,
+        reply_minutes,
     })
+}
+
+/// What the widget shows from a site's desk.
+#[derive(Default)]
+struct Staffing {
+    closed_until_ms: Option<u64>,
+    seats: Vec<SeatView>,
+    teams: Vec<TeamView>,
+    has_triggers: bool,
+    reply_minutes: Option<u64>,
+}
+
+/// While the desk is down, no agent can be assigned, so the site appears open with nobody online.
+async fn load_staffing(app: &Data<App>, site: SiteId) -> Result<Staffing, Problem> {
+    if last_known::is_desk_down(app, site) {
+        return Ok(Staffing::default());
+    }
+    let DeskView { closed_until_ms, seats, teams, .. } = desk::show(app.clone(), Tenant(site)).await?.into_inner();
+    let pace = app.public_sites.pace(site, async {
+        let median_ms = median_response_ms(app, site).await?;
+        Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
+    });
+    let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
+    let has_triggers = triggers.iter().any(|(_, rule)| rule.enabled);
+    Ok(Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes: pace.await })
 }
 
 fn has_bot_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<bool, Problem> {

@@ -3,6 +3,7 @@
 //! Invariant: a stored appearance has been validated, so pages and headers can use it as is.
 
 mod form_fields;
+pub mod last_known;
 pub(crate) mod public_sites;
 pub mod widget_view;
 
@@ -273,10 +274,13 @@ pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
     if app.cluster.version() < ItemKind::Appearance.version() {
         return Ok(Appearance::default());
     }
-    let mut all: BTreeMap<String, Appearance> =
-        resources::all(app, site, ItemKind::Appearance).await?.into_iter().collect();
+    resources::all(app, site, ItemKind::Appearance).await.map(from_items)
+}
+
+fn from_items(items: Vec<(String, Appearance)>) -> Appearance {
+    let mut all = BTreeMap::from_iter(items);
     let logo = all.remove(LOGO_ITEM).and_then(|item| item.logo);
-    Ok(Appearance { logo, ..all.remove(ITEM).unwrap_or_default() })
+    Appearance { logo, ..all.remove(ITEM).unwrap_or_default() }
 }
 
 /// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be

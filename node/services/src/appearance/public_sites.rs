@@ -3,7 +3,7 @@
 
 use crate::app::App;
 use crate::appearance::widget_view::WidgetView;
-use crate::appearance::{Appearance, of_site as appearance_of};
+use crate::appearance::{Appearance, last_known};
 use actix_web::web::Bytes;
 use node_base::http::problem::Problem;
 use parking_lot::Mutex;
@@ -93,9 +93,9 @@ impl Default for PublicSites {
 impl PublicSites {
     /// A site's appearance, including the origins that may embed its widget.
     /// # Errors
-    /// Nothing is cached, and the shard of the desk has no leader.
+    /// Nothing is cached, and no replica of the desk responds.
     pub async fn appearance(&self, app: &App, site: SiteId) -> Result<Arc<Appearance>, Problem> {
-        self.appearances.get(site, appearance_of(app, site)).await
+        self.appearances.get(site, last_known::of_site(app, site)).await
     }
 
     pub async fn widget(

@@ -46,7 +46,8 @@ fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
 
 /// `GET /health/ready`. With `?all=1`, it checks every group.
 pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let all = request.query_string().split('&').any(|pair| matches!(pair, "all" | "all=1" | "all=true"));
+    let query = request.query_string().to_ascii_lowercase();
+    let all = query.split('&').any(|pair| matches!(pair, "all" | "all=1" | "all=true" | "all=yes"));
     let reasons = not_ready_reasons(&app, all);
     if reasons.is_empty() {
         return HttpResponse::Ok().json(serde_json::json!({ "ready": true, "reasons": reasons }));

@@ -51,7 +51,7 @@ pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
     match reply {
         ShardReply::Refused(refused) => Err(refusal(&refused)),
         ShardReply::NotLeader { .. } | ShardReply::Overloaded { .. } | ShardReply::Unknown => {
-            Err(Problem::unavailable("the session's shard has no leader right now: try again in a moment"))
+            Err(Problem::unavailable("the shard with this data has no leader right now: try again in a moment"))
         }
         other => Ok(other),
     }
