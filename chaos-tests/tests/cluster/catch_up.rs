@@ -111,3 +111,29 @@ async fn a_released_directory_without_database_and_watermarks_is_refused() -> an
     ensure!(!status.success() && log.contains("`watermarks` file is missing"), "{status}: {log}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_names_the_nodes_when_a_majority_has_lost_its_data() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start_with(3, &["--shards", "1"]).await?;
+    wait_healthy(&cluster).await?;
+    for node in [2, 3] {
+        cluster.kill(node);
+    }
+    // A partly deleted database is refused with the remedy.
+    std::fs::remove_file(cluster.node(3).data_dir.join("db/CURRENT"))?;
+    cluster.spawn(3).await?;
+    cluster.process(3).context("it was started")?.wait(WITHIN).await?;
+    ensure!(cluster.log_tail(3).contains("move the `db` directory away"), "{}", cluster.log_tail(3));
+    for node in [2, 3] {
+        std::fs::remove_dir_all(cluster.node(node).data_dir.join("db"))?;
+        cluster.spawn(node).await?;
+    }
+    let mut last = String::new();
+    let named = wait::until("the status names the lost replicas", WITHIN, async || {
+        last = health(&cluster).await?["summary"].to_string();
+        last.contains("Replicas are missing on n2 and n3").then_some(())
+    });
+    named.await.with_context(|| last.clone())?;
+    ensure!(!last.contains("preserved"), "{last}");
+    Ok(())
+}

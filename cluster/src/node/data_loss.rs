@@ -4,14 +4,20 @@
 
 use super::{Identity, StartError};
 use crate::atomic_file::{self, FileError};
-use crate::tls::Credentials;
+use crate::tls::{Credentials, NODE_NAME_SUFFIX};
+use crate::transport::Listener;
 use proto::testing::mutants::Mutant;
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::time::Duration;
 use storage::{Engine, Family, Watermarks};
+use tokio_rustls::LazyConfigAcceptor;
 
 /// This file exists while a first start writes the files that come before `identity`.
 const CREATING: &str = "creating";
+/// The nodes of a running cluster dial a missing member more often than this.
+const DIALLED_WITHIN: Duration = Duration::from_secs(5);
+const CLIENT_HELLO_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Without its watermarks, a node cannot distinguish a lost replica from a new one, and would vote with an empty log.
 pub(super) fn check_watermarks(identity: Option<&Identity>, watermarks: &Watermarks) -> Result<(), StartError> {
@@ -37,6 +43,30 @@ pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Waterma
         return Err(StartError::NoIdentity);
     }
     atomic_file::replace(dir, CREATING, &[]).map_err(Into::into)
+}
+
+/// Checks that no cluster expects a member at this address. A first node that has lost its whole directory would
+/// otherwise create a second cluster, and take clients from the first. Only local trials listen on loopback, and they
+/// do not wait.
+pub(super) async fn check_address_unused(listener: &Listener) -> Result<(), StartError> {
+    let is_shared =
+        matches!(listener, Listener::Tcp(tcp) if tcp.local_addr().is_ok_and(|address| !address.ip().is_loopback()));
+    if is_shared && is_dialled_by_a_node(listener).await { Err(StartError::AddressInUse) } else { Ok(()) }
+}
+
+/// A machine that wants to join names no node. Its connection is closed, and it tries again.
+async fn is_dialled_by_a_node(listener: &Listener) -> bool {
+    let dialled = async {
+        while let Ok(socket) = listener.accept().await {
+            let start = LazyConfigAcceptor::new(Default::default(), socket);
+            let Ok(Ok(start)) = tokio::time::timeout(CLIENT_HELLO_TIMEOUT, start).await else { continue };
+            if start.client_hello().server_name().is_some_and(|name| name.ends_with(NODE_NAME_SUFFIX)) {
+                return true;
+            }
+        }
+        false
+    };
+    tokio::time::timeout(DIALLED_WITHIN, dialled).await.unwrap_or(false)
 }
 
 /// Call this once the identity is on the disk.
@@ -81,6 +111,15 @@ mod tests {
                 assert_eq!(started.is_ok(), can_start, "without {missing:?}: {started:?}");
             }
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_emptied_first_node_notices_its_running_cluster() {
+        let mut cluster = TestCluster::start(3).await;
+        cluster.stop(1).await;
+        assert!(is_dialled_by_a_node(&cluster.listener(1)).await);
+        let unused = Listener::from(tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+        assert!(!is_dialled_by_a_node(&unused).await);
     }
 
     #[test]

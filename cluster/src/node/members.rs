@@ -6,7 +6,7 @@ use super::identity::{REMOVED_TEXT, mark_removed};
 use super::{ClusterNode, HandedOver};
 use crate::meta::MetaState;
 use proto::ids::NodeId;
-use proto::log::command::{MetaCommand, NodeState};
+use proto::log::command::{MetaCommand, NodeAddress, NodeState};
 use proto::peer::MetaReply;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -76,11 +76,12 @@ impl ClusterNode {
         self.request_shutdown(REMOVED_TEXT);
     }
 
-    /// While a link to any peer is down, asks other nodes regularly whether this node is still a member.
+    /// While a link to any peer is down, asks other nodes regularly whether this node is still a member, and dials
+    /// those that do not know its `address` yet.
     ///
     /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then
     /// keeps that link.
-    pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>) {
+    pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>, address: String) {
         let mut linked_at = Instant::now();
         loop {
             tokio::select! {
@@ -96,6 +97,20 @@ impl ClusterNode {
                 continue;
             }
             self.ask_membership().await;
+            let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
+            if known.flatten().is_some_and(|known| known != address) {
+                self.dial_lower_nodes(&peers).await;
+            }
+        }
+    }
+
+    /// Opens the missing links to nodes with lower IDs, so that this node can report its new address.
+    async fn dial_lower_nodes(&self, peers: &[(NodeId, NodeAddress)]) {
+        for (node, address) in peers.iter().filter(|(node, _)| *node < self.me) {
+            let Some(peer) = self.transport.peer(*node).filter(|peer| !peer.is_up()) else { continue };
+            if let Err(error) = self.transport.dial_back(peer, &address.peer).await {
+                tracing::warn!(peer = %node, %error, "cannot report this node's new address");
+            }
         }
     }
 
@@ -163,5 +178,40 @@ impl ClusterNode {
         removed
             && since().elapsed() < REMOVAL_NOTICE_TIMEOUT
             && self.transport.peer(node).is_some_and(|peer| peer.is_up())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_cluster::TestCluster;
+    use crate::node::test_node::until;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn every_node_can_restart_at_a_new_address() {
+        let mut cluster = TestCluster::start(3).await;
+        for number in [3, 2, 1] {
+            cluster.stop(number).await;
+            cluster.change_address(number);
+            cluster.run(number).await.unwrap();
+            let (moved, address) = (cluster.node(number), cluster.address(number));
+            let has_address = |state: &MetaState| state.nodes[&moved.me].address.peer == address;
+            let is_back = || {
+                let is_known = cluster.nodes().all(|node| node.with_meta(has_address) == Some(true));
+                let is_saved = |node: &ClusterNode| node.identity.lock().peers.iter().any(|(_, at)| at.peer == address);
+                let has_saved = cluster.nodes().all(|node| node.me == moved.me || is_saved(node));
+                (is_known && has_saved && moved.has_caught_up() && moved.unreachable_nodes().is_empty()).then_some(())
+            };
+            until("the node is back", is_back).await;
+        }
+        cluster.write(20).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_copy_of_a_running_node_cannot_take_its_link() {
+        let cluster = TestCluster::start(3).await;
+        let transport = cluster.node(3).transport.clone();
+        let refused = transport.dial_back(transport.peer(NodeId(1)).unwrap(), &cluster.address(1)).await;
+        assert!(refused.is_err_and(|error| error.to_string().contains("never run a copy")));
     }
 }

@@ -195,11 +195,17 @@ impl ClusterNode {
     }
 
     async fn allocate_replicas(&self) {
+        // While a node is down, a move could delete a live replica and keep the one on that node.
+        let is_complete = self.unreachable_nodes().is_empty();
         let wanted = self.with_meta(|state| {
             let missing = missing_replicas(state);
             // A node reports its zone before its versions. A move before that could put two replicas into one zone.
             let knows_zones = state.members().all(|(node, _)| state.versions.contains_key(&node));
-            if missing.is_empty() && knows_zones { next_move(state).into_iter().collect() } else { missing }
+            if missing.is_empty() && knows_zones && is_complete {
+                next_move(state).into_iter().collect()
+            } else {
+                missing
+            }
         });
         for command in wanted.unwrap_or_default() {
             self.submit_to_meta(command).await;

@@ -1,7 +1,7 @@
 //! Starts a node: from its data directory, by founding a cluster, or by joining one.
 //! Invariant: the identity is on the disk before the first message is sent.
 
-use super::data_loss::{check_unused, check_watermarks, finish_creating};
+use super::data_loss::{check_address_unused, check_unused, check_watermarks, finish_creating};
 use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed};
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
@@ -67,13 +67,17 @@ pub struct Storage {
 /// Why a node does not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    #[error("storage: {0}")]
+    #[error(transparent)]
     Storage(#[from] StorageError),
+    #[error(
+        "the database is damaged ({0}): move the `db` directory away to get a new copy from the other nodes, or restore a backup if this is the only node"
+    )]
+    Damaged(String),
     #[error("{0}")]
     Invalid(String),
-    #[error("{0}")]
+    #[error(transparent)]
     File(#[from] FileError),
-    #[error("{0}")]
+    #[error(transparent)]
     Tls(#[from] TlsError),
     #[error(
         "the data directory belongs to a node but has no `tls` file: restore that file, or rejoin with an empty directory"
@@ -87,6 +91,10 @@ pub enum StartError {
         "the data directory once held replicas, but its `watermarks` file is missing or damaged, so this node cannot tell what it has lost: rejoin the cluster with an empty directory, or restore a backup if this is the only node"
     )]
     NoWatermarks,
+    #[error(
+        "the data directory is empty, but a running cluster expects one of its nodes at this peer address: rejoin it with --join and a join token, or stop its nodes to create a new cluster"
+    )]
+    AddressInUse,
     #[error("{REMOVED_TEXT}")]
     Removed,
     #[error(
@@ -103,7 +111,9 @@ pub enum StartError {
         "the data directory and the --join node at {0} belong to different clusters: start with an empty directory to join that cluster, or omit --join to stay in this one"
     )]
     OtherCluster(String),
-    #[error("the data directory lost log entries that it had stored ({0}); no other replica can restore them")]
+    #[error(
+        "the data directory lost log entries that it had stored ({0}); no other replica can restore them, so restore a backup"
+    )]
     Amnesia(String),
 }
 
@@ -146,7 +156,7 @@ impl ClusterNode {
             }
             None => match &config.join {
                 Some(join) => join_cluster(join, &config.address, &config.data_dir).await?,
-                None => found_cluster(&config)?,
+                None => check_address_unused(&listener).await.and_then(|()| found_cluster(&config))?,
             },
         };
         FailPoint::BeforeIdentitySaved.pass();
@@ -223,6 +233,7 @@ impl ClusterNode {
     }
 
     fn spawn_tasks(self: Arc<Self>, address: NodeAddress, zone: String) {
+        let peer_address = address.peer.clone();
         self.tasks.spawn(self.vital(self.clone().supervise(address, zone)));
         let node = self.clone();
         self.tasks.spawn(self.vital(async move {
@@ -240,7 +251,7 @@ impl ClusterNode {
         self.spawn(self.vital(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
-        self.tasks.spawn(self.clone().check_membership_while_unlinked());
+        self.tasks.spawn(self.clone().check_membership_while_unlinked(peer_address));
         self.tasks.spawn(self.vital(self.clone().wake_log_writer()));
     }
 
@@ -267,12 +278,21 @@ async fn open_storage(config: &NodeConfig, known: Option<Identity>) -> Result<St
         // Open the watermarks first, because they distinguish a new directory from one whose database was deleted.
         let watermarks = Watermarks::open(&dir)?;
         check_watermarks(known.as_ref(), &watermarks)?;
-        let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
+        let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default()).map_err(explain_damage)?;
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|error| storage::exit_on_fatal(error));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
         Ok(Storage { engine, writer })
     };
     crate::blocking(open).await.map_err(|error| StartError::Invalid(error.to_string()))?
+}
+
+fn explain_damage(error: StorageError) -> StartError {
+    match error {
+        StorageError::Corrupt { what } => StartError::Damaged(what),
+        // RocksDB reports a missing `CURRENT` file as an invalid argument.
+        StorageError::Io { cause, .. } if cause.contains("wal_dir contains existing log") => StartError::Damaged(cause),
+        other => other.into(),
+    }
 }
 
 pub(super) fn random_u128() -> Result<u128, StartError> {

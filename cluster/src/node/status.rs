@@ -48,6 +48,8 @@ pub struct ShardStatus {
     pub shard: ShardId,
     pub leader: Option<NodeId>,
     pub epoch: u64,
+    /// This node's replica of the group.
+    pub replica: Option<ReplicaId>,
     /// Index of the last entry that this node's replica applied; `None` without a replica.
     pub applied: Option<u64>,
     /// Hash of everything that this node's replica applied. Replicas at the same index have the same hash.
@@ -186,6 +188,7 @@ impl ClusterNode {
             shard,
             leader,
             epoch,
+            replica: None,
             applied: None,
             state_hash: None,
             serving: false,
@@ -221,6 +224,7 @@ fn replica_status(running: &Running) -> ShardStatus {
         shard: group.shard,
         leader: leadership.leader.map(|(_, node)| node),
         epoch: leadership.epoch.0,
+        replica: Some(group.replica),
         applied: Some(applied),
         state_hash,
         serving: leadership.serving,

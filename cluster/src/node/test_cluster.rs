@@ -5,6 +5,7 @@ use super::{ClusterNode, Join, NodeConfig, StartError, Storage};
 use crate::config::Compaction;
 use crate::hooks::Hooks;
 use crate::raft::Group;
+use crate::transport::Listener;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand};
 use proto::peer::ShardReply;
@@ -59,12 +60,10 @@ impl TestCluster {
             founder.meta_propose(create, Duration::from_secs(30)).await;
             join = Some(Join { address: self.address(1), token });
         }
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        listener.set_nonblocking(true).unwrap();
         self.machines.push(Machine {
             dir: tempfile::tempdir().unwrap(),
             engine: MemEngine::new(),
-            listener,
+            listener: listen(),
             join,
             node: None,
         });
@@ -73,17 +72,16 @@ impl TestCluster {
     }
 
     pub async fn run(&mut self, number: usize) -> Result<(), StartError> {
+        let (address, listener) = (self.address(number), self.listener(number));
         let machine = &mut self.machines[number - 1];
         let (checkpoint_every, flush_every) = (Duration::from_millis(80), Duration::from_millis(100));
         let compaction = Compaction { checkpoint_every, flush_every, flush_entries_min: 8, logs_kept: 10 };
-        let address = machine.listener.local_addr().unwrap().to_string();
         let config = NodeConfig { join: machine.join.clone(), ..config(machine.dir.path(), address, compaction) };
         let (engine, watermarks) = (machine.engine.clone(), Watermarks::in_memory(&machine.engine));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), Arc::new(|_| {}));
-        let listener = tokio::net::TcpListener::from_std(machine.listener.try_clone().unwrap()).unwrap();
         let hooks = |_| self.hooks.clone() as Arc<dyn Hooks>;
         let storage = Some(Storage { engine, writer });
-        let node = Box::pin(ClusterNode::start(config, storage, listener.into(), hooks, || Ok(String::new()))).await?;
+        let node = Box::pin(ClusterNode::start(config, storage, listener, hooks, || Ok(String::new()))).await?;
         self.hooks.nodes.lock().insert(node.me, Arc::downgrade(&node));
         machine.node = Some(node);
         Ok(())
@@ -93,6 +91,15 @@ impl TestCluster {
         let machine = &mut self.machines[number - 1];
         machine.node.take().unwrap().stop().await;
         machine.engine = machine.engine.restart();
+    }
+
+    pub fn listener(&self, number: usize) -> Listener {
+        tokio::net::TcpListener::from_std(self.machines[number - 1].listener.try_clone().unwrap()).unwrap().into()
+    }
+
+    /// Gives a stopped node another address.
+    pub fn change_address(&mut self, number: usize) {
+        self.machines[number - 1].listener = listen();
     }
 
     pub fn address(&self, number: usize) -> String {
@@ -144,4 +151,10 @@ impl TestCluster {
         };
         self.write_until("the entries are flushed", |cluster| cluster.nodes().all(has_flushed)).await;
     }
+}
+
+fn listen() -> std::net::TcpListener {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    listener
 }

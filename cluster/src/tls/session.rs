@@ -15,9 +15,12 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+/// The end of every node's name.
+pub const NODE_NAME_SUFFIX: &str = ".everdesk.internal";
+
 /// The DNS name in a node's certificate.
 pub fn node_name(cluster: ClusterId, node: NodeId) -> String {
-    format!("{node}.{cluster}.everdesk.internal")
+    format!("{node}.{cluster}{NODE_NAME_SUFFIX}")
 }
 
 fn server_name(cluster: ClusterId, node: NodeId) -> Result<ServerName<'static>, TlsError> {

@@ -233,6 +233,17 @@ impl Transport {
         Ok(())
     }
 
+    /// Opens a link to a node with a lower ID, which dials an address that this node no longer has.
+    /// # Errors
+    /// The node could not be reached, or refused the link.
+    pub async fn dial_back(self: &Arc<Self>, peer: Arc<Peer>, address: &str) -> Result<(), HandshakeError> {
+        let (transport, preferred) = (self.clone(), self.config.tls.watch_cipher());
+        let socket = tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, address)).await;
+        let socket = socket.unwrap_or(Err(HandshakeError::Timeout))?;
+        self.tasks.spawn(async move { transport.run_link(&peer, socket, preferred).await });
+        Ok(())
+    }
+
     /// Connects to a node, and sends this node's identity and supported versions.
     async fn send_hello(
         &self,
@@ -311,6 +322,10 @@ impl Transport {
                 let version = self.inbound.version();
                 if *protocol_max < version {
                     return HelloReply::WrongVersion { version };
+                }
+                // A node that dials back has moved, unless it still responds at its old address.
+                if *node > self.config.node && self.peer(*node).is_some_and(|peer| peer.is_up()) {
+                    return refuse("this node is connected from another address: never run a copy of a data directory");
                 }
                 HelloReply::Linked { incarnation: self.config.incarnation, protocol: VERSION_MAX.min(*protocol_max) }
             }

@@ -40,6 +40,7 @@ pub struct ReplicaState {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Progress {
+    replica: Option<ReplicaId>,
     is_current: bool,
     /// Whether the node serves no clients yet, because not all of its replicas have caught up since its start.
     #[serde(default)]
@@ -72,6 +73,7 @@ impl ReplicaState {
             shard,
             leader,
             epoch,
+            replica,
             applied,
             state_hash,
             serving,
@@ -83,8 +85,13 @@ impl ReplicaState {
         let lags = replicas.iter().map(|replica| (replica.replica, replica.lag, replica.voter)).collect();
         let member =
             |of: ReplicaStatus| Member { node: of.node, is_in_sync: of.is_in_sync, copy: of.copy.map(copy_view) };
-        let progress =
-            Some(Progress { is_current, is_starting, voter_sets, members: replicas.into_iter().map(member).collect() });
+        let progress = Some(Progress {
+            replica,
+            is_current,
+            is_starting,
+            voter_sets,
+            members: replicas.into_iter().map(member).collect(),
+        });
         ReplicaState { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
     }
 }
@@ -112,6 +119,7 @@ impl ReplicaView {
             log_bytes,
             caught_up: false,
             copy: None,
+            is_missing: false,
         }
     }
 }
@@ -156,6 +164,10 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     if let Some(leader) = leaders.max_by_key(|held| held.epoch).filter(|held| held.epoch >= shard.epoch) {
         apply_leader(shard, leader);
     }
+    // Only the leader itself knows that a majority has stopped responding to it.
+    if answers.iter().any(|(node, own)| shard.leader == Some(*node) && own.leader == Some(*node) && !own.is_led) {
+        shard.leader = None;
+    }
     for replica in &mut shard.replicas {
         let own = answers.iter().find(|(node, _)| *node == replica.node).map(|(_, held)| *held);
         replica.caught_up &= own.is_some_and(|own| own.progress.as_ref().is_none_or(|progress| progress.is_current));
@@ -166,6 +178,12 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
         (replica.applied, replica.state_hash) = (own.applied, own.state_hash.map(hash_text));
         (replica.state_bytes, replica.log_bytes) = (Some(own.bytes.0), Some(own.bytes.1));
     }
+}
+
+/// Nodes of older builds do not name their replicas, so any replica of the shard counts for them.
+fn has_replica(replicas: &[ReplicaState], shard: ShardId, replica: ReplicaId) -> bool {
+    let mut of_shard = replicas.iter().filter(|own| own.shard == shard);
+    of_shard.any(|own| own.progress.as_ref().and_then(|progress| progress.replica).is_none_or(|id| id == replica))
 }
 
 /// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
@@ -186,6 +204,10 @@ pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
             answers.iter().filter_map(|(node, held)| Some((*node, held.iter().find(|one| one.shard == shard.shard)?)));
         let of_shard: Vec<(NodeId, &ReplicaState)> = of_shard.collect();
         merge(shard, &of_shard);
+        for replica in &mut shard.replicas {
+            let own = answers.iter().find(|(node, _)| *node == replica.node);
+            replica.is_missing = own.is_some_and(|(_, own)| !has_replica(own, shard.shard, replica.replica));
+        }
         // A leader still remembers the progress of nodes that have gone down since.
         for replica in shard.replicas.iter_mut().filter(|replica| is_down(replica.node)) {
             (replica.lag, replica.caught_up, replica.copy) = (None, false, None);

@@ -38,6 +38,9 @@ pub struct ReplicaView {
     pub caught_up: bool,
     /// The copy of the shard that the leader is sending to the replica, if any.
     pub copy: Option<CopyView>,
+    /// The replica's node responds but does not run it, because it is starting or has lost the data.
+    #[serde(skip)]
+    pub is_missing: bool,
 }
 
 /// A shard and its replicas. `g0` is the meta group.

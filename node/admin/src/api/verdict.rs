@@ -10,6 +10,7 @@ use node_base::telemetry::warnings::Warning;
 use node_sockets::calls::quorum::{is_or_are, listed, one_of};
 use proto::ids::{META_SHARD, NodeId, ShardId};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -93,7 +94,7 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     let nodes_down: Vec<NodeId> = nodes.iter().filter(|node| !node.up).map(|node| node.node).collect();
     let has_majority = |shard: &&ShardView| {
         let voters = shard.replicas.iter().filter(|replica| replica.voter != Some(false));
-        let up = voters.clone().filter(|replica| !nodes_down.contains(&replica.node)).count();
+        let up = voters.clone().filter(|replica| !nodes_down.contains(&replica.node) && !replica.is_missing).count();
         2 * up > voters.count()
     };
     // A shard whose leader responds has a majority, regardless of this node's links.
@@ -113,7 +114,7 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     if !shards_without_majority.is_empty() {
         let (lost, have) = (listed(&shards_without_majority), has_or_have(shards_without_majority.len()));
         summary.push(format!("{lost} {have} lost quorum{}.", describe_impact(&shards_without_majority)));
-        summary.push(format!("Restart {}.", one_of(&nodes_down)));
+        summary.push(advise_on_lost_quorum(shards, &shards_without_majority, &nodes_down));
     }
     if !shards_electing.is_empty() {
         let have = has_or_have(shards_electing.len());
@@ -121,6 +122,9 @@ pub fn assess(nodes: &[NodeView], shards: &[ShardView], reported: Vec<WarningVie
     }
     let serving = shards.len() - shards_without_majority.len() - shards_electing.len();
     summary.push(match (state, serving) {
+        (Health::Failing, 0) if shards.iter().flat_map(|shard| &shard.replicas).any(|replica| replica.is_missing) => {
+            "No shard is available.".to_owned()
+        }
         (Health::Failing, 0) => "No shard is available. Acknowledged data is preserved.".to_owned(),
         (Health::Failing, _) => format!("The other {serving} of {} shards are available.", shards.len()),
         _ => describe_availability(nodes, shards, &nodes_down),
@@ -146,8 +150,25 @@ fn describe_impact(lost: &[ShardId]) -> &'static str {
     match (lost.contains(&META_SHARD), lost.len()) {
         (true, 1) => ": administration is unavailable",
         (true, _) => ": administration and the affected conversations are unavailable",
-        (false, _) => ": the affected conversations are unavailable",
+        (false, _) => {
+            ": the affected conversations are unavailable, and so may be the routing and settings of some sites"
+        }
     }
+}
+
+fn advise_on_lost_quorum(shards: &[ShardView], lost: &[ShardId], down: &[NodeId]) -> String {
+    if !down.is_empty() {
+        return format!("Restart {}.", one_of(down));
+    }
+    let replicas = shards.iter().filter(|shard| lost.contains(&shard.shard)).flat_map(|shard| &shard.replicas);
+    let empty: BTreeSet<NodeId> = replicas.filter(|replica| replica.is_missing).map(|replica| replica.node).collect();
+    if empty.is_empty() {
+        return "This node does not have the cluster's state, so check the status on another node.".to_owned();
+    }
+    format!(
+        "Replicas are missing on {}. If that lasts, their data is lost: see `everdesk recover --help`.",
+        listed(&Vec::from_iter(empty))
+    )
 }
 
 /// Describes a cluster in which every shard works, and advises restoring any nodes that are down.
@@ -223,6 +244,17 @@ mod tests {
         assert_eq!((verdict.state, verdict.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
         let verdict = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new(), Vec::new());
         assert_eq!((verdict.shards_electing.as_slice(), verdict.shards_without_majority.len()), (&[ShardId(1)][..], 0));
+    }
+
+    #[test]
+    fn replicas_that_lost_their_data_do_not_count_toward_a_quorum() {
+        let mut lost = shard(1, None);
+        lost.replicas[2].is_missing = true;
+        let verdict = assess(&[node(1, false), node(2, true), node(3, true)], &[lost], Vec::new(), Vec::new());
+        assert!(
+            verdict.summary.contains("g1 has lost quorum") && verdict.summary.contains("Restart n1"),
+            "{verdict:?}"
+        );
     }
 
     fn assess_up(nodes: u32, shard: ShardView) -> Verdict {
