@@ -48,7 +48,7 @@ export function App({ nodes, locale }: AppProps) {
       },
     )
   }
-  /** Setup continues with the name and look that visitors see. */
+  /** After setup, onboarding starts with the widget's name and appearance. */
   const beginSetup = (account: Account) => {
     history.replaceState(null, '', '#appearance')
     startOnboarding()

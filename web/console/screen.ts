@@ -26,7 +26,7 @@ export interface ScreenState {
   page: { name: Page; session: string | null } | null
   /** The session that the transfer dialog assigns, if it was opened from a page. */
   assigning: string | null
-  /** The session that the agent has asked to get. Its composer shows the reply field even before they have it. */
+  /** The session that the agent is claiming. Its composer shows the reply field before the assignment completes. */
   claimed: string | null
   dialog: Dialog | null
   /** The action that can currently be undone. */

@@ -10,7 +10,7 @@ interface Props {
   nodes: readonly string[]
   link: string
   onLogin: (account: Account) => void
-  /** The password is set, but the agent has left the second step. */
+  /** Called if the agent cancels the second sign-in step after the password has been set. */
   onBack: () => void
 }
 

@@ -11,7 +11,7 @@ export function useHashRoute(screen: Screen): void {
       const [before, next] = [parseRoute(location.hash), screen.route]
       if (formatRoute(before) === formatRoute(next)) return
       const isRedirect = before.place === 'mine' && screen.desk.state.me.role === 'viewer'
-      // After the arrow that closes a conversation on a phone, Back must not open it again.
+      // On a phone, the browser's Back button must not reopen a conversation that the agent has just closed.
       const isClosing = isPhone() && before.place === next.place && !next.session
       history[isRedirect || isClosing ? 'replaceState' : 'pushState'](null, '', formatRoute(next))
     }

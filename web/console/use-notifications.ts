@@ -16,7 +16,9 @@ const TITLES = {
   breached: 'notice.breached',
 } as const
 
-/** Rings for everything new that the agent is not looking at, and notifies them while they are in another window. */
+/**
+ * Plays a sound for new activity that the agent is not viewing, and shows a notification if they are in another window.
+ */
 export function useNotifications(screen: Screen): void {
   const t = useWords()
   useEffect(() => {

@@ -51,7 +51,7 @@ export function useShortcuts(screen: Screen): void {
       if (event.key === 'Escape') return handleEscape(screen, event)
       const isLetter = key.length === 1
       const isCapital = event.shiftKey && key !== key.toUpperCase()
-      // Text in a field counts, too: the field can disappear in the middle of a sentence.
+      // Record typing inside fields too, because a field can disappear in the middle of a sentence.
       if (isLetter && (isTextField(event.target) || isCapital || guard.isTyping)) return guard.typed()
       if (isTextField(event.target) || (isLetter && !hasSingleKeyShortcuts())) return
       const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined

@@ -8,7 +8,7 @@ import { freePort } from './ports.ts'
 const BINARY = process.env.EVERDESK_BIN ?? ''
 const READY_WITHIN_MS = 60_000
 const LOG_LINES_MAX = 30
-/** The default number of shards, for tests of what spans shards. */
+/** The default number of shards, for tests that involve several shards. */
 export const SHARDED = ['--shards', '6']
 export const PASSWORD = 'correct horse battery staple'
 

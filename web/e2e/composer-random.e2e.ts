@@ -1,5 +1,5 @@
 // An agent types, clicks, pastes, drops and switches at random while conversations arrive and end. Every word and file
-// is tagged with the customer and the kind that the agent last chose, and the node must have it there or not at all.
+// is tagged with the customer and the message kind that the agent last chose, and must not be stored anywhere else.
 // Run more with `SEEDS=50`, or repeat one with `SEED=17`. A seed fixes the actions, but not their timing.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -109,12 +109,12 @@ class Shift {
   async clickRow() {
     this.#current = this.#pick(this.#open)
     const row = page.locator(`#row-${this.#current.session}`)
-    // The list follows a conversation that ends down to "Resolved today", and renders only the rows in view.
+    // When a conversation ends, the list scrolls down to it in "Resolved today". Only visible rows are rendered.
     await until('the row is in view', WITHIN_MS, async () => {
       await page.locator('.rows').evaluate(list => list.scrollTo(0, 0))
       return row.count()
     })
-    // Rows keep their places only under the mouse, so the list can move until the mouse has arrived.
+    // Hover first, because the list can reorder until the mouse is over it.
     await row.hover()
     await row.click()
     await page

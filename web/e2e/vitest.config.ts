@@ -11,7 +11,7 @@ export default defineConfig({
     setupFiles: ['e2e/on-failure.ts'],
     // Two workers suit a machine with two cores. Measurements run alone.
     maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 2,
-    // A busy test machine must not switch features off, or depose a leader that waits for the CPU.
+    // On a busy test machine, nodes must not shed load or replace a leader that is only waiting for the CPU.
     env: {
       EVERDESK_LOAD_SHEDDING: '0',
       ...(!process.env.MEASURE && { EVERDESK_ELECTION_MIN_MS: '1000', EVERDESK_ELECTION_MAX_MS: '1500' }),

@@ -68,7 +68,7 @@ test.each([
 
 test('a logout stays pending while the browser cannot open its database', async () => {
   const page = await startChat('Before the database failed')
-  // A page that is left at once may not have written the visitor to the database.
+  // If the page is closed immediately, it may not have saved the visitor to IndexedDB yet.
   await page.reload()
   await (await openWidget(page)).getByRole('log').getByText('Before the database failed').waitFor()
   await page.addInitScript(() => {

@@ -19,7 +19,7 @@ beforeAll(async () => {
   shop = await TestProxy.start()
   const body = `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`
   shop.pages = { '/': { body }, '/offers': { body } }
-  // Before the first visit, which makes the node cache the site's triggers for a few seconds.
+  // Create the trigger before the first visit, because the node then caches the site's triggers for a few seconds.
   await node.api('PUT', 'triggers/offers', { text: 'Can we help?', when: { page: ['*/offers'] } })
 })
 afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
@@ -29,7 +29,7 @@ afterAll(async () => {
   smtp.stop()
 })
 
-/** Opens the shop once the node, which caches for a few seconds, returns these settings. */
+/** Waits until the node returns these settings, then opens the shop. The node caches settings for a few seconds. */
 async function openShop(settings: object, path = '/'): Promise<Page> {
   await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
   const context = await node.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })

@@ -10,7 +10,7 @@ const TOPICS_MAX = 4
 /** The server's limit is 500 bytes, and a character takes at most three. */
 const TOPIC_LENGTH_MAX = 160
 
-/** The greeting and the common questions in one language, and the choice of that language. */
+/** Edits the greeting and the common questions in the selected language. Includes the language selector. */
 export function GreetingFields(props: EditorProps & { onLanguage: (language: string) => void }) {
   const { settings, language, change, onLanguage } = props
   const t = useWords()

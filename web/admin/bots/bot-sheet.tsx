@@ -34,7 +34,7 @@ interface Props {
   onClose: () => void
 }
 
-/** The bot editor. A new bot works with the defaults, so most fields are folded away. */
+/** The bot editor. A new bot works with the defaults, so most fields are collapsed. */
 export function BotSheet({ bot, taken, onClose }: Props) {
   const t = useWords()
   const site = useSite()

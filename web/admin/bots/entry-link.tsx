@@ -1,13 +1,13 @@
 export const KNOWLEDGE_HASH = '#bots/knowledge'
 
-/** Opens an entry in its editor. The console links to the same address. */
+/** Opens an entry in its editor. The console links to the same URL. */
 export const EntryLink = ({ name }: { name: string }) => (
   <a href={`${KNOWLEDGE_HASH}/${encodeURIComponent(name)}`} dir="auto">
     {name}
   </a>
 )
 
-/** The name of the entry that an address links to, if any. */
+/** Returns the entry name in a URL fragment, or null if there is none. */
 export function linkedEntry(hash: string): string | null {
   if (!hash.startsWith(`${KNOWLEDGE_HASH}/`)) return null
   const name = hash.slice(KNOWLEDGE_HASH.length + 1)

@@ -19,7 +19,7 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
   const { text, setText, resource } = useEntrySearch(OPTIONS_MAX)
   const first = closest === null || text.trim() ? [] : [closest]
   const found = (resource.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
-  // The key becomes an element ID, in which all Chinese titles would look alike.
+  // Keys use the index because they become element IDs, and Chinese titles would all produce the same ID.
   const options = (names: string[], group: string) =>
     names.map((name, index) => ({ key: `${group}-${index}`, text: name, icon: bubble, pick: () => onPick(name) }))
   return (

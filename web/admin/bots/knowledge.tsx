@@ -35,7 +35,7 @@ export function Knowledge() {
     const follow = () => {
       const name = linkedEntry(location.hash)
       if (name === null) return
-      // Without the name in the address, the same link works a second time.
+      // Remove the entry's name from the URL, so that the same link works a second time.
       history.replaceState(null, '', KNOWLEDGE_HASH)
       if (site.unsaved.size === 0) void act(async () => open(await site.api.get<Entry>(entryPath(name))))
     }

@@ -5,7 +5,7 @@ import { ACCOUNTS, type Account, type Accounts, accountPath } from './platforms.
 import { LastError, LastMessage } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
-/** An error that persists is reported again within this time, by a retry. */
+/** If an error persists, a retry reports it again within this time. */
 const ERROR_REPEATS_MS = 900_000
 
 /** The site's accounts on messaging platforms. */

@@ -163,7 +163,7 @@ export function RowSwitch({ label, isOn, onSwitch }: Omit<SwitchProps, 'hint'>) 
   )
 }
 
-/** Fields that are folded away. They unfold if one of them is invalid, so that the browser can point to it. */
+/** A collapsible group of fields. It expands if a field is invalid, so that the browser can show the error. */
 export function Foldout({ title, isOpen, children }: { title: string; isOpen?: boolean; children: ComponentChildren }) {
   const details = useRef<HTMLDetailsElement>(null)
   const unfold = () => details.current?.setAttribute('open', '')

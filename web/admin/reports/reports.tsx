@@ -94,7 +94,7 @@ export function Reports() {
 
 interface ResultsProps {
   period: Period
-  /** The dimension that `filter` selects a value of. */
+  /** The dimension that `filter` applies to. */
   dimension: Dimension | undefined
   filter: Readonly<Record<string, string>>
 }

@@ -8,7 +8,7 @@ interface Props {
   count: 'opened' | 'closed'
 }
 
-/** The key metrics of the whole period. Those that the server does not have for the chosen filter are left out. */
+/** The key metrics for the whole period. Metrics that are unavailable for the selected filter are omitted. */
 export function SummaryCards({ total, earlier, count }: Props) {
   const t = useWords()
   const numbers = new Intl.NumberFormat(t.locale)

@@ -10,7 +10,7 @@ const PATH = 'settings/load_shedding'
 const MODES = ['unset', 'auto', '0', '1', '2', '3'] as const
 type Mode = (typeof MODES)[number]
 
-/** Pins the level on all nodes, or lets them measure it. */
+/** Pins the load shedding level on all nodes, or lets each node set it from its measured load. */
 export function LevelForm() {
   const t = useWords()
   const { client } = useClusterSession().poller

@@ -1,15 +1,15 @@
-// What nodes warn of, in the reader's language.
+// Translates node warnings into the user's language.
 import type { ClusterView, WarningCause } from '../api/types.ts'
 import { formatBytes, formatDate, formatShortTime, formatSpan, joinWithAnd, joinWithOr } from '../format.ts'
 import type { ClusterKey, ClusterTranslator } from '../words.ts'
 
 export interface Warning {
   text: string
-  /** The language of the text: that of a node, if this page does not know the cause. */
+  /** The language of `text`. If this page does not recognize the cause, it uses the node's untranslated message. */
   language: string
 }
 
-/** The usual reasons for a blocked copy, exactly as `cluster/src/raft/snapshot_receiver.rs` words them. */
+/** Common reasons for a blocked shard copy. They must match the messages in `cluster/src/raft/snapshot_receiver.rs`. */
 const BLOCKED_COPY_KEYS = new Map<string, ClusterKey>([
   ['the node is copying another shard first', 'warn.copy_queued'],
   ["the node's disk has no room for the copy: free up space or enlarge the disk", 'warn.copy_no_space'],

@@ -7,7 +7,7 @@ import { sanitizeName } from '../../ui/text.ts'
 import { useScreen } from '../use-screen.ts'
 import type { ComposerState } from './use-composer-state.ts'
 
-/** Names the message that is being answered or edited. */
+/** Shows which message the agent is replying to or editing. */
 export function TargetBar({ composer: { target, selectTarget }, name }: { composer: ComposerState; name: string }) {
   const t = useWords()
   if (!target) return null

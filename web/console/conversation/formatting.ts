@@ -137,7 +137,7 @@ const selected = (from: number, to: number, insert: string): TextEdit => ({
 
 const isMultiline = (text: string, { from, to }: TextRange) => text.slice(from, to).trim().includes('\n')
 
-/** Marks work neither next to a space nor inside a word. A double click often selects the space after a word. */
+/** Markdown marks do not work next to a space or inside a word. A double click often selects a trailing space. */
 function wholeWords(text: string, { from, to }: TextRange): TextRange {
   while (from < to && /\s/.test(text.charAt(from))) from++
   while (from < to && /\s/.test(text.charAt(to - 1))) to--

@@ -18,7 +18,7 @@ interface HandoffCardProps {
   attributes: readonly AttributeView[]
 }
 
-/** Shows why a bot handed off, and what it had found out by then. */
+/** Shows why a bot handed off, and the information that it had collected. */
 export function HandoffCard({
   handoff: { bot, record, question, summary, entities },
   at,

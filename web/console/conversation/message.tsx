@@ -36,9 +36,9 @@ interface MessageProps {
   canWrite: boolean
   /** Messages on a messaging platform cannot be edited, unsent or reacted to. */
   link: ChannelLink | null | undefined
-  /** It is the search result or mention that the agent opened. */
+  /** Whether this message is the search result or mention that the agent opened. */
   isFound: boolean
-  /** It is plain text in an encrypted conversation. */
+  /** Whether this is an unencrypted message in an encrypted conversation. */
   isPlain: boolean
   onCanned: (text: string) => void
 }

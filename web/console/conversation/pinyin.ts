@@ -43,7 +43,7 @@ export function matchesPinyin(text: string, query: string): boolean {
   // Input methods separate syllables with apostrophes while they compose.
   const letters = query.toLowerCase().replaceAll("'", '')
   if (!/^[a-z]/.test(letters) || !HAN.test(text)) return false
-  // The positions in the query that the characters so far can reach.
+  // The positions in the query where a partial match of the preceding characters ends.
   let reached = new Set<number>()
   for (const char of text) {
     const next = new Set<number>()

@@ -8,7 +8,7 @@ import { formatFutureTime, formatWait } from '../format-time.ts'
 import { useNow, useScreen } from '../use-screen.ts'
 
 const TICK_MS = 1000
-/** A change of the site's targets sends no frame. */
+/** The socket does not push changes to the site's SLA targets, so they are polled. */
 const RELOAD_MS = 30_000
 
 /** The time that is left for the next reply, if the site has an SLA. */

@@ -20,7 +20,7 @@ const TRIGGERS = [
   ['colleague', /(?:^|[^\w.+/-])[@＠](?<query>[^\s@＠]{0,64})$/],
 ] as const
 
-/** The search that the text before the caret starts, if any. */
+/** Returns the suggestion query that is being typed before the caret, or null if there is none. */
 export function queryAtCaret(text: string, caret: number, mode: Mode): SuggestionQuery | null {
   const before = text.slice(0, caret)
   for (const [kind, pattern] of TRIGGERS) {

@@ -89,7 +89,7 @@ export function useComposerState(conversation: Conversation) {
     canReply,
     canInvite,
     hasReply,
-    /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
+    /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */
     isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
     uploads: field === 'edit' ? [] : conversation.state.uploads[field],
     canAttach,

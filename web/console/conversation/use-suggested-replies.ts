@@ -51,7 +51,7 @@ export function useSuggestedReplies(
   return { ...found, select: at => setFound({ ...found, at }), close: () => setClosedTopic(topic) }
 }
 
-/** Returns whether the key was handled. Enter never is, so it still sends what the agent typed. */
+/** Returns whether the key was handled. Enter is never handled here, so it still sends what the agent typed. */
 export function handleReplyKey(
   { key, shiftKey }: KeyboardEvent,
   { choices, at, select }: SuggestedReplies,

@@ -28,7 +28,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   const [isMerging, setMerging] = useState(false)
   const view: ProfileView | null = state.isGone ? null : state.view
   useEffect(() => {
-    // The console may have loaded it long ago.
+    // The cached conversation may be stale.
     if (state.view) void conversation.refresh()
   }, [conversation])
   useEffect(() => {

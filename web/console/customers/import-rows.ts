@@ -31,7 +31,7 @@ const HEADERS = {
 }
 
 const EMAIL = /^[^\s@<>,;:]+@[^\s@<>,;.]+(\.[^\s@<>,;.]+)+$/
-/** How spreadsheets save a long number, without its last digits. */
+/** Matches scientific notation, which spreadsheets use for long numbers and which drops the last digits. */
 const ROUNDED = /^\d([.,]\d+)?e\+\d+$/i
 const HAN = /^\p{Script=Han}+$/u
 const SHOWN_CHARS_MAX = 60
@@ -76,7 +76,7 @@ export async function readCustomers(
     key: keyOf(attribute),
     names: [attribute.title, attribute.name].map(normalizeHeader).filter(Boolean),
   }))
-  // A site's attribute "Mobile" keeps its column, but every field keeps the names that exports use.
+  // A custom attribute such as "Mobile" takes precedence over a built-in field's alias, but not over its export header.
   const ownNames = new Set(ownColumns.flatMap(({ names }) => names))
   const columns: Column[] = Object.entries(HEADERS).map(([key, names]) => ({
     key,

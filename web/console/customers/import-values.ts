@@ -31,7 +31,7 @@ function parseNumber(cell: string, delimiter: string): string | null {
     // Accounting formats write negative numbers as (7.25) or 7.25-.
     .replace(/^\((.+)\)$|^(.+)-$/, '-$1$2')
     .replace(/(\d)[ '’](?=\d{3}\b)/g, '$1')
-  // 1,234 and 1.234 are either a thousand or a fraction. Files with decimal commas use other delimiters than commas.
+  // In 1,234 and 1.234, the separator can mark thousands or decimals. Comma-delimited files do not use decimal commas.
   const [, mark] = /^[+-]?[1-9]\d{0,2}([.,])\d{3}$/.exec(text) ?? []
   if (mark === ',' || (mark && delimiter !== ',')) return null
   let plain: string

@@ -16,7 +16,7 @@ export interface ImportState {
   /** The number of rows that the server has imported or rejected. */
   processed: number
   rejected: readonly Rejection[]
-  /** Why the import has stopped by itself. */
+  /** The error that stopped the import, if any. */
   problem: Problem | null
 }
 
@@ -82,7 +82,7 @@ export class Importer extends Observable<ImportState> {
       () => this.#set({ status: 'retrying' }),
     )
     const rejected: Rejection[] = []
-    // The export of another site has session IDs that this one does not know. Those customers are added.
+    // Session IDs in another site's export are unknown here, so those rows are imported without them.
     const foreign: ImportRow[] = []
     for (const { index, detail } of response.rejected) {
       const { row, cells, customer } = batch[index] as ImportRow

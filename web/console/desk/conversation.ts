@@ -238,7 +238,7 @@ export class Conversation extends Observable<ConversationState> {
       try {
         const isFirst = !this.#view
         const view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
-        // The socket may have overtaken the response.
+        // The socket may already have delivered events that are newer than the response.
         this.#view = this.#log.events.filter(({ seq }) => seq > view.head).reduce(applyEvent, view)
         if (isFirst) this.wake()
         this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
@@ -346,7 +346,7 @@ export class Conversation extends Observable<ConversationState> {
     await this.#loadingEarlier
   }
 
-  /** Loads the history back to this event. Returns the seq of the message that the event is, or that it changes. */
+  /** Loads the history back to this event. Returns its seq or, if it changes a message, the seq of that message. */
   async loadBackTo(seq: number): Promise<number> {
     if ((this.#log.cursor ?? 0) < seq) await this.refresh()
     for (let first = 0; this.#log.first > seq && this.#log.first !== first; ) {

@@ -27,7 +27,7 @@ export interface CountsState {
 
 export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved: {}, onSite: null }
 
-/** Changes trigger a count, but conversations become at risk without one. */
+/** Changes trigger a refresh, but polling is still needed because conversations become at risk as time passes. */
 const POLL_MS = 15_000
 const POLL_MS_MIN = 4000
 /** Counting takes one request for each saved view. */
@@ -64,7 +64,7 @@ export class Counts {
     void this.#countSaved().then(saved => this.#update({ saved }))
   }
 
-  /** Counts again soon. A further call never postpones that, so a steady stream of changes cannot freeze the counts. */
+  /** Schedules a refresh. Later calls never postpone it, so a steady stream of changes cannot freeze the counts. */
   refreshSoon(): void {
     const wait_ms = Math.max(300, this.#refreshedAt + POLL_MS_MIN - Date.now())
     if (Date.now() + wait_ms < this.#dueAt) this.#schedule(wait_ms)

@@ -65,7 +65,7 @@ export interface DeskState {
   hasSla: boolean
   /** The agent's status was set to Away because they missed an offer. */
   hasMissed: boolean
-  /** Whether the seat has arrived, which means that `mine` is known. */
+  /** Whether the agent's seat has been received from the server. Until then, `mine` is not known. */
   isSeated: boolean
   /** When the open password link for this account expires, or null if there is none. */
   passwordLinkExpiresMs: number | null

@@ -78,7 +78,7 @@ export class Sender {
     } catch (error) {
       const status = error instanceof ApiError ? error.status : 0
       if (error instanceof ApiError && status === 429) {
-        // Unlike the usual pause, a new message does not cut this one short.
+        // A new message interrupts the usual retry delay, but not this one.
         const wait_ms = retryAfterMs(await error.problem()) ?? 0
         await new Promise(resolve => setTimeout(resolve, wait_ms))
         if (wait_ms > 0) return 'retry'

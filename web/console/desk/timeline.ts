@@ -39,7 +39,7 @@ export interface MessageItem extends Item {
   choices: readonly string[]
   /** Set only for this agent's own messages. */
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
-  /** The visitor's device has it. Until then, `delivered` only means that the server has stored it. */
+  /** Whether the visitor's device has received it. Until then, `delivered` only means that the server has stored it. */
   isReceived: boolean
   /** Set if it is sent through a messaging platform. */
   outbound?: Outbound

@@ -16,7 +16,7 @@ export class AlertTracker {
   #arriving = new Set<string>()
   #slaAlerts = new Set<string>()
 
-  /** Returns what is new since the last call. What was there when the page loaded is not new, except for offers. */
+  /** Returns alerts for the changes since the last call. The first snapshot produces alerts only for offers. */
   update(state: Snapshot): Alert[] {
     if (!state.isSeated) return []
     const before = this.#before ?? { ...state, offers: [] }

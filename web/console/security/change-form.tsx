@@ -14,7 +14,7 @@ interface ChangeFormProps {
   onCancel: () => void
 }
 
-/** Confirms the agent's password and makes one change. An authenticator app takes a second step, for its first code. */
+/** Confirms the agent's password and applies one change. Adding an authenticator app also requires its first code. */
 export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProps) {
   const t = useSignInWords()
   const { api, account } = useScreen().desk

@@ -9,7 +9,7 @@ import { useDesk, useScreen } from '../use-screen.ts'
 import { type FormField, inLanguage, useFormFields } from './form-fields.ts'
 import { useVisitorWords, type VisitorKey } from './words.ts'
 
-/** These have their own place on the panel. */
+/** These fields are shown separately in the panel. */
 const KNOWN = new Set(['name', 'email', 'phone', 'user', 'language', 'country', 'channel'])
 const FACT_TITLES = new Map<string, VisitorKey>([
   ['company', 'pre.company'],
