@@ -1,9 +1,9 @@
-// Who is logged in on this device, and how somebody logs in.
+// Stores the account that is signed in on this device, and sends the sign-in requests.
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
 
 export interface Account {
   site: string
-  /** The name of the login. */
+  /** The username. */
   name: string
   agent: string
   token: string
@@ -12,7 +12,7 @@ export interface Account {
 const ACCOUNT = 'everdesk.console'
 const LAST = 'everdesk.console.last'
 
-/** Browsers may forbid storage: then a login lasts as long as the page. */
+/** Returns null if the browser blocks storage. A login then lasts only until the page unloads. */
 function read<T>(key: string): T | null {
   try {
     return JSON.parse(localStorage.getItem(key) ?? 'null')
@@ -31,12 +31,12 @@ function write(key: string, value: unknown) {
 export const loadAccount = () => read<Account>(ACCOUNT)
 export const saveAccount = (account: Account) => write(ACCOUNT, account)
 
-/** Another page may have logged in anew meanwhile. */
+/** Clears the account only if it still has this token, because another tab may have signed in since. */
 export function clearAccount(token: string): void {
   if (loadAccount()?.token === token) write(ACCOUNT, null)
 }
 
-/** What the form begins with. */
+/** Returns the last site and username, to prefill the sign-in form. */
 export const lastLogin = () => read<{ site: string; name: string }>(LAST) ?? { site: '', name: '' }
 
 /** Rejects with `ApiError`. */
@@ -53,7 +53,7 @@ export async function login(nodes: readonly string[], site: string, name: string
   return account
 }
 
-/** Makes the first site and its owner with the link of a cluster's first start, and logs them in. Rejects with `ApiError`. */
+/** Creates the first site and its owner from a setup link, and signs the owner in. Rejects with `ApiError`. */
 export async function createFirstSite(
   nodes: readonly string[],
   start: { link: string; site: string; name: string; password: string },
@@ -66,13 +66,13 @@ export async function createFirstSite(
   return saveLogin(nodes, (await answer.json()).token)
 }
 
-/** What begins the address behind a link by which somebody sets their password. */
+/** Matches the URL fragment of a password link, and captures its token. */
 const LINK = /^#(invite\..+)$/
 
-/** The link by which this page was opened, if it was. */
+/** Returns the token of the password link that opened this page, or null if there is none. */
 export const linkFromUrl = () => LINK.exec(location.hash)?.[1] ?? null
 
-/** Sets the password of who has the link, and logs them in. Rejects with `ApiError`. */
+/** Sets the password of the link's account, and signs the user in. Rejects with `ApiError`. */
 export async function setPasswordByLink(nodes: readonly string[], link: string, password: string): Promise<Account> {
   const answer = await requestAnyNode(nodes, 'agents/password', {
     method: 'POST',

@@ -1,4 +1,4 @@
-// Everybody who works at the site, under the names and with the pictures that visitors see of them.
+// Loads the site's agents, with the names and pictures that visitors see.
 import { resolveUrl } from '../protocol/api.ts'
 import type { SiteResponse } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
@@ -16,7 +16,7 @@ export async function fetchPeople(api: SiteApi): Promise<Person[]> {
   return peopleFrom(found, api.nodes[0])
 }
 
-/** Two who are called the same are told apart by the names of their logins. `node`: where the pictures are. */
+/** Appends the username to duplicate display names. Picture URLs are resolved against `node`. */
 export function peopleFrom(agents: readonly AgentView[], node: string | undefined): Person[] {
   const nameOf = ({ display_name, name }: AgentView) => display_name || name
   const counts = new Map<string, number>()

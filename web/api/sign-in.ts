@@ -23,14 +23,14 @@ export const fetchOptions = async (nodes: Nodes, ticket: string): Promise<Second
 export const sendCode = (nodes: Nodes, ticket: string, code: string) =>
   requestOnce<SiteResponse<'CodeAccepted'>>(nodes, 'agents/login/code', jsonRequest({ ticket, code }))
 
-/** Without `second`, the passkey is the whole sign-in. Also rejects as `getPasskey` does. */
+/** Without `second`, the passkey is the only sign-in step. Also rejects with the errors of `getPasskey`. */
 export async function signInWithPasskey(nodes: Nodes, second?: { ticket: string; ids: readonly string[] }) {
   const { challenge }: SiteResponse<'PasskeyChallenge'> = await (await requestChallenge(nodes)).json()
   const passkey = await getPasskey(challenge, second?.ids)
   return requestOnce<LoggedIn>(nodes, 'agents/login/passkey', jsonRequest({ ticket: second?.ticket, passkey }))
 }
 
-/** Sends a proof that works only once to a single node. A retry at another node would report "already used" instead of the result. */
+/** Sends a single-use credential to one node only. A retry on another node would fail with "already used". */
 export async function requestOnce<Body>(nodes: Nodes, path: string, init: RequestInit): Promise<Body> {
   const reachable = nodes.length > 1 ? (await requestChallenge(nodes)).url : ''
   const node = nodes.find(base => reachable.startsWith(base))

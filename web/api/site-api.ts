@@ -1,10 +1,10 @@
-// The API of a site, asked in an agent's name at whichever node answers.
+// A client for the site API. It authenticates as an agent and fails over between nodes.
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
 import { randomId } from '../protocol/outbox.ts'
 
 const PAUSE_MS = 400
 const PAUSE_MS_MAX = 5000
-/** The `Date` of an answer has whole seconds. */
+/** Smaller clock differences are ignored, because the `Date` header has a resolution of one second. */
 const SKEW_MS_MIN = 1500
 
 export type Method = 'POST' | 'PUT' | 'DELETE'
@@ -16,7 +16,7 @@ export class SiteApi {
   skewMs = 0
   #onUnauthorized: () => void
   #renewing: Promise<unknown> | null = null
-  /** Nobody is logged in here any more. */
+  /** True after `stop()`, for example when the agent signs out. Further requests are rejected. */
   isStopped = false
 
   constructor(nodes: readonly string[], token: string, onUnauthorized: () => void) {
@@ -34,7 +34,7 @@ export class SiteApi {
     return (await this.#request(path, {})).json()
   }
 
-  /** With the tag that a change of it sends back as `If-Match`. */
+  /** Returns the resource and its ETag. Pass the ETag to `write`, which sends it as `If-Match`. */
   async getWithEtag<Answer>(path: string): Promise<{ value: Answer; tag: string | null }> {
     const answer = await this.#request(path, {})
     return { value: await answer.json(), tag: answer.headers.get('ETag') }
@@ -44,7 +44,7 @@ export class SiteApi {
     return (await this.#request(path, {})).blob()
   }
 
-  /** Asks once. A repetition under the same key is done once, at whichever node. A file goes as it is. */
+  /** Sends a write without retrying on errors. `key` makes it idempotent across nodes. A `Blob` is sent unchanged. */
   async write<Answer>(method: Method, path: string, body?: unknown, key = randomId(12), tag?: string): Promise<Answer> {
     const isFile = body instanceof Blob
     const type = isFile ? body.type || 'application/octet-stream' : 'application/json'
@@ -66,7 +66,7 @@ export class SiteApi {
     return this.#request(path, { method: 'POST', headers, body: JSON.stringify(body) })
   }
 
-  /** Asks until a node has done it, or refuses it for good. */
+  /** Retries with the same idempotency key until the write succeeds, fails permanently, or the client is stopped. */
   async writeWithRetry<Answer>(method: Method, path: string, body?: unknown): Promise<Answer> {
     const key = randomId(12)
     for (let pause = PAUSE_MS; ; pause = Math.min(pause * 2, PAUSE_MS_MAX)) {
@@ -79,7 +79,7 @@ export class SiteApi {
     }
   }
 
-  /** Every login ends with the old password, this one too: everything goes on with the token of the new one. */
+  /** Changing the password revokes all logins, including this one. Later requests use the new token it returns. */
   setPassword(old: string, next: string): Promise<void> {
     const renewing = this.#renew(JSON.stringify({ old, new: next }))
     this.#renewing = renewing.catch(() => {})
@@ -92,7 +92,7 @@ export class SiteApi {
     this.token = (await answer.json()).token
   }
 
-  /** Whether `token` has ended because there is a newer one, or will be in a moment. */
+  /** Waits for any pending password change, then returns whether `token` has been replaced. */
   async isRenewed(token: string): Promise<boolean> {
     await this.#renewing
     return this.token !== token
@@ -112,7 +112,7 @@ export class SiteApi {
         if (await this.isRenewed(token)) return this.#request(path, init)
         if (!this.isStopped) this.#onUnauthorized()
       }
-      // The first request under this key has no answer yet: that comes to the next one.
+      // An earlier request with this idempotency key is still running. Report a temporary error, so that it is retried.
       if (await isInProgress(error)) throw new ApiError(503)
       throw error
     }
@@ -124,5 +124,5 @@ async function isInProgress(error: unknown): Promise<boolean> {
   return (await error.problem()).type === 'urn:everdesk:problem:in-progress'
 }
 
-/** The same may work later. */
+/** Whether the failed request can be retried later. */
 export const isTemporary = (error: unknown) => error instanceof ApiError && error.isTemporary

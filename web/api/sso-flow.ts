@@ -1,5 +1,6 @@
-// Keeps a single sign-on in `sessionStorage` while the user is at the provider.
-// Invariant: the site of a result comes from the URL, never from storage. The node compares the two to detect a provider mix-up.
+// Stores the state of a single sign-on flow in `sessionStorage` while the user is at the identity provider.
+// Invariant: the site of a result comes from the URL, never from storage. The node compares the two to detect a
+// provider mix-up.
 import { linkFromUrl } from './account.ts'
 import type { SiteResponse } from './schemas.ts'
 
@@ -9,9 +10,9 @@ export interface SsoFlow {
   flow: string
   /** The page that started the flow, without its password link. */
   returnTo: string
-  /** The password link whose account gets the identity. */
+  /** The password link of the account that the provider's identity will be linked to. */
   link: string | null
-  /** A signed-in agent links their own account. */
+  /** True if a signed-in agent is linking their own account. */
   isLinking: boolean
 }
 
@@ -37,7 +38,7 @@ export function takeSsoReturn(): SsoReturn | null {
   const site = query.get('sso_site')
   if (site === null) return null
   const started = takeFlow()
-  // The first page's query can select a language and other nodes.
+  // Restore the query string of the page that started the flow, because it can select a language and other nodes.
   history.replaceState(null, '', location.pathname + new URL(started?.returnTo ?? '?', location.href).search)
   return { started, site, code: query.get('code') ?? '', state: query.get('state') ?? '', error: query.get('error') }
 }

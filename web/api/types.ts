@@ -6,13 +6,13 @@ export type Role = SiteSchema<'AgentRole'>
 
 export interface Person {
   agent: string
-  /** As visitors know them, or else that of the login. */
+  /** The name that visitors see. Falls back to the username. */
   name: string
   /** The username. */
   login?: string
   role: Role
   suspended: boolean
-  /** Its address; null: there is none. */
+  /** The picture's URL, or null if there is no picture. */
   picture?: string | null
 }
 
@@ -54,7 +54,7 @@ export type DeskView = Override<
 >
 export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'>
 
-/** Its lines have the same type as those that the socket sends. */
+/** A page of the inbox. Its rows have the same type as those that the socket sends. */
 export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[] }>
 export type CountsView = Override<
   SiteResponse<'InboxCounts'>,
@@ -63,10 +63,10 @@ export type CountsView = Override<
 export type HitView = Omit<SiteResponse<'HitView'>, 'visitor' | 'labels'>
 export type CannedView = SiteResponse<'CannedView'>
 
-/** The pages look up an action by its only key, which the schema's union does not allow. */
+/** Actions are plain records, because pages look up an action by its only key. The schema's union prevents that. */
 export type MacroView = Override<SiteSchema<'MacroView'>, { actions: readonly Readonly<Record<string, unknown>>[] }>
 
-/** The schema has a plain string for `whose`. */
+/** Narrows `whose`, which is a plain string in the schema. */
 export type AttributeView = Override<SiteResponse<'AttributeView'>, { whose: keyof SiteSchema<'AttributesView'> }>
 export type OnlineView = Omit<SiteResponse<'Online'>, 'campaign' | 'tabs'>
 export type SuggestedReply = SiteSchema<'SuggestedReply'>

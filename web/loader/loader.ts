@@ -136,7 +136,7 @@ function loadLauncher(iframe: HTMLElement, tries = 0) {
 
 function createFrame() {
   if (frame || !root) return
-  // The newest features that the panel needs.
+  // Detect old browsers by checking for the newest features that the panel needs.
   if (!window.structuredClone || !window.HTMLDialogElement) return giveUp('unsupported_browser')
   let tries = 0
   // The node checks which of these are members of its cluster, and lists them for the panel.
@@ -211,7 +211,7 @@ function removeFrame() {
   view = 'closed'
 }
 
-/** The next command that needs the panel tries again. An unfinished logout keeps its flag. */
+/** Reports a failed load. The next command that needs the panel retries. An unfinished logout keeps its flag. */
 function giveUp(reason: Events['error']['reason']) {
   console.warn(`Everdesk: cannot load ${panelUrl()} (${reason}). Check the site's name and its allowed domains.`)
   removeFrame()
@@ -247,7 +247,7 @@ function boot(bootOptions: BootOptions) {
   unread = 0
   root = document.createElement('div')
   stage = root.attachShadow({ mode: 'open' }).appendChild(document.createElement('div'))
-  // Outside the body, which some apps replace.
+  // Attach outside the body, because some apps replace the body.
   document.documentElement.append(root)
   mayStore = !!stored('open')
   // On a phone the panel would cover the page that the visitor has just opened.

@@ -23,7 +23,7 @@ export interface ChatOptions {
   site: string
   /** Fallback nodes, used when this one does not respond. */
   nodes?: readonly string[]
-  /** More nodes, which any host page may have chosen: see host-nodes.ts. */
+  /** Additional nodes from the host page, which is not trusted. See host-nodes.ts. */
   hostNodes?: readonly string[]
   locale?: string
   /** The site's fingerprint. With it, the chat is end-to-end encrypted or does not work at all. */
@@ -49,7 +49,7 @@ export interface ChatOptions {
 export interface AccountBackup {
   /** The saved account as JSON, if there is one. */
   saved: string | null
-  /** Called when the device may keep the visitor. Null deletes the copy, and undefined leaves it unchanged. */
+  /** Called once the visitor's data may be stored. Null deletes the copy, and undefined leaves it unchanged. */
   save(account: string | null | undefined): void
 }
 

@@ -9,7 +9,7 @@ export type Transports = readonly (readonly [TransportName, Connect])[]
 /** After this long without a frame, the next transport is tried in parallel. The first to respond is used. */
 const NEXT_AFTER_MS = 1200
 /**
- * How often the last working transport is tried alone. A failure usually means a dead node, not a blocked transport.
+ * How many times the last working transport is tried alone. Failures usually mean a dead node, not a blocked transport.
  */
 const TRIES_ALONE = 2
 const FAILED_AFTER_MS = 3000
@@ -47,7 +47,7 @@ const TRANSPORTS: Transports = [
 ]
 
 export interface FallbackEvents {
-  /** Whether browser storage may be used. It may not until the visitor has acted. */
+  /** Whether browser storage may be used. False until the visitor has acted. */
   mayStore(): boolean
   /** A better transport works again. The caller should reconnect when it is idle. */
   onBetterTransport(): void

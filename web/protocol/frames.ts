@@ -102,7 +102,7 @@ export interface SessionEvent {
   by?: Party
   cid?: string
   text?: string
-  /** It stays when the client converts the event to a message or a note. */
+  /** Kept when the client converts the event to a message or a note. */
   encrypted?: Encrypted
   /** Added by the client if decryption failed: the event as it arrived, for another attempt. */
   unreadable?: SessionEvent

@@ -20,7 +20,7 @@ export async function chooseStore(
   return [await open(`everdesk ${JSON.stringify(unlisted.sort())}`), named]
 }
 
-/** Completes `host:port`, and a URL without its final slash. Paths on the widget's own origin stay relative. */
+/** Adds a missing scheme and trailing slash. Paths on the widget's own origin stay relative. */
 function toBaseUrl(node: string): string {
   const url = /^(https?:\/\/|[./])/i.test(node) ? node : `${location.protocol}//${node}`
   return url.endsWith('/') ? url : `${url}/`

@@ -208,7 +208,7 @@ class Host extends Observable<HostState> implements HostActions {
     conversion: goal => this.#chat.convert(goal),
     label: label => this.#chat.about({ label }),
     update: ({ facts, team, locale, theme, identity }) => {
-      // First, so that the facts belong to the new visitor.
+      // Identify first, so that the facts apply to the new visitor.
       if (identity) this.handleCommand(['identify', identity])
       if (facts) this.#chat.about(facts)
       if (team !== undefined) this.#chat.setTeam(team)

@@ -512,7 +512,7 @@ export class Online {
     }
   }
 
-  /** Triggers wait until it is known what the visitor has read. On a page with an unread answer, none fires. */
+  /** Pauses triggers until the visitor's read cursor is known. No trigger fires on a page with an unread reply. */
   #gateTriggers() {
     const { triggers } = this.profile
     const { hasHistory, myRead = null, log } = this.session ?? {}

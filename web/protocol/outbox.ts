@@ -34,11 +34,11 @@ export interface OutboxEntry {
   who: Account | null
   /** The files of `body.attachments`, for display until the ack. */
   files?: readonly WireFile[]
-  /** It was written in an encrypted conversation, so no later page may send it as text. */
+  /** The entry was written in an encrypted conversation, so a later page must not send it as plain text. */
   mustEncrypt?: boolean
   /** Sent in place of `body`. It is stored, because every retry must have the same bytes. */
   sealed?: SendBody & { session: string }
-  /** Why it will never be sent. */
+  /** The reason why the entry failed permanently. */
   failure?: 'refused' | 'forbidden' | 'too_long'
 }
 

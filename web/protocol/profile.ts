@@ -233,7 +233,7 @@ export class Profile {
     if (!this.#session || !(this.#hasAbout || this.#hasSentAbout)) return
     this.#hasSentAbout = true
     const { page, facts, ...others } = this.#about
-    // The website's own fact `page` wins.
+    // A `page` fact set by the host page takes precedence.
     const all = page ? sanitizeFacts({ page, ...facts }) : facts
     const onStored = this.#onFactsStored
     this.#request('about', { session: this.#session, facts: all, ...others }, ({ error }) => error || onStored())

@@ -15,13 +15,13 @@ export interface ChatState {
   /** The server accepts no new visitors for now. Unsent messages are kept, and sent when it does again. */
   isUnavailable: boolean
   site: SiteInfo
-  /** The greeting of the visitor's variant. Empty for the site's own, and undefined until that is known. */
+  /** The greeting of the visitor's experiment variant. Empty for the site's default, and undefined until known. */
   greeting?: Translations | undefined
   /** Null until the visitor acts or is known from an earlier visit. */
   visitor: { visitor: string; session: string } | null
   /** The site has verified who the visitor is. */
   isIdentified?: boolean
-  /** The address that the visitor or the page has given. */
+  /** The email address that the visitor or the host page provided. */
   email?: string | undefined
   /** The team that is chosen for the next conversation. */
   team?: string | undefined

@@ -3,7 +3,7 @@ import type { Override, SiteResponse } from '../api/schemas.ts'
 import './audit-log.css'
 import { useSharedWords } from './shared-words.ts'
 
-/** Both APIs return the same entries. The schema has a plain string for `phase`. */
+/** Both APIs return the same entries. This type narrows `phase`, which is a plain string in the schema. */
 type Entry = Override<SiteResponse<'EntryView'>, { phase: 'begun' | 'done' | 'refused' | 'told' }>
 
 export type AuditPage = Override<SiteResponse<'AuditView'>, { entries: readonly Entry[] }>

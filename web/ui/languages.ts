@@ -18,7 +18,7 @@ const loaders = {
 
 export const WIDGET_LANGUAGES = Object.keys(loaders) as (keyof typeof loaders)[]
 
-/** Each file has one export. */
+/** Loads a language's texts, which are the only export of its file. */
 export const loadWords = async (language: keyof typeof loaders) => Object.values(await loaders[language]())[0] as Words
 
 /** Loads the closest language to `locale`, or else English. */

@@ -20,7 +20,7 @@ export const Markdown = memo((props: MarkdownProps) => (
 ))
 
 export function renderMarkdown({ text, isTyped = false, decorate = plain => plain }: MarkdownProps): ComponentChild[] {
-  // A bot's URLs are found by the parser, which leaves those of images as text.
+  // In a bot's text, the parser has already linked the URLs. Any that remain belong to images and stay plain text.
   const autolink = (plain: string) =>
     splitLinks(plain).map(({ text, href }) =>
       href && (isTyped || !text.includes('://')) ? renderLink(href, text) : decorate(text),

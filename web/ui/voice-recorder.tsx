@@ -11,7 +11,7 @@ const SECONDS_MAX = 300
 
 interface VoiceRecorderProps {
   onRecorded: (file: File) => void
-  /** The composer is out of sight, so a recording must end. */
+  /** The composer is hidden, so any recording must stop. */
   isHidden?: boolean
 }
 
@@ -31,7 +31,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
     const settle = (next: typeof phase) => () => recording.current === started && setPhase(next)
     started.then(settle('recording'), settle('denied'))
   }
-  /** Also releases a microphone that is granted only later. */
+  /** Stops recording and releases the microphone, even if permission is granted only after this call. */
   const stop = (onFile?: (file: File) => void) => {
     recording.current?.then(started => started.stop(t('voice.name'))).then(onFile, () => {})
     recording.current = null

@@ -29,7 +29,7 @@ export function Alerts({ state, chat, host, page }: AlertsProps) {
   const content = page.view === 'open' ? null : contentOf(state, t('talk.file'))
   if (!content || content.id === dismissed) return null
   const dismiss = () => {
-    // A closed preview leaves the answer unread.
+    // Dismissing a message preview does not mark the message as read.
     if (state.card) chat.dismissCard()
     setPreference('dismissed', content.id, page)
     setDismissed(content.id)

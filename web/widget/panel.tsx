@@ -67,7 +67,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
   const prefill = state.site.isLoaded ? page.prefill : null
   useEffect(() => {
     if (!prefill) return
-    // A chat link has the same text after every reload.
+    // A chat link prefills the same text on every reload, so do not add it twice.
     if (!state.draft.includes(prefill.text)) chat.typing([state.draft, prefill.text].filter(Boolean).join('\n'))
     start()
   }, [prefill?.count])

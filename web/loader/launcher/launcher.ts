@@ -63,7 +63,7 @@ export const mount: Mount = (stage, frame, show) => {
 
 function addStyles(shadow: ShadowRoot) {
   try {
-    // A page's Content-Security-Policy can forbid a <style> element, but not this.
+    // A page's Content-Security-Policy can block a <style> element, but not a constructed style sheet.
     const sheet = new CSSStyleSheet()
     sheet.replaceSync(css)
     shadow.adoptedStyleSheets = [sheet]

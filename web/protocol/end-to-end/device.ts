@@ -21,11 +21,11 @@ export interface OwnDevice {
   agent: string
   public_key: string
   pair: CryptoKeyPair
-  /** The site's signing key at the time of registration. Only its approvals count. */
+  /** The site's signing key at the time of registration. Only approvals signed with this key are accepted. */
   signingKey: string
 }
 
-/** By key number. */
+/** The site's key pairs, indexed by key number. */
 export type Keyring = ReadonlyMap<number, RawKeyPair>
 
 export const loadDevice = (store: Store, agent: string) => store.get<OwnDevice>(['device-key', agent])

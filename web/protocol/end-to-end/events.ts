@@ -21,7 +21,7 @@ export function withoutContent({ session, seq, ts, from, cid, encrypted }: Sessi
   }
 }
 
-/** Lists show the padlock, as they do for the node's previews. A recalled message has no data to read. */
+/** Marks an event as undecryptable. Lists show a padlock, as in the node's previews, unless it was recalled. */
 export const unreadable = (event: SessionEvent): SessionEvent => ({
   ...withoutContent(event),
   ...(event.encrypted?.data && { text: '🔒', unreadable: event }),

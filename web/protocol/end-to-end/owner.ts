@@ -27,7 +27,7 @@ import {
   wrap,
 } from './suite.ts'
 
-/** It can be stored in IndexedDB, and scripts cannot get the recovery code from it. */
+/** The owner's keys. They can be stored in IndexedDB, and scripts cannot derive the recovery code from them. */
 export interface OwnerKey {
   signingKey: string
   privateKey: CryptoKey

@@ -9,7 +9,7 @@ const NETWORK_RETRY_MS = 2000
 
 export interface SendGateOptions {
   outbox: Outbox
-  /** Undefined while that is not known. */
+  /** Returns undefined until the session's encryption state is known. */
   isEncrypted(session: string): boolean | undefined
   encrypt(session: string, entry: OutboxEntry): Promise<SendBody>
   send: OutboxEvents['request']

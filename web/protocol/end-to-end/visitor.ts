@@ -51,7 +51,7 @@ export class VisitorEncryption {
     this.#hasStoredKeys = Boolean(await store.get(['conversation-keys', site]).catch(() => null))
   }
 
-  /** Undefined while that is not known. An open conversation stays encrypted if the site turns encryption off. */
+  /** Undefined until the state is known. An open conversation stays encrypted if the site turns encryption off. */
   get isEncrypted(): boolean | undefined {
     if (this.#isRequired || countOpenKeys(this.#options.session()?.log.events ?? []) > 0) return true
     const isUnsure = this.#hasStoredKeys && this.#awaitsHistory(this.#options.outbox.sender.who?.session)

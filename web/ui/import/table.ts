@@ -48,7 +48,7 @@ const TOTALS = new Set([
   '小计',
 ])
 const DELIMITERS = [',', ';', '\t', '|']
-/** The header must be among this many first rows. */
+/** The number of rows at the start of the file that are searched for the header. */
 const HEADER_ROW_MAX = 100
 /** Exports put an apostrophe before text that a spreadsheet would run as a formula. */
 const FORMULA_GUARD = /^'(?=[=+\-@＝＋－＠])/

@@ -1,6 +1,6 @@
 const SLICE_MS = 30
 
-/** For long loops: the function that this returns lets the page handle input whenever a time slice is used up. */
+/** Returns a function to await in long loops. It lets the page handle input whenever a time slice is used up. */
 export function yieldEvery(): () => Promise<void> | undefined {
   let started = performance.now()
   return () => {

@@ -36,7 +36,7 @@ export async function explain(t: SignInTranslator, error: unknown): Promise<stri
 export function explainProblem(t: SignInTranslator, problem: ProblemBody): string {
   const waitMs = retryAfterMs(problem)
   if (waitMs) return t('failed.blocked', { n: Math.ceil(waitMs / 60_000) })
-  // The meta group's refusals have no type.
+  // Errors from the cluster's meta group have no `type`, so match on `detail`.
   if (problem.detail?.includes('already linked')) return t('failed.identity_taken')
   const key = KINDS[problem.type?.replace('urn:everdesk:problem:', '') ?? ''] ?? 'failed.other'
   return HAS_DETAIL.includes(key) && problem.detail ? `${t(key)} (${problem.detail})` : t(key)

@@ -13,7 +13,7 @@ import { useSignInWords } from './words.ts'
 
 interface SecondStepProps {
   nodes: readonly string[]
-  /** Proves the first step. */
+  /** Proof that the first sign-in step succeeded. */
   ticket: string
   onLogin: (account: Account) => void
   onBack: () => void

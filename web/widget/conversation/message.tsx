@@ -35,7 +35,7 @@ interface MessageProps {
   picked: string | null
   /** The message's choices are still active, so they are shown above the composer. */
   isAsking: boolean
-  /** It is plain text in an encrypted chat. */
+  /** The message is unencrypted, although the chat is encrypted. */
   isPlain: boolean
   isOffline: boolean
   isDeviceOffline: boolean

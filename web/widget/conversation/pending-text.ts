@@ -1,5 +1,5 @@
 // The status of a message or file that has not been sent yet.
-// Invariant: a text blames the visitor's connection only if the device is offline.
+// Invariant: the status mentions the visitor's connection only if the device is offline.
 import type { Upload } from '../../protocol/state.ts'
 import type { Key } from '../../ui/words.ts'
 

@@ -21,7 +21,7 @@ export type Row =
       hasTime: boolean
       /** The delivery state is shown only for the visitor's newest message. */
       hasState: boolean
-      /** The one of its `choices` that the visitor picked. */
+      /** The choice that the visitor picked from the message's `choices`. */
       picked: string | null
     }
 

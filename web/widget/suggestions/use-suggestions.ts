@@ -3,7 +3,7 @@ import type { ChatActions } from '../../protocol/actions.ts'
 import { isComposing, isSendKey } from '../../ui/keys.ts'
 
 const SHOWN_MAX = 3
-/** A longer text has details that a suggestion would discard. */
+/** Only short, single-line drafts get suggestions. Longer ones have details that a suggestion would discard. */
 const SHORT_LINE = /^.{2,80}$/u
 export const LIST_ID = 'suggested-questions'
 
