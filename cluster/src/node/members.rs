@@ -82,7 +82,7 @@ impl ClusterNode {
     /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then
     /// keeps that link.
     pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>, address: String) {
-        let mut linked_at = Instant::now();
+        let (mut linked_at, mut has_moved) = (Instant::now(), false);
         loop {
             tokio::select! {
                 () = tokio::time::sleep(MEMBERSHIP_CHECK_INTERVAL) => {}
@@ -98,7 +98,9 @@ impl ClusterNode {
             }
             self.ask_membership().await;
             let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
-            if known.flatten().is_some_and(|known| known != address) {
+            // This stays set, because a node that was down meanwhile still dials the old address.
+            has_moved |= known.flatten().is_some_and(|known| known != address);
+            if has_moved {
                 self.dial_lower_nodes(&peers).await;
             }
         }

@@ -178,7 +178,7 @@ impl Transport {
     }
 
     async fn dial_loop(self: Arc<Self>, peer: Arc<Peer>, address: Arc<Mutex<String>>) {
-        while !self.stop.is_cancelled() && self.peers.lock().contains_key(&peer.node) {
+        while !self.stop.is_cancelled() && !peer.removed.is_cancelled() {
             let target = address.lock().clone();
             let mut pause = REDIAL_EVERY;
             let preferred = self.config.tls.watch_cipher();

@@ -24,7 +24,8 @@ export type ClusterView = Override<
 export type NodeHttps = AdminSchema<'NodeHttps'>
 
 /** During an upgrade, the page may reach an older node that sends no `causes`. */
-type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }>
+type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }> &
+  Partial<Pick<AdminSchema<'Verdict'>, 'shards_without_majority'>>
 
 /** A node began to lead a shard. */
 export type LeaderChange = AdminResponse<'LeaderChange'>

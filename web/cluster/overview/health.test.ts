@@ -40,6 +40,14 @@ it('one node down is a warning that includes the failover time', () => {
   expect(summarizeHealth(stateOf(cluster), chinese)?.title).toBe('n2 已宕机，对话不受影响')
 })
 
+it('replicas that are missing on running nodes are not reported as an election', () => {
+  const cluster = new FakeCluster()
+  const [, , shard] = cluster.view.shards
+  if (shard) cluster.lead(shard, null)
+  cluster.view.health.shards_without_majority = ['g2']
+  expect(summarizeHealth(stateOf(cluster), t)?.text).toMatch(/^g2 has lost quorum. Some nodes are running without/)
+})
+
 it('a shard without a leader is reported as an outage', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2')

@@ -22,7 +22,11 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   if (isDisconnected) return { tone: 'warn', title: t('health.lost', { node: view.node }), text: t('health.lost_why') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
-  const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes))
+  // Only the node can tell that enough nodes are up, but lack their replicas.
+  const emptied = leaderless.filter(
+    shard => hasQuorum(shard, view.nodes) && view.health.shards_without_majority?.includes(shard.shard),
+  )
+  const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes) || emptied.includes(shard))
   const names = (shards: typeof stuck) => list(shards.map(shard => shard.shard))
   const chats = stuck.filter(shard => shard.shard !== META)
   const start = down.length > 0 ? t('health.start', { nodes: joinWithOr(t, down) }) : ''
@@ -33,7 +37,7 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
     return {
       tone: 'bad',
       title,
-      text: joinSentences(t, [lost, t('health.kept'), start]),
+      text: joinSentences(t, [lost, t(emptied.length > 0 ? 'health.missing' : 'health.kept'), start]),
     }
   }
   if (stuck.length > 0)

@@ -81,6 +81,7 @@ export const clusterEn = {
   'health.majority': { one: '{shards} has lost quorum.', other: '{shards} have lost quorum.' },
   'health.no_shard': 'All shards have lost quorum.',
   'health.kept': 'Acknowledged messages are safe.',
+  'health.missing': 'Some nodes are running without their replicas. Run "everdesk status" for details.',
   'health.start': 'Restart {nodes}.',
   'health.meta': 'Cluster changes are unavailable. Conversations are not affected',
   'health.meta_why': 'The metadata shard, g0, has lost quorum.',

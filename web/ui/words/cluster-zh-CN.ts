@@ -63,6 +63,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'health.majority': '{shards} 的可用副本未过半',
   'health.no_shard': '所有分片的可用副本均未过半',
   'health.kept': '已确认的消息不会丢失',
+  'health.missing': '部分节点在线但缺少副本，请运行 everdesk status 查看详情',
   'health.start': '请重启 {nodes}',
   'health.meta': '暂时无法变更集群，对话不受影响',
   'health.meta_why': '元数据分片 g0 的可用副本未过半',

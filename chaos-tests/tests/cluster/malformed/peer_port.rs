@@ -347,12 +347,13 @@ impl Member {
     }
 
     async fn link(&self) -> anyhow::Result<Stream> {
-        let hello = link_hello(self.cluster, self.node, NodeId(1));
-        let mut stream = self.transport.open_and_write(&self.addr, &message_of(&codec::encode(&hello))).await?;
-        match read_reply(&mut stream).await? {
-            HelloReply::Linked { .. } => Ok(stream),
-            other => bail!("a member's link gets {other:?}"),
-        }
+        let hello = message_of(&codec::encode(&link_hello(self.cluster, self.node, NodeId(1))));
+        // The node refuses a second link until it has noticed that the last one is closed.
+        wait::until("the node accepts a member's link", TIMEOUT, async || {
+            let mut stream = self.transport.open_and_write(&self.addr, &hello).await.ok()?;
+            matches!(read_reply(&mut stream).await.ok()?, HelloReply::Linked { .. }).then_some(stream)
+        })
+        .await
     }
 
     /// Sends bytes on a link, and waits until the node has closed it and logged the reason.

@@ -157,10 +157,10 @@ fn describe_impact(lost: &[ShardId]) -> &'static str {
 }
 
 fn advise_on_lost_quorum(shards: &[ShardView], lost: &[ShardId], down: &[NodeId]) -> String {
-    if !down.is_empty() {
+    let replicas = shards.iter().filter(|shard| lost.contains(&shard.shard)).flat_map(|shard| &shard.replicas);
+    if replicas.clone().any(|replica| down.contains(&replica.node)) {
         return format!("Restart {}.", one_of(down));
     }
-    let replicas = shards.iter().filter(|shard| lost.contains(&shard.shard)).flat_map(|shard| &shard.replicas);
     let empty: BTreeSet<NodeId> = replicas.filter(|replica| replica.is_missing).map(|replica| replica.node).collect();
     if empty.is_empty() {
         return "This node does not have the cluster's state, so check the status on another node.".to_owned();
