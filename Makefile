@@ -173,7 +173,9 @@ verify: setup ## check format, lints, licences and tidiness; writes nothing in t
 	scripts/lint-scripts.sh
 	python3 -B scripts/test_source_times.py
 	cargo deny --locked --log-level error check -D unmatched-skip -D unnecessary-skip -D license-exception-not-encountered licenses bans sources
-	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --all-targets --test lab --test upgrade -- -D warnings
+	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --all-targets -- -D warnings
+	@# `--all-targets` leaves out these two, even if they are named.
+	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --test lab --test upgrade -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check

@@ -198,7 +198,7 @@ fn node_exits_on_a_full_disk_and_restarts_with_free_space() -> anyhow::Result<()
     rig.node(2).data_dir = disk.path().join("data");
     rig.start_all()?;
     let start = Instant::now();
-    disk.fill_but(0)?;
+    disk.fill_leaving(0)?;
     println!("disk created in {setup_time:?}, filled in {:?}", start.elapsed());
     let (mut sent, long) = (0, "x".repeat(16_000));
     let exited = until("node 2 exits", Duration::from_secs(60), || {

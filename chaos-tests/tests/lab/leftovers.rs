@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use chaos_tests::lab::delay::Delay;
 use chaos_tests::lab::disk::{MIB_MIN, PowerDisk, SmallDisk};
-use chaos_tests::lab::net::{End, Network};
+use chaos_tests::lab::net::{Endpoint, Network};
 use chaos_tests::lab::{owner, shapes};
 
 use crate::rig::until;
@@ -53,7 +53,7 @@ fn leave_everything() -> anyhow::Result<()> {
     let _disk = PowerDisk::new(MIB_MIN)?;
     let _small = SmallDisk::new(8)?;
     let _delaying = network.delay(&shapes::all_links(&[1, 2]), Delay::fixed(Duration::from_millis(5)))?;
-    let prefix = network.exec_in(End::Node(1));
+    let prefix = network.exec_in(Endpoint::Node(1));
     // This process outlives its parent, because nothing kills it.
     let stray = Command::new(&prefix[0]).args(&prefix[1..]).args(["sleep", "300"]).spawn()?;
     println!("stray {}", stray.id());

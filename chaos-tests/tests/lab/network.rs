@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use chaos_tests::lab::delay::Delay;
-use chaos_tests::lab::net::{CLIENT_PORT, End, Network};
+use chaos_tests::lab::net::{CLIENT_PORT, Endpoint, Network};
 use chaos_tests::lab::shapes;
 
 use crate::rig::{Rig, binary, connect_time, pause, until};
@@ -26,7 +26,11 @@ fn two_networks_have_separate_subnets_and_leave_nothing() -> anyhow::Result<()> 
     let start = Instant::now();
     let (one, two) = (Network::new(5)?, Network::new(3)?);
     let setup_time = start.elapsed();
-    ensure!(one.address(End::Node(1)) != two.address(End::Node(1)), "both have {}", one.address(End::Node(1)));
+    ensure!(
+        one.address(Endpoint::Node(1)) != two.address(Endpoint::Node(1)),
+        "both have {}",
+        one.address(Endpoint::Node(1))
+    );
     // Nothing listens there. The refusal shows that the packet arrived and that the reply came back.
     let start = Instant::now();
     let refused = std::net::TcpStream::connect(one.host_port(5, CLIENT_PORT));
@@ -300,13 +304,13 @@ while True:
     b=c.recv(65536); n+=len(b)
     if not b: break
 c.sendall(b"%d"%n)"#;
-    let prefix = network.exec_in(End::Node(3));
+    let prefix = network.exec_in(Endpoint::Node(3));
     let mut command = std::process::Command::new(&prefix[0]);
-    command.args(&prefix[1..]).args(["python3", "-c", script, &network.address(End::Node(3)).to_string()]);
+    command.args(&prefix[1..]).args(["python3", "-c", script, &network.address(Endpoint::Node(3)).to_string()]);
     let mut child = command.stdout(std::process::Stdio::piped()).spawn()?;
     let mut up = [0; 3];
     child.stdout.as_mut().map_or(Ok(()), |out| out.read_exact(&mut up))?;
-    let mut stream = std::net::TcpStream::connect((network.address(End::Node(3)), 5000))?;
+    let mut stream = std::net::TcpStream::connect((network.address(Endpoint::Node(3)), 5000))?;
     stream.write_all(&vec![7; 250_000])?;
     stream.shutdown(std::net::Shutdown::Write)?;
     let mut count = String::new();

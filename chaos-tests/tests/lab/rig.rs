@@ -10,7 +10,7 @@ use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};
+use chaos_tests::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
 use chaos_tests::lab::owner;
 use cluster::meta::REPLICATION;
 
@@ -118,7 +118,7 @@ impl Rig {
         }
         let mut line = vec!["/usr/bin/setpriv".to_owned()];
         line.extend(["--pdeathsig", "KILL", "--"].map(str::to_owned));
-        line.extend(self.network.exec_in(End::Node(number)));
+        line.extend(self.network.exec_in(Endpoint::Node(number)));
         line.extend(self.node(number).prefix.clone());
         line.push(self.binary.display().to_string());
         line.extend(args);

@@ -62,7 +62,7 @@ impl Upgrade {
     }
 
     async fn send_load(&self) -> anyhow::Result<()> {
-        self.load.talk(3_000, LOAD_TIMEOUT).await
+        self.load.wait_for_acks(3_000, LOAD_TIMEOUT).await
     }
 
     /// Changes a node's binary as an operator does: stops the node, replaces the binary, and starts the node again.
@@ -144,7 +144,7 @@ impl Upgrade {
     async fn metric_total(&self, name: &str) -> anyhow::Result<u64> {
         let mut sum = 0.0;
         for node in self.cluster.members() {
-            sum += self.cluster.figure(node.number, name).await?;
+            sum += self.cluster.metric(node.number, name).await?;
         }
         Ok(sum as u64)
     }
@@ -200,7 +200,7 @@ async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow
     up.switch_binary(2, &old).await?;
     up.switch_binary(2, &new).await?;
     up.switch_binary(3, &new).await?;
-    restored::wait_whole(&up.cluster, TIMEOUT).await?;
+    restored::wait_for_voters(&up.cluster, TIMEOUT).await?;
     assert_eq!(up.versions().await?.0, released, "the version changes only when it is finalized");
     if released < VERSION_MAX {
         up.finalize(VERSION_MAX).await?;
@@ -210,7 +210,7 @@ async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow
 
     up.load.stop().await?;
     let tally = oracle::check(&up.cluster, &up.load).await?;
-    let (p99, longest) = up.load.waits();
+    let (p99, longest) = up.load.ack_latencies();
     println!("upgraded from version {released} to {VERSION_MAX}: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
     assert!(tally.reconnects > 0, "no client had to reconnect");
     Ok(())
@@ -249,7 +249,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     assert!(refused.contains("must be upgraded first: n3, n4"), "{refused}");
     up.switch_binary(3, &new).await?;
     up.switch_binary(fourth, &new).await?;
-    restored::wait_whole(&up.cluster, TIMEOUT).await?;
+    restored::wait_for_voters(&up.cluster, TIMEOUT).await?;
 
     let refused = format!(
         "at version {NEXT}, but this build supports {VERSION_MIN} to {VERSION_MAX}: use a build that supports version {NEXT}"
@@ -280,12 +280,12 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     let joiner = up.cluster.add_node(None)?;
     up.cluster.use_binary(joiner, &old);
     up.expect_start_refused(joiner, &format!("the cluster is {refused}")).await?;
-    up.cluster.forget(joiner);
+    up.cluster.mark_removed(joiner);
 
     up.send_load().await?;
     up.load.stop().await?;
     let tally = oracle::check(&up.cluster, &up.load).await?;
-    let (p99, longest) = up.load.waits();
+    let (p99, longest) = up.load.ack_latencies();
     println!("upgraded 5 nodes: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
     assert!(tally.reconnects > 0, "no client reconnected: the upgrade proved nothing");
     Ok(())
