@@ -68,7 +68,7 @@ fn a_cut_off_leader_is_replaced_and_comes_back() -> anyhow::Result<()> {
     println!("without n{victim}: {:?}", rig.send_message(&others, ACK_WITHIN)?);
     // This client tries the isolated node first, and knows another one.
     let sent_at = Instant::now();
-    let found = rig.send_message(&[victim, other], Duration::from_secs(60)).map(|acked| acked.took);
+    let found = rig.send_message(&[victim, other], Duration::from_secs(60))?.took;
     println!("a client of n{victim}, then n{other}, after {:?}: {found:?}", sent_at.elapsed());
     until("the isolated node reports that it is not ready", Duration::from_secs(10), || {
         (rig.ready_status(victim) == Some(503)).then_some(())

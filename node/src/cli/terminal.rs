@@ -176,6 +176,9 @@ async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow:
         };
         match signed_in {
             Ok(signed_in) => return Ok(signed_in),
+            // A node that is cut off from the cluster refuses, but the next one may work.
+            Err(http::HttpError::Refused(refusal))
+                if refusal.code == proto::client::ErrorCode::Unavailable && Some(node) != args.nodes.last() => {}
             Err(refused @ http::HttpError::Refused(_)) => return Err(refused.into()),
             Err(error) => last = Some((node, error)),
         }
