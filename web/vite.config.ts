@@ -5,6 +5,23 @@ export default defineConfig({
   root: import.meta.dirname,
   // Relative URLs work under a proxy's subpath.
   base: './',
+  css: {
+    postcss: {
+      plugins: [
+        {
+          // Applies the dark tokens also when the system theme is dark and the page has not chosen a theme.
+          postcssPlugin: 'system-dark-theme',
+          Once(root, { AtRule }) {
+            root.walkRules('[data-theme="dark"]', rule => {
+              if (!rule.source?.input.file?.endsWith('tokens.css')) return
+              const media = new AtRule({ name: 'media', params: '(prefers-color-scheme: dark)' })
+              rule.before(media.append(rule.clone({ selector: ':root:not([data-theme])' })))
+            })
+          },
+        },
+      ],
+    },
+  },
   build: {
     // This covers syntax only: `lib` in tsconfig.json limits the built-in methods. README.md lists the oldest browsers.
     target: 'es2022',
