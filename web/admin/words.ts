@@ -5,7 +5,7 @@ import type { adminEn } from '../ui/words/admin-en.ts'
 import type { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
 import type { importEn } from '../ui/words/import-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import { createTranslator, type Language, localeOf, resolveLanguage, type Translator, type Word } from '../ui/words.ts'
+import { loadStaffTranslator, type Translator, type WordLoaders } from '../ui/words.ts'
 
 export type AdminKey =
   | ConsoleKey
@@ -16,10 +16,8 @@ export type AdminKey =
   | keyof typeof sharedEn
 export type AdminTranslator = Translator<AdminKey>
 
-type AdminWords = Readonly<Record<AdminKey, Word>>
-
 /** These include the widget's and the console's texts, because the sign-in form and the preview use them. */
-const loaders: Record<Language, () => Promise<AdminWords>> = {
+const loaders: WordLoaders<AdminKey> = {
   en: async () => ({
     ...(await import('../ui/words/en.ts')).en,
     ...(await import('../ui/words/console-en.ts')).consoleEn,
@@ -42,10 +40,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
   }),
 }
 
-export async function loadAdminTranslator(locale: string): Promise<AdminTranslator> {
-  const language = resolveLanguage(locale)
-  return createTranslator(await loaders[language](), language, localeOf(locale, language))
-}
+export const loadAdminTranslator = (locale: string): Promise<AdminTranslator> => loadStaffTranslator(loaders, locale)
 
 /**
  * Returns the translator for the user's language. The page must first pass the result of `loadAdminTranslator` to

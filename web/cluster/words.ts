@@ -1,22 +1,12 @@
 import { useTranslator } from '../ui/translator.ts'
 import type { clusterEn } from '../ui/words/cluster-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import {
-  createTranslator,
-  type Key,
-  type Language,
-  localeOf,
-  resolveLanguage,
-  type Translator,
-  type Word,
-} from '../ui/words.ts'
+import { type Key, loadStaffTranslator, type Translator, type WordLoaders } from '../ui/words.ts'
 
 export type ClusterKey = Key | keyof typeof clusterEn | keyof typeof sharedEn
 export type ClusterTranslator = Translator<ClusterKey>
 
-type ClusterWords = Readonly<Record<ClusterKey, Word>>
-
-const loaders: Record<Language, () => Promise<ClusterWords>> = {
+const loaders: WordLoaders<ClusterKey> = {
   en: async () => ({
     ...(await import('../ui/words/en.ts')).en,
     ...(await import('../ui/words/cluster-en.ts')).clusterEn,
@@ -29,10 +19,8 @@ const loaders: Record<Language, () => Promise<ClusterWords>> = {
   }),
 }
 
-export async function loadClusterTranslator(locale: string): Promise<ClusterTranslator> {
-  const language = resolveLanguage(locale)
-  return createTranslator(await loaders[language](), language, localeOf(locale, language))
-}
+export const loadClusterTranslator = (locale: string): Promise<ClusterTranslator> =>
+  loadStaffTranslator(loaders, locale)
 
 /**
  * Returns the translator for the user's language. The page must first pass the result of `loadClusterTranslator` to

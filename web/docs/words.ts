@@ -1,14 +1,6 @@
 import { useTranslator } from '../ui/translator.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import {
-  createTranslator,
-  type Key,
-  type Language,
-  localeOf,
-  resolveLanguage,
-  type Translator,
-  type Word,
-} from '../ui/words.ts'
+import { type Key, loadStaffTranslator, type Translator, type WordLoaders } from '../ui/words.ts'
 
 const docsEn = {
   'docs.title': 'Admin API reference',
@@ -26,7 +18,7 @@ const docsZhCN: typeof docsEn = {
 
 type DocsKey = Key | keyof typeof docsEn | keyof typeof sharedEn
 
-const loaders: Record<Language, () => Promise<Readonly<Record<DocsKey, Word>>>> = {
+const loaders: WordLoaders<DocsKey> = {
   en: async () => ({
     ...(await import('../ui/words/en.ts')).en,
     ...docsEn,
@@ -39,9 +31,6 @@ const loaders: Record<Language, () => Promise<Readonly<Record<DocsKey, Word>>>> 
   }),
 }
 
-export async function loadDocsTranslator(locale: string): Promise<Translator<DocsKey>> {
-  const language = resolveLanguage(locale)
-  return createTranslator(await loaders[language](), language, localeOf(locale, language))
-}
+export const loadDocsTranslator = (locale: string) => loadStaffTranslator(loaders, locale)
 
 export const useWords = () => useTranslator() as Translator<DocsKey>

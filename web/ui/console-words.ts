@@ -1,23 +1,13 @@
 import { useTranslator } from './translator.ts'
 import type { composerEn } from './words/composer-en.ts'
 import type { consoleEn } from './words/console-en.ts'
-import {
-  createTranslator,
-  type Key,
-  type Language,
-  localeOf,
-  resolveLanguage,
-  type Translator,
-  type Word,
-} from './words.ts'
+import { type Key, loadStaffTranslator, type Translator, type WordLoaders } from './words.ts'
 
 export type ConsoleKey = Key | keyof typeof consoleEn | keyof typeof composerEn
 export type ConsoleTranslator = Translator<ConsoleKey>
 
-type ConsoleWords = Readonly<Record<ConsoleKey, Word>>
-
 /** Includes the widget's texts, because shared components use them. */
-const loaders: Record<Language, () => Promise<ConsoleWords>> = {
+const loaders: WordLoaders<ConsoleKey> = {
   en: async () => ({
     ...(await import('./words/en.ts')).en,
     ...(await import('./words/console-en.ts')).consoleEn,
@@ -30,10 +20,8 @@ const loaders: Record<Language, () => Promise<ConsoleWords>> = {
   }),
 }
 
-export async function loadConsoleTranslator(locale: string): Promise<ConsoleTranslator> {
-  const language = resolveLanguage(locale)
-  return createTranslator(await loaders[language](), language, localeOf(locale, language))
-}
+export const loadConsoleTranslator = (locale: string): Promise<ConsoleTranslator> =>
+  loadStaffTranslator(loaders, locale)
 
 /** Returns the console's translator. The page must have passed `loadConsoleTranslator`'s result to `setTranslator`. */
 export const useWords = () => useTranslator() as ConsoleTranslator

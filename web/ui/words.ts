@@ -43,6 +43,14 @@ export function createTranslator<TextKey extends string>(
   return Object.assign(t, { language, locale, direction: directionOf(language) })
 }
 
+/** For each language, a function that loads the texts of a page for staff. */
+export type WordLoaders<TextKey extends string> = Record<Language, () => Promise<Readonly<Record<TextKey, Word>>>>
+
+export async function loadStaffTranslator<TextKey extends string>(loaders: WordLoaders<TextKey>, locale: string) {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
+}
+
 /** Returns the user's locale if it matches the language of the texts, or else that language. */
 export const localeOf = (locale: string, language: string) => (isSameLanguage(locale, language) ? locale : language)
 
