@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Rebuilds the modules in extensions/plugins/samples, each in a project like the one that `everdesk plugin new` creates.
 # Needs npm and `rustup target add wasm32-unknown-unknown`.
-# With --check, it only lints, compiles and tests the AssemblyScript code. The workspace lints the Rust code.
+# With --check, it only lints, compiles and tests the AssemblyScript code, and checks that the Rust sources have not
+# changed since their modules were built. The workspace lints the Rust code.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -9,6 +10,15 @@ sdk=$root/extensions/plugins/sdk
 samples=$root/extensions/plugins/samples
 project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
+
+hashes=$samples/rust-sources.sha256
+hash_rust_sources() (
+  cd "$root/extensions/plugins"
+  sha256sum samples/*.rs sdk/rust/src/*.rs sdk/rust/template/{.cargo/config,Cargo,sdk/Cargo}.toml | LC_ALL=C sort -k 2
+)
+if [ "${1:-}" = --check ]; then
+  hash_rust_sources | diff "$hashes" - || { echo "run scripts/plugin-samples.sh" >&2 && exit 1; }
+fi
 
 cp -r "$sdk/assemblyscript/template" "$project/assemblyscript"
 cd "$project/assemblyscript"
@@ -41,4 +51,5 @@ for sample in "$samples"/*.rs; do
   cargo build --quiet --release
   install -m 644 "$CARGO_TARGET_DIR/wasm32-unknown-unknown/release/plugin.wasm" "${sample%.rs}.wasm"
 done
+hash_rust_sources >"$hashes"
 wc -c "$samples"/*.wasm
