@@ -11,14 +11,20 @@ export function AccessDenied() {
   return (
     <main class="not-yours">
       <Icon path={desk} />
-      <h1>{t('adm.not_yours')}</h1>
-      <p>{t('adm.not_yours_why', { name: site.account.name, role: t(`role.${role}`), site: site.account.site })}</p>
+      <h1>{t('admin.access_denied')}</h1>
+      <p>
+        {t('admin.access_denied_description', {
+          name: site.account.name,
+          role: t(`role.${role}`),
+          site: site.account.site,
+        })}
+      </p>
       <p class="form-do">
         <button type="button" class="btn" onClick={() => void site.logout()}>
-          {t('in.out')}
+          {t('sign_in.sign_out')}
         </button>
         <a class="btn main" href="../console/">
-          {t('adm.console')}
+          {t('admin.open_console')}
         </a>
       </p>
     </main>

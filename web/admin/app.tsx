@@ -67,7 +67,7 @@ export function App({ nodes, locale }: AppProps) {
     })
   }, [locale])
   useEffect(() => {
-    if (t) document.title = `${t('adm.title')} · Everdesk`
+    if (t) document.title = `${t('admin.title')} · Everdesk`
   }, [t])
   if (!t) return null
   setTranslator(t)

@@ -39,7 +39,7 @@ export function Layout() {
         <button
           type="button"
           class="ib"
-          aria-label={t(isMenuOpen ? 'close' : 'adm.menu')}
+          aria-label={t(isMenuOpen ? 'close' : 'admin.menu')}
           aria-expanded={isMenuOpen}
           onClick={() => setMenuOpen(!isMenuOpen)}
         >
@@ -75,7 +75,7 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
   const t = useWords()
   const site = useSite()
   return (
-    <nav class="side" aria-label={t('adm.title')}>
+    <nav class="side" aria-label={t('admin.title')}>
       <MenuRoot
         buttonClass="self"
         label={site.account.site}
@@ -94,16 +94,16 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
         {() => (
           <>
             <MenuItem icon={theme} onPick={toggleTheme}>
-              {t(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+              {t(currentTheme() === 'dark' ? 'action.light_mode' : 'action.dark_mode')}
             </MenuItem>
             <MenuItem icon={logout} onPick={() => void site.logout()}>
-              {t('in.out')}
+              {t('sign_in.sign_out')}
             </MenuItem>
           </>
         )}
       </MenuRoot>
       <SettingSearch />
-      <h2>{t('adm.site')}</h2>
+      <h2>{t('admin.site')}</h2>
       {pages.map(each => (
         <a
           key={each.name}
@@ -118,7 +118,7 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
       <span class="gap" />
       <a class="nav" href="../console/">
         <Icon path={external} size={16} />
-        <span>{t('adm.console')}</span>
+        <span>{t('admin.open_console')}</span>
       </a>
     </nav>
   )

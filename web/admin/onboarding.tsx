@@ -8,9 +8,9 @@ export const startOnboarding = () => sessionStorage.setItem(STORAGE_KEY, '1')
 
 /** Each step's name and section ID. The first step, naming the site and choosing a login, is already done. */
 const STEPS = [
-  ['you', null],
+  ['account', null],
   ['site', 'appearance'],
-  ['page', 'install'],
+  ['install', 'install'],
   ['people', 'people'],
 ] as const
 
@@ -47,7 +47,7 @@ export function Onboarding({ section }: { section: string }) {
           </li>
         ))}
       </ol>
-      <p>{t(`setup.${step[0]}_why`)}</p>
+      <p>{t(`setup.${step[0]}_hint`)}</p>
       <p class="save-row">
         {next?.[1] ? (
           <a class="btn main" href={`#${next[1]}`} onClick={event => void saveAndOpen(event, next[1])}>
@@ -55,11 +55,11 @@ export function Onboarding({ section }: { section: string }) {
           </a>
         ) : (
           <a class="btn main" href="../console/" onClick={end}>
-            {t('setup.go')}
+            {t('setup.open_console')}
           </a>
         )}
         <button type="button" class="btn" onClick={end}>
-          {t('setup.end')}
+          {t('setup.skip')}
         </button>
       </p>
     </section>

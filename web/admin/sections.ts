@@ -103,7 +103,7 @@ export const pages: readonly [Page, ...Page[]] = [
     ],
   },
   {
-    name: 'nav.systems',
+    name: 'nav.integrations',
     icon: link,
     sections: [
       section('webhooks', 'tab.webhooks', () => import('./integrations/webhooks.tsx').then(file => file.Webhooks)),

@@ -31,7 +31,7 @@ export function SettingSearch() {
     <>
       <button type="button" class="find" onClick={() => setOpen(true)}>
         <Icon path={search} size={16} />
-        <span>{t('adm.find')}</span>
+        <span>{t('admin.search')}</span>
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {isOpen && <SearchDialog onClose={() => setOpen(false)} />}
@@ -71,8 +71,8 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   )
   const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   const groups: Group[] = [
-    { title: t('adm.sections'), options: matching(sectionOptions) },
-    { title: t('adm.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
+    { title: t('admin.sections'), options: matching(sectionOptions) },
+    { title: t('admin.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
   ]
   const pick = (option: Option) => {
     onClose()
@@ -81,7 +81,7 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   }
   return (
     <Picker
-      label={t('adm.find')}
+      label={t('admin.search')}
       icon={search}
       groups={groups}
       query={query}

@@ -20,19 +20,24 @@ export function SetupPage({ nodes, link, onLogin }: Props) {
   const t = useWords()
   return (
     <LoginForm
-      title={t('start.title')}
+      title={t('create_site.title')}
       fields={[
         {
           name: 'site',
-          label: t('start.site'),
+          label: t('create_site.name'),
           autocomplete: 'organization',
-          hint: t('start.site_why'),
+          hint: t('create_site.name_hint'),
           value: 'demo',
         },
-        { name: 'name', label: t('in.name'), autocomplete: 'username', hint: t('start.name_why') },
-        { name: 'password', label: t('in.password'), autocomplete: 'new-password', hint: t('new.why') },
+        { name: 'name', label: t('sign_in.name'), autocomplete: 'username', hint: t('create_site.username_hint') },
+        {
+          name: 'password',
+          label: t('sign_in.password'),
+          autocomplete: 'new-password',
+          hint: t('set_password.description'),
+        },
       ]}
-      submitLabel={t('start.go')}
+      submitLabel={t('create_site.submit')}
       onSubmit={({ site = '', name = '', password = '' }) =>
         createFirstSite(nodes, { link, site, name, password }).then(onLogin)
       }
@@ -42,11 +47,11 @@ export function SetupPage({ nodes, link, onLogin }: Props) {
         const { detail, text } = await toProblem(error)
         // The server names the invalid field first.
         const field = /^(site|name):/.exec(detail)?.[1]
-        if (field) return { text: t('start.bad_name'), fields: [field] }
+        if (field) return { text: t('create_site.invalid_name'), fields: [field] }
         return { text: detail || t(text) }
       }}
     >
-      <p class="quiet">{t('start.why')}</p>
+      <p class="quiet">{t('create_site.description')}</p>
     </LoginForm>
   )
 }

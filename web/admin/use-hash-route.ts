@@ -21,10 +21,10 @@ export function useHashRoute(): string {
       if (site.unsaved.size === 0) return open(next)
       history.replaceState(null, '', `#${currentId.current}`)
       const isLeaving = await site.confirm({
-        title: t('ask.leave'),
-        text: t('ask.leave_why'),
-        confirmLabel: t('ask.drop'),
-        cancelLabel: t('ask.stay'),
+        title: t('confirm.leave'),
+        text: t('confirm.leave_warning'),
+        confirmLabel: t('confirm.discard'),
+        cancelLabel: t('confirm.keep_editing'),
       })
       if (!isLeaving) return
       history.replaceState(null, '', `#${next}`)

@@ -3,8 +3,8 @@ import { ApiError } from '../protocol/api.ts'
 import type { ConsoleKey } from '../ui/console-words.ts'
 
 const REASONS = [
-  [/password.* 8 /, 'password.length'],
-  [/too common|too easy to guess/, 'password.common'],
+  [/password.* 8 /, 'password.invalid_length'],
+  [/too common|too easy to guess/, 'password.too_common'],
 ] as const
 
 /** Returns null if the error is not about the new password. */

@@ -10,18 +10,18 @@ export function CodeForm({ onCode, onBack }: { onCode: (code: string) => Promise
   const tSignIn = useSignInWords()
   return (
     <LoginForm
-      title={tSignIn('step.title')}
-      fields={[{ name: 'code', label: tSignIn('step.code'), autocomplete: 'one-time-code', hasFocus: true }]}
-      submitLabel={tSignIn('step.verify')}
+      title={tSignIn('two_factor.title')}
+      fields={[{ name: 'code', label: tSignIn('two_factor.code'), autocomplete: 'one-time-code', hasFocus: true }]}
+      submitLabel={tSignIn('two_factor.verify')}
       onSubmit={({ code = '' }) => onCode(code)}
       explain={error =>
         error instanceof AdminApiError && error.status < 500
           ? { text: explainProblem(tSignIn, error.problem), fields: ['code'] }
-          : { text: t('enter.nobody') }
+          : { text: t('cluster_sign_in.unreachable') }
       }
       link={{ label: t('cancel'), onClick: onBack }}
     >
-      <p>{tSignIn('step.code_why')}</p>
+      <p>{tSignIn('two_factor.code_hint')}</p>
     </LoginForm>
   )
 }

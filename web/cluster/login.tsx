@@ -16,17 +16,17 @@ export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (lo
   }
   return (
     <LoginForm
-      title={t('enter.title')}
+      title={t('cluster_sign_in.title')}
       fields={[
         {
           name: 'secret',
-          label: t('enter.secret'),
+          label: t('cluster_sign_in.secret'),
           autocomplete: 'current-password',
-          hint: <WithCode text={t('enter.why')} />,
+          hint: <WithCode text={t('cluster_sign_in.description')} />,
           hasFocus: true,
         },
       ]}
-      submitLabel={t('enter.go')}
+      submitLabel={t('cluster_sign_in.submit')}
       onSubmit={({ secret = '' }) =>
         login(ownUrl, secret.trim()).then(onLogin, error => {
           if (!needsCode(error)) throw error
@@ -35,8 +35,8 @@ export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (lo
       }
       explain={error =>
         error instanceof AdminApiError && error.status === 401
-          ? { text: t('enter.wrong'), fields: ['secret'] }
-          : { text: t('enter.nobody') }
+          ? { text: t('cluster_sign_in.invalid_credentials'), fields: ['secret'] }
+          : { text: t('cluster_sign_in.unreachable') }
       }
     >
       {/* Password managers need a username to store the password under. */}

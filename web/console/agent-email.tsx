@@ -7,8 +7,8 @@ import { useScreen } from './use-screen.ts'
 type Address = SiteResponse<'AgentEmail'>
 
 const PROBLEMS: Record<string, ConsoleKey> = {
-  'urn:everdesk:problem:invalid-email': 'own_email.invalid',
-  'urn:everdesk:problem:wrong-password': 'you.wrong',
+  'urn:everdesk:problem:invalid-email': 'profile_email.invalid',
+  'urn:everdesk:problem:wrong-password': 'profile.wrong_password',
 }
 
 /** The agent's own email address, which receives password reset links. Changing it needs the password. */
@@ -28,12 +28,12 @@ export function AgentEmail() {
   if (!saved) return null
   const isInactive = Boolean(saved.email) && !saved.can_reset
   const canSave = isInactive || email.trim() !== (saved.email ?? '')
-  const isBad = result !== null && result !== 'you.saved'
+  const isBad = result !== null && result !== 'profile.saved'
   const save = async (form: HTMLFormElement) => {
     const password = new FormData(form).get('password')
     try {
       show(await api.write<Address>('PUT', 'me/email', { email: email.trim() || null, password }))
-      setResult('you.saved')
+      setResult('profile.saved')
     } catch (error) {
       setResult(await explain(error))
     }
@@ -46,13 +46,13 @@ export function AgentEmail() {
       }}
     >
       <label class="field">
-        <span>{t('own_email.label')}</span>
+        <span>{t('profile_email.label')}</span>
         <input
           class="in"
           type="email"
           autocomplete="email"
           value={email}
-          aria-invalid={result === 'own_email.invalid'}
+          aria-invalid={result === 'profile_email.invalid'}
           aria-describedby="own-email-hint"
           onInput={event => {
             setEmail(event.currentTarget.value)
@@ -61,11 +61,11 @@ export function AgentEmail() {
         />
       </label>
       <p class="hint" id="own-email-hint">
-        {t(isInactive ? 'own_email.inactive' : 'own_email.why')}
+        {t(isInactive ? 'profile_email.inactive' : 'profile_email.hint')}
       </p>
       {canSave && (
         <label class="field">
-          <span>{t('own_email.password')}</span>
+          <span>{t('profile_email.password')}</span>
           <input class="in" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
@@ -73,14 +73,14 @@ export function AgentEmail() {
         {result && t(result)}
       </p>
       <button type="submit" class="btn" aria-disabled={!canSave}>
-        {t('own_email.save')}
+        {t('profile_email.save')}
       </button>
     </form>
   )
 }
 
 async function explain(error: unknown): Promise<ConsoleKey> {
-  if (!(error instanceof ApiError)) return 'do.failed'
-  if (error.status === 429) return 'in.many'
-  return PROBLEMS[(await error.problem()).type ?? ''] ?? (error.isTemporary ? 'in.nobody' : 'do.failed')
+  if (!(error instanceof ApiError)) return 'action.failed'
+  if (error.status === 429) return 'sign_in.rate_limited'
+  return PROBLEMS[(await error.problem()).type ?? ''] ?? (error.isTemporary ? 'sign_in.unreachable' : 'action.failed')
 }

@@ -4,13 +4,13 @@ import { sanitizeName } from '../ui/text.ts'
 
 /** The attributes that bots detect and the widget reports, which a site does not have to define. */
 const BUILT_IN = new Map<string, ConsoleKey>([
-  ['order_number', 'who.order_number'],
-  ['email', 'pre.email'],
-  ['phone', 'pre.phone'],
-  ['date', 'who.date'],
-  ['amount', 'who.amount'],
-  ['subject', 'who.subject'],
-  ['page', 'who.page'],
+  ['order_number', 'visitor.order_number'],
+  ['email', 'form.email'],
+  ['phone', 'form.phone'],
+  ['date', 'visitor.date'],
+  ['amount', 'visitor.amount'],
+  ['subject', 'visitor.subject'],
+  ['page', 'visitor.page_url'],
 ])
 
 /** The site's own title for an attribute, or else the built-in one, or else its name. */

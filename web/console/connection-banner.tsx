@@ -12,7 +12,7 @@ export function ConnectionBanner() {
       {connection === 'offline' && (
         <p class="strip warn">
           <Icon path={retry} size={16} />
-          {t('net.away')}
+          {t('connection.reconnecting')}
         </p>
       )}
     </div>

@@ -20,8 +20,8 @@ export function FinishSso({ nodes, response }: { nodes: readonly string[]; respo
     location.reload()
   }
   useEffect(() => {
-    if (!started) return setOutcome({ failure: t('failed.no_flow') })
-    if (error !== null) return setOutcome({ failure: t('failed.denied') })
+    if (!started) return setOutcome({ failure: t('sign_in_error.no_flow') })
+    if (error !== null) return setOutcome({ failure: t('sign_in_error.denied') })
     finish(nodes, started, response).then(
       () => (started.isLinking ? setOutcome('linked') : leave()),
       async cause => {
@@ -32,14 +32,16 @@ export function FinishSso({ nodes, response }: { nodes: readonly string[]; respo
   }, [])
   if (!outcome) return null
   if (outcome === 'linked') {
-    return <Notice title={t('sso.linked')} text={t('sso.linked_why')} button={t('own.continue')} onClick={leave} />
+    return (
+      <Notice title={t('sso.linked')} text={t('sso.linked_hint')} button={t('security.continue')} onClick={leave} />
+    )
   }
   if ('ticket' in outcome) {
     return <SecondStep nodes={nodes} ticket={outcome.ticket} onLogin={() => leave()} onBack={() => leave()} />
   }
   return (
     <Notice
-      title={t(started?.isLinking ? 'sso.not_linked' : 'failed.title')}
+      title={t(started?.isLinking ? 'sso.link_failed' : 'sign_in_error.title')}
       text={outcome.failure}
       button={t('sso.back')}
       onClick={() => leave(started?.link ? `#${started.link}` : '')}

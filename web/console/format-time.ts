@@ -31,7 +31,7 @@ export function formatTimestamp(at: number, now: number, t: ConsoleTranslator): 
 /** Formats a waiting time: `4 min`, `2 hr`. */
 export function formatWait(since: number, now: number, t: ConsoleTranslator): string {
   const past = Math.max(0, Math.floor((now - since) / 60_000))
-  if (past < 1) return t('con.less')
+  if (past < 1) return t('inbox.under_a_minute')
   if (past < 60) return inUnits(past, 'minute', t.locale)
   const unit = past < 1440 ? 'hour' : 'day'
   const count = Math.floor(past / (unit === 'hour' ? 60 : 1440))
@@ -42,7 +42,7 @@ export function formatWait(since: number, now: number, t: ConsoleTranslator): st
 export function formatSla(due: number, now: number, t: ConsoleTranslator): string {
   const distance = Math.abs(due - now)
   const time = distance < 60_000 ? `<${inUnits(1, 'minute', t.locale)}` : formatWait(0, distance, t)
-  return t(now > due ? 'sla.overdue' : 'sla.left', { time })
+  return t(now > due ? 'sla.overdue' : 'sla.time_left', { time })
 }
 
 /** Formats a future time: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */

@@ -18,9 +18,9 @@ export function InstallHint() {
   if (!isShown) return null
   return (
     <p class="strip">
-      <span class="gap">{t('notice.install')}</span>
+      <span class="gap">{t('notifications.install')}</span>
       <button type="button" class="btn small" onClick={dismiss}>
-        {t('write.dismiss')}
+        {t('composer.dismiss')}
       </button>
     </p>
   )

@@ -19,8 +19,13 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
   const { me, isSeated } = useDesk()
   const open = (conversation: string) => screen.select(conversation)
   return (
-    <main class="page" aria-label={t(`con.${name}`)}>
-      <button type="button" class="ib to-side" aria-label={t('con.side')} onClick={() => screen.showCover('side')}>
+    <main class="page" aria-label={t(`inbox.${name}`)}>
+      <button
+        type="button"
+        class="ib to-side"
+        aria-label={t('inbox.show_views')}
+        onClick={() => screen.showCover('side')}
+      >
         <Icon path={menu} />
       </button>
       {name === 'customers' && (
@@ -41,7 +46,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
       <ConnectionBanner />
       {refused && (
         <p class="strip warn" role="alert">
-          {t('give.failed')}
+          {t('transfer.failed')}
         </p>
       )}
     </main>

@@ -16,14 +16,14 @@ export function PasswordLinkNotice() {
   }
   return (
     <div class="strip warn stacked" role="alert">
-      <p>{t('password.link', { time: formatFutureTime(passwordLinkExpiresMs, t) })}</p>
-      <p>{t('password.link_how')}</p>
+      <p>{t('password.link_notice', { time: formatFutureTime(passwordLinkExpiresMs, t) })}</p>
+      <p>{t('password.link_hint')}</p>
       <button type="button" class="btn small" onClick={revoke}>
         {t('password.link_revoke')}
       </button>
       {hasFailed && (
         <p>
-          <b>{t('password.link_failed')}</b>
+          <b>{t('password.link_revoke_failed')}</b>
         </p>
       )}
     </div>

@@ -15,11 +15,11 @@ interface Props {
 }
 
 const ERROR_TEXTS: Record<number, ConsoleKey> = {
-  400: 'new.used',
-  403: 'in.sso_required',
-  404: 'new.used',
-  422: 'new.used',
-  429: 'in.many',
+  400: 'set_password.link_expired',
+  403: 'sign_in.sso_required',
+  404: 'set_password.link_expired',
+  422: 'set_password.link_expired',
+  429: 'sign_in.rate_limited',
 }
 
 /** The page behind a password link: the agent chooses a password or uses single sign-on, and is signed in. */
@@ -32,13 +32,18 @@ export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
   if (ticket) return <SecondStep nodes={nodes} ticket={ticket} onLogin={onLogin} onBack={onBack} />
   return (
     <LoginForm
-      title={t('new.title')}
+      title={t('set_password.title')}
       fields={[
         asksForSite
-          ? { name: 'site', label: t('in.site'), autocomplete: 'organization', hasFocus: true, onText: setSite }
-          : { name: 'password', label: t('in.password'), autocomplete: 'new-password', hint: t('new.why') },
+          ? { name: 'site', label: t('sign_in.site'), autocomplete: 'organization', hasFocus: true, onText: setSite }
+          : {
+              name: 'password',
+              label: t('sign_in.password'),
+              autocomplete: 'new-password',
+              hint: t('set_password.description'),
+            },
       ]}
-      submitLabel={asksForSite ? null : t('new.go')}
+      submitLabel={asksForSite ? null : t('set_password.submit')}
       onSubmit={async ({ password }) => {
         if (password === undefined) throw new ApiError(403)
         await setPasswordByLink(nodes, link, password).then(onLogin, async error => {
@@ -52,7 +57,7 @@ export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
         if (weakness) return { text: t(weakness), fields: ['password'] }
         const status = error instanceof ApiError ? error.status : 0
         if (status === 403 && !site) setAsksForSite(true)
-        return { text: t(ERROR_TEXTS[status] ?? 'in.nobody') }
+        return { text: t(ERROR_TEXTS[status] ?? 'sign_in.unreachable') }
       }}
       alternatives={<SsoButton nodes={nodes} site={site.trim()} />}
     />

@@ -9,11 +9,11 @@ import type { Screen } from './screen.ts'
 const BODY_CHARS_MAX = 120
 const SLA_CHECK_EVERY_MS = 5000
 const TITLES = {
-  offer: 'offer.for',
-  assigned: 'notice.assigned',
-  mention: 'notice.mention',
-  at_risk: 'notice.at_risk',
-  breached: 'notice.breached',
+  offer: 'offer.title',
+  assigned: 'notifications.assigned',
+  mention: 'notifications.mention',
+  at_risk: 'notifications.at_risk',
+  breached: 'notifications.breached',
 } as const
 
 /**

@@ -240,7 +240,7 @@ export class Online {
     this.#setStatus('connecting')
     try {
       // The lock makes two tabs that send their first messages together share one visitor.
-      await withLock(`account.${this.#options.site}`, async () => {
+      await withLock(`channel_account.${this.#options.site}`, async () => {
         const account = (await this.#accounts.load()) ?? (await this.#createVisitor())
         if (logouts === this.#logouts && !this.account) await this.#setAccount(account)
       })

@@ -8,11 +8,11 @@ import type { Studio } from './studio.ts'
 export async function setUpBot(studio: Studio): Promise<void> {
   await removeDemoBot(studio.url(''), await studio.cluster.agent(studio.shop.owner.username, 'owner'))
   const admin = await studio.open(studio.url('admin/#bots'))
-  await studio.field(admin, 'in.site').fill('demo')
-  await studio.field(admin, 'in.name').fill(studio.shop.owner.username)
-  await studio.field(admin, 'in.password').fill(PASSWORD)
+  await studio.field(admin, 'sign_in.site').fill('demo')
+  await studio.field(admin, 'sign_in.name').fill(studio.shop.owner.username)
+  await studio.field(admin, 'sign_in.password').fill(PASSWORD)
   await admin.keyboard.press('Enter')
-  await studio.click(admin, 'first.entries_go', 'link')
+  await studio.click(admin, 'bot_setup.add_entries', 'link')
   await importEntries(studio, admin)
   await createBot(studio, admin)
 
@@ -21,7 +21,7 @@ export async function setUpBot(studio: Studio): Promise<void> {
   await studio.click(admin, 'accuracy.check')
   await studio.see(admin, 'accuracy.top1')
   await studio.save('bot-accuracy', admin.getByRole('dialog'))
-  await studio.click(admin, 'do.done')
+  await studio.click(admin, 'action.done')
   await admin.locator('.test-result dl').getByRole('link').first().click()
   await studio.save('bot-entry', admin.getByRole('dialog'))
 }
@@ -32,17 +32,17 @@ async function importEntries(studio: Studio, admin: Page): Promise<void> {
   const buffer = Buffer.from(JSON.stringify({ entries }))
   await studio.click(admin, 'csv.import')
   await dialog.locator('input[type=file]').setInputFiles({ name: 'faq.json', mimeType: 'application/json', buffer })
-  await dialog.getByRole('button', { name: studio.t('kb.import_go', { n: entries.length }) }).click()
-  await studio.click(dialog, 'do.done')
+  await dialog.getByRole('button', { name: studio.t('knowledge.import_submit', { n: entries.length }) }).click()
+  await studio.click(dialog, 'action.done')
 }
 
 async function createBot(studio: Studio, admin: Page): Promise<void> {
-  await studio.click(admin, 'first.bot', 'link')
-  await studio.click(admin, 'bots.one')
-  await studio.click(admin.getByRole('dialog'), 'do.save')
+  await studio.click(admin, 'bot_setup.bot', 'link')
+  await studio.click(admin, 'bots.new')
+  await studio.click(admin.getByRole('dialog'), 'action.save')
   await studio.see(admin, 'model.ready')
-  await studio.field(admin, 'test.question').fill(faqs[studio.language].question)
-  await studio.click(admin, 'try.go')
+  await studio.field(admin, 'bot_test.question').fill(faqs[studio.language].question)
+  await studio.click(admin, 'routing_test.submit')
   await admin.locator('.test-result strong').waitFor()
   await studio.save('bot-test', admin)
 }

@@ -8,10 +8,10 @@ import { composer, type Studio, select, send } from './studio.ts'
 export async function answerFirstMessage(studio: Studio): Promise<Page> {
   const admin = await fillInSetup(studio)
   await studio.save('setup', admin.locator('form'))
-  await studio.click(admin, 'start.go')
-  await studio.field(admin, 'look.name').fill('Pinemoss')
-  await admin.getByRole('link', { name: studio.t('setup.next', { step: studio.t('setup.page') }) }).click()
-  await studio.see(admin, 'put.waiting')
+  await studio.click(admin, 'create_site.submit')
+  await studio.field(admin, 'appearance.name').fill('Pinemoss')
+  await admin.getByRole('link', { name: studio.t('setup.next', { step: studio.t('setup.install') }) }).click()
+  await studio.see(admin, 'install.not_detected')
   const snippet = await admin.locator('pre').innerText()
   await studio.save('install', admin)
 
@@ -23,14 +23,14 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
     .getByText(/2 p\.m\.|14:00/)
     .waitFor()
   await studio.save('first-message', shop)
-  await studio.click(widget, 'talk.person')
+  await studio.click(widget, 'chat.handoff')
 
   const console_ = await studio.open(studio.url('console/'), admin.context())
   await select(console_, question, '')
   await send(composer(console_), answer, widget)
   await studio.savePair('first-reply', shop, console_)
-  await studio.click(console_.getByRole('main'), 'do.resolve')
-  await studio.see(widget, 'rate.ask')
+  await studio.click(console_.getByRole('main'), 'action.resolve')
+  await studio.see(widget, 'rating.title')
   await shop.close()
   await install(studio, admin, snippet)
   await admin.close()
@@ -39,23 +39,23 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
 
 export async function killNode(studio: Studio): Promise<void> {
   const admin = await fillInSetup(studio)
-  await studio.click(admin, 'start.go')
-  await studio.see(admin, 'setup.site_why')
+  await studio.click(admin, 'create_site.submit')
+  await studio.see(admin, 'setup.site_hint')
 
   const [question, before, after, thanks] = studio.shop.failover
   const others = [1, 2].map(index => `127.0.0.1:${studio.node(index).port}`).join(',')
   const { shop, widget, field } = await openChat(studio, admin, `demo/?nodes=${others}`)
   await send(field, question, widget.getByRole('log'))
-  await studio.click(widget, 'talk.person')
+  await studio.click(widget, 'chat.handoff')
   const console_ = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
   await select(console_, question, '')
   await send(composer(console_), before, widget)
 
   const cluster = await studio.open(`http://127.0.0.1:${studio.node(1).admin}/cluster/`)
-  await studio.field(cluster, 'enter.secret').fill(await studio.secret('admin-password'))
-  await studio.click(cluster, 'enter.go')
+  await studio.field(cluster, 'cluster_sign_in.secret').fill(await studio.secret('admin-password'))
+  await studio.click(cluster, 'cluster_sign_in.submit')
   await studio.see(cluster, 'health.up', { n: 3 })
-  await studio.see(cluster, 'health.good')
+  await studio.see(cluster, 'health.ok')
 
   studio.cluster.kill(studio.node(0))
   await send(composer(console_), after, widget)
@@ -65,7 +65,7 @@ export async function killNode(studio: Studio): Promise<void> {
   await studio.save('cluster', cluster)
 
   await studio.cluster.run(studio.node(0))
-  await studio.see(cluster, 'health.good')
+  await studio.see(cluster, 'health.ok')
 }
 
 async function install(studio: Studio, admin: Page, snippet: string): Promise<void> {
@@ -76,7 +76,7 @@ async function install(studio: Studio, admin: Page, snippet: string): Promise<vo
     await studio.field(page, 'bubble.open').waitFor()
     await admin
       .getByRole('status')
-      .filter({ hasText: studio.t('put.there') })
+      .filter({ hasText: studio.t('install.detected') })
       .getByText(website.origin)
       .waitFor()
     await page.context().close()
@@ -87,8 +87,8 @@ async function install(studio: Studio, admin: Page, snippet: string): Promise<vo
 
 async function fillInSetup(studio: Studio): Promise<Page> {
   const page = await studio.open(await studio.secret('setup-link'))
-  await studio.field(page, 'in.name').fill(studio.shop.owner.username)
-  await studio.field(page, 'in.password').fill(PASSWORD)
+  await studio.field(page, 'sign_in.name').fill(studio.shop.owner.username)
+  await studio.field(page, 'sign_in.password').fill(PASSWORD)
   return page
 }
 
@@ -97,5 +97,5 @@ async function openChat(studio: Studio, admin: Page, path: string) {
   await studio.click(shop, 'bubble.open')
   const widget = shop.frameLocator('iframe')
   await studio.click(widget, 'home.start')
-  return { shop, widget, field: studio.field(widget, 'talk.write') }
+  return { shop, widget, field: studio.field(widget, 'chat.placeholder') }
 }

@@ -114,8 +114,8 @@ export class Studio {
     return chat
   }
 
-  field(scope: Scope, key: Key, places?: Record<string, string | number>): Locator {
-    return scope.getByLabel(this.t(key, places), { exact: true })
+  field(scope: Scope, key: Key, placeholders?: Record<string, string | number>): Locator {
+    return scope.getByLabel(this.t(key, placeholders), { exact: true })
   }
 
   click(scope: Scope, key: Key, role: 'button' | 'link' | 'menuitem' | 'option' = 'button'): Promise<void> {
@@ -125,8 +125,8 @@ export class Studio {
       .click()
   }
 
-  see(scope: Scope, key: Key, places?: Record<string, string | number>): Promise<void> {
-    return scope.getByText(this.t(key, places)).filter({ visible: true }).first().waitFor()
+  see(scope: Scope, key: Key, placeholders?: Record<string, string | number>): Promise<void> {
+    return scope.getByText(this.t(key, placeholders)).filter({ visible: true }).first().waitFor()
   }
 
   /** Saves a page, or one element of it. */

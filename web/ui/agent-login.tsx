@@ -9,11 +9,11 @@ import { OtherMethods, SecondStep } from './sign-in/lazy-parts.ts'
 const ForgotPassword = lazy(() => import('./forgot-password.tsx').then(file => file.ForgotPassword))
 
 const ERRORS: Record<number, ConsoleKey> = {
-  400: 'in.wrong',
-  401: 'in.wrong',
-  403: 'in.sso_required',
-  404: 'in.wrong',
-  429: 'in.many',
+  400: 'sign_in.invalid_credentials',
+  401: 'sign_in.invalid_credentials',
+  403: 'sign_in.sso_required',
+  404: 'sign_in.invalid_credentials',
+  429: 'sign_in.rate_limited',
 }
 const FIELDS = ['site', 'name', 'password'] as const
 const AUTOCOMPLETE = { site: 'organization', name: 'username', password: 'current-password' } as const
@@ -37,16 +37,16 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
   const focused = last.name ? 'password' : last.site ? 'name' : 'site'
   return (
     <LoginForm
-      title={t('in.title')}
+      title={t('sign_in.title')}
       fields={FIELDS.map(name => ({
         name,
-        label: t(`in.${name}`),
+        label: t(`sign_in.${name}`),
         autocomplete: AUTOCOMPLETE[name],
         value: name === 'password' ? '' : last[name],
         hasFocus: name === focused,
         ...(name === 'site' && { onText: setTypedSite }),
       }))}
-      submitLabel={t('in.go')}
+      submitLabel={t('sign_in.submit')}
       onSubmit={({ site = '', name = '', password = '' }) =>
         login(nodes, site.trim(), name.trim(), password).then(onLogin, async error => {
           const next = await ticketOf(error)
@@ -57,11 +57,11 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
       }
       alternatives={<OtherMethods nodes={nodes} site={typedSite.trim()} onLogin={onLogin} />}
       explain={error => {
-        const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'in.nobody'
-        return { text: t(key), fields: key === 'in.wrong' ? FIELDS : [] }
+        const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'sign_in.unreachable'
+        return { text: t(key), fields: key === 'sign_in.invalid_credentials' ? FIELDS : [] }
       }}
       link={{
-        label: t('reset.forgot'),
+        label: t('password_reset.forgot'),
         onClick({ site = '', name = '' }) {
           setLast({ site, name })
           setResetting(true)
@@ -70,7 +70,7 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
     >
       {wasSignedOut && (
         <p class="quiet" role="status">
-          {t('in.ended')}
+          {t('sign_in.session_expired')}
         </p>
       )}
     </LoginForm>

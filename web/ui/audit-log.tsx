@@ -43,18 +43,18 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
   return (
     <>
       <button type="button" class="btn small audit-page" onClick={() => void load(null)}>
-        {t('audit.newest')}
+        {t('audit.show_latest')}
       </button>
-      {entries !== null && shown.length === 0 && <p>{t('audit.none')}</p>}
+      {entries !== null && shown.length === 0 && <p>{t('audit.empty')}</p>}
       {shown.length > 0 && (
         <div class="audit">
           <table>
             <thead>
               <tr>
-                <th>{t('audit.when')}</th>
-                <th>{t('audit.who')}</th>
-                <th>{t('audit.what')}</th>
-                <th>{t('audit.address')}</th>
+                <th>{t('audit.time')}</th>
+                <th>{t('audit.user')}</th>
+                <th>{t('audit.action')}</th>
+                <th>{t('audit.ip_address')}</th>
               </tr>
             </thead>
             <tbody>
@@ -67,8 +67,8 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
                     <code class="quiet">
                       {method} {target.replace(/^\/(admin\/)?v1\//, '')}
                     </code>
-                    {phase === 'refused' && <span class="tag warn">{t('audit.refused')}</span>}
-                    {phase === 'begun' && <span class="tag">{t('audit.open')}</span>}
+                    {phase === 'refused' && <span class="tag warn">{t('audit.denied')}</span>}
+                    {phase === 'begun' && <span class="tag">{t('audit.outcome_unknown')}</span>}
                     {phase === 'done' && status >= 400 && <span class="tag warn">{status}</span>}
                   </td>
                   <td class="quiet num">{address}</td>
@@ -80,7 +80,7 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
       )}
       {next !== null && (
         <button type="button" class="btn audit-page" onClick={() => void load(next)}>
-          {t('audit.earlier')}
+          {t('audit.show_older')}
         </button>
       )}
     </>

@@ -18,5 +18,5 @@ export function BotAvatar({ size }: { size: 24 | 28 | 36 }) {
 }
 
 export function BotBadge() {
-  return <span class="bot-badge">{useTranslator()('talk.bot')}</span>
+  return <span class="bot-badge">{useTranslator()('chat.bot')}</span>
 }

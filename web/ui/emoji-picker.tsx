@@ -32,7 +32,7 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
     event.stopPropagation()
   }
   return (
-    <fieldset ref={root} class="emoji" aria-label={t('talk.emoji')} onKeyDown={onKeyDown}>
+    <fieldset ref={root} class="emoji" aria-label={t('chat.emoji')} onKeyDown={onKeyDown}>
       {EMOJI.map((emoji, at) => (
         <button type="button" key={emoji} tabIndex={at === 0 ? 0 : -1} onClick={() => onPick(emoji)}>
           {emoji}

@@ -19,24 +19,30 @@ export function ForgotPassword({ nodes, site, name, onBack }: ForgotPasswordProp
     return (
       <LoginForm
         key="sent"
-        title={t('reset.sent')}
+        title={t('password_reset.sent')}
         fields={[]}
-        submitLabel={t('reset.back')}
+        submitLabel={t('password_reset.back')}
         onSubmit={async () => onBack()}
         explain={() => ({ text: '' })}
       >
-        <p role="alert">{t('reset.sent_why')}</p>
+        <p role="alert">{t('password_reset.sent_description')}</p>
       </LoginForm>
     )
   }
   return (
     <LoginForm
-      title={t('reset.title')}
+      title={t('password_reset.title')}
       fields={[
-        { name: 'site', label: t('in.site'), autocomplete: 'organization', value: site, hasFocus: !site },
-        { name: 'name', label: t('reset.name'), autocomplete: 'username', value: name, hasFocus: Boolean(site) },
+        { name: 'site', label: t('sign_in.site'), autocomplete: 'organization', value: site, hasFocus: !site },
+        {
+          name: 'name',
+          label: t('password_reset.username'),
+          autocomplete: 'username',
+          value: name,
+          hasFocus: Boolean(site),
+        },
       ]}
-      submitLabel={t('reset.send')}
+      submitLabel={t('password_reset.send')}
       onSubmit={async ({ site = '', name = '' }) => {
         await requestReset(nodes, { site: site.trim(), name: name.trim(), language: t.language })
         setSent(true)
@@ -44,10 +50,16 @@ export function ForgotPassword({ nodes, site, name, onBack }: ForgotPasswordProp
       explain={error => {
         const status = error instanceof ApiError ? error.status : 0
         return {
-          text: t(status === 429 ? 'reset.many' : status >= 400 && status < 500 ? 'reset.unavailable' : 'in.nobody'),
+          text: t(
+            status === 429
+              ? 'password_reset.rate_limited'
+              : status >= 400 && status < 500
+                ? 'password_reset.unavailable'
+                : 'sign_in.unreachable',
+          ),
         }
       }}
-      link={{ label: t('reset.back'), onClick: onBack }}
+      link={{ label: t('password_reset.back'), onClick: onBack }}
     />
   )
 }

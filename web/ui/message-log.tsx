@@ -26,7 +26,7 @@ export function MessageLog({ scroll, isLoading, status, jumpLabel, children }: M
         ref={scroll.log}
         class="log"
         role="log"
-        aria-label={t('talk.log')}
+        aria-label={t('chat.log')}
         aria-live={isLoading ? 'off' : 'polite'}
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
         tabIndex={0}

@@ -13,7 +13,7 @@ export function visitorName(
   t: ConsoleTranslator,
 ) {
   const name = truncate(sanitizeName(line?.name ?? ''), NAME_CHARS_MAX)
-  return name || t('con.visitor', { id: session.slice(0, 4).toUpperCase() })
+  return name || t('inbox.visitor', { id: session.slice(0, 4).toUpperCase() })
 }
 
 /** Returns the first word of a Latin name, or a Chinese name in full. */

@@ -11,10 +11,10 @@ export function SendFailure({ class: className, item, outbox }: SendFailureProps
   const t = useTranslator()
   return (
     <p class={`${className} is-bad`} role="alert">
-      {t(item.failure === 'too_long' || item.failure === 'forbidden' ? `talk.${item.failure}` : 'talk.failed')}
+      {t(item.failure === 'too_long' || item.failure === 'forbidden' ? `chat.${item.failure}` : 'chat.failed')}
       {item.failure !== 'too_long' && (
         <button type="button" onClick={() => outbox.retry(item.key)}>
-          {t('again')}
+          {t('retry')}
         </button>
       )}
       <button type="button" onClick={() => outbox.discard(item.key)}>

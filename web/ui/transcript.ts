@@ -22,7 +22,7 @@ export function buildTranscript(title: string, lines: readonly Line[], t: Transl
 }
 
 function textOf({ text, files, isRecalled, encryption }: Line, t: Translator): string {
-  if (isRecalled) return t('talk.recalled')
+  if (isRecalled) return t('chat.recalled')
   if (encryption === 'unreadable') return t('e2e.unreadable')
-  return [text, ...files.map(({ name }) => `${t('talk.file')}: ${name}`)].filter(Boolean).join('\n')
+  return [text, ...files.map(({ name }) => `${t('chat.file')}: ${name}`)].filter(Boolean).join('\n')
 }

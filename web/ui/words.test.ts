@@ -45,8 +45,8 @@ it("picks the user's language, or else English", () => {
 describe('createTranslator', () => {
   it('inserts numbers and names without interpreting them', () => {
     const t = createTranslator(en, 'en')
-    expect(t('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
-    expect(t('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
-    expect(t('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
+    expect(t('home.reply_time', { n: 1 })).toBe('Usually replies in about a minute')
+    expect(t('home.reply_time', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
+    expect(t('chat.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
   })
 })

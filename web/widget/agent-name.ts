@@ -6,4 +6,4 @@ const NAME_MAX = 60
 
 /** Returns the name that the visitor sees for an agent. It falls back to the site's name. */
 export const agentName = (agent: Agent | null, site: ChatState['site'], t: Translator) =>
-  truncate(sanitizeName(agent?.name ?? site.appearance.name ?? ''), NAME_MAX) || t('talk.us')
+  truncate(sanitizeName(agent?.name ?? site.appearance.name ?? ''), NAME_MAX) || t('chat.team')

@@ -26,7 +26,7 @@ export function Alerts({ state, chat, host, page }: AlertsProps) {
     if (page.received && (page.view !== 'open' || document.hidden) && !preference('muted')) chime()
   }, [page.received])
 
-  const content = page.view === 'open' ? null : contentOf(state, t('talk.file'))
+  const content = page.view === 'open' ? null : contentOf(state, t('chat.file'))
   if (!content || content.id === dismissed) return null
   const dismiss = () => {
     // Dismissing a message preview does not mark the message as read.

@@ -52,7 +52,7 @@ function useLook(host: HostActions, { site, refused, unread }: ChatState, page: 
   useEffect(() => {
     if (!t) return undefined
     const { color, corner, offset_x: offsetX, offset_y: offsetY, label } = site.appearance
-    const title = t('talk.title', { name: agentName(null, site, t) })
+    const title = t('chat.title', { name: agentName(null, site, t) })
     const labels = [t('bubble.open'), t('bubble.close')] as const
     document.title = count ? `(${count}) ${title}` : title
     const send = () =>

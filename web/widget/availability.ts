@@ -8,7 +8,7 @@ export const isUnstaffed = (site: SiteInfo) => !site.isOpen || site.isAvailable 
 export const isAway = (site: SiteInfo) => isUnstaffed(site) && !site.hasBot
 
 /** Mentions email only if the site can send it. */
-export const awayPromise = (site: SiteInfo): Key => (site.emailsReplies ? 'shut.how' : 'shut.how_here')
+export const awayPromise = (site: SiteInfo): Key => (site.emailsReplies ? 'away.hint' : 'away.hint_here')
 
 /** The usual reply time in whole minutes, unless it would mislead. */
 export const replyMinutes = (site: SiteInfo) =>

@@ -43,7 +43,7 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
 
   return (
     <main ref={root} class="proactive">
-      <h1 class="sr">{t('talk.title', { name: agentName(null, site, t) })}</h1>
+      <h1 class="sr">{t('chat.title', { name: agentName(null, site, t) })}</h1>
       <button type="button" class="proactive-open" onClick={() => host.open()}>
         <Avatar name={name} picture={card.agent?.picture} id={card.agent?.agent} />
         <span class="proactive-said">

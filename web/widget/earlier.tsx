@@ -27,7 +27,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
   useEffect(more, [state.items.length === 0, isOnline])
   return (
     <main class="earlier">
-      <Header title={t('home.earlier')} onBack={onBack} onClose={onClose} takesFocus />
+      <Header title={t('home.history')} onBack={onBack} onClose={onClose} takesFocus />
       <ul>
         {[...state.conversations].reverse().map(({ key, agent, lastAt, lastText }) => (
           <li key={key}>
@@ -43,7 +43,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
                   <span class="quiet">{ago(lastAt, t('now'))}</span>
                 </span>
                 <span class="cut" dir="auto">
-                  {lastText.slice(0, 200) || t('talk.file')}
+                  {lastText.slice(0, 200) || t('chat.file')}
                 </span>
               </span>
             </button>
@@ -52,7 +52,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
       </ul>
       {state.hasEarlier && (
         <button type="button" class="btn earlier-more" disabled={state.isLoadingEarlier || !isOnline} onClick={more}>
-          {t('talk.older')}
+          {t('chat.more')}
         </button>
       )}
     </main>

@@ -14,7 +14,7 @@ const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
 
 const FACES_MAX = 3
 const TOPICS_MAX = 4
-const REFUSALS = { no_site: 'net.no_site', identity_required: 'net.identity', encryption: 'e2e.stopped' } as const
+const REFUSALS = { no_site: 'status.no_site', identity_required: 'status.sign_in', encryption: 'e2e.stopped' } as const
 
 interface HomeProps {
   state: ChatState
@@ -60,7 +60,7 @@ export function Home(props: HomeProps) {
         {conversation && <LastConversation {...props} />}
         {(conversations.length > 1 || (conversation && hasEarlier)) && (
           <button type="button" class="card home-earlier" onClick={props.onEarlier}>
-            {t('home.earlier')}
+            {t('home.history')}
             <Icon path={next} size={16} flips />
           </button>
         )}
@@ -103,12 +103,12 @@ function Start({ state, onStart }: HomeProps) {
           </span>
         )}
         <div>
-          <h2>{away ? <Opening opens={site.opens} until={<span>{t('shut.now')}</span>} /> : t('home.here')}</h2>
-          {away ? <p>{t(awayPromise(site))}</p> : minutes && <p>{t('home.pace', { n: minutes })}</p>}
+          <h2>{away ? <Opening opens={site.opens} until={<span>{t('away.now')}</span>} /> : t('home.online')}</h2>
+          {away ? <p>{t(awayPromise(site))}</p> : minutes && <p>{t('home.reply_time', { n: minutes })}</p>}
         </div>
       </div>
       <button type="button" class="btn main" onClick={() => onStart()}>
-        {t(site.isOpen || !away ? 'home.start' : 'shut.title')}
+        {t(site.isOpen || !away ? 'home.start' : 'away.title')}
       </button>
     </section>
   )

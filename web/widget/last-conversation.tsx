@@ -24,7 +24,7 @@ export function LastConversation({ state, onContinue }: { state: ChatState; onCo
           <span class="quiet">{timeFormats(t.locale).ago(conversation.lastAt, t('now'))}</span>
         </span>
         <span class="cut" dir="auto">
-          {conversation.lastText.slice(0, 200) || t('talk.file')}
+          {conversation.lastText.slice(0, 200) || t('chat.file')}
         </span>
       </span>
       {unread > 0 && (

@@ -5,9 +5,9 @@ import type { Translator } from '../ui/words.ts'
 
 /** Describes when a closed site opens again. If `opens` is null or 0, it only says that the site is closed. */
 export function describeOpening(opens: SiteInfo['opens'], t: Translator): string {
-  if (!opens) return t('shut.now')
+  if (!opens) return t('away.now')
   const { day, clock } = timeFormats(t.locale)
-  return t('shut.until', { day: day(opens), time: clock(opens) })
+  return t('away.until', { day: day(opens), time: clock(opens) })
 }
 
 /** `describeOpening` as a component, so that the home screen can load the date formats on demand. */

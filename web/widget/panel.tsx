@@ -94,7 +94,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
       data-standalone={page.isStandalone || undefined}
       role="dialog"
       aria-modal={page.isFullScreen}
-      aria-label={t('talk.title', { name: agentName(null, state.site, t) })}
+      aria-label={t('chat.title', { name: agentName(null, state.site, t) })}
       onKeyDown={event => {
         if (event.key === 'Escape' && !isComposing(event)) onClose()
       }}

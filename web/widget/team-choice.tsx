@@ -12,7 +12,7 @@ export function TeamChoice({ teams, chosen, onChoose }: TeamChoiceProps) {
   const t = useTranslator()
   return (
     <fieldset class="field team-choice">
-      <legend class="label">{t('pre.about')}</legend>
+      <legend class="label">{t('form.topic')}</legend>
       <div class="picks">
         {teams.map(({ team, name }) => (
           <label key={team} class={team === chosen ? 'on' : ''}>

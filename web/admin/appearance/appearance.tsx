@@ -85,15 +85,15 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
               aria-disabled={!isChanged || state === 'busy'}
               onClick={() => isChanged && void publish()}
             >
-              {t('look.publish')}
+              {t('appearance.publish')}
             </button>
           </SectionTitle>
           <ErrorMessage problem={problem} onNewer={loadNewer} />
         </div>
         <section onFocusIn={() => (screen === 'bubble' || screen === 'form') && setScreen('home')}>
           <TextField
-            label={t('look.name')}
-            hint={t('look.name_why')}
+            label={t('appearance.name')}
+            hint={t('appearance.name_hint')}
             maxBytes={128}
             value={settings.name ?? ''}
             onText={name => change({ name })}
@@ -102,41 +102,41 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
           <ColorField color={settings.color ?? ''} onPick={color => change({ color })} />
           <GreetingFields {...editor} onLanguage={setLanguage} />
           <Switch
-            label={t('look.suggestions')}
-            hint={t('look.suggestions_why')}
+            label={t('appearance.suggestions')}
+            hint={t('appearance.suggestions_hint')}
             isOn={settings.suggestions === true}
             onSwitch={suggestions => change({ suggestions })}
           />
           <Switch
-            label={t('look.agents')}
+            label={t('appearance.show_teammates')}
             isOn={!settings.hide_agents}
             onSwitch={isOn => change({ hide_agents: !isOn })}
           />
           <Switch
-            label={t('look.branding')}
+            label={t('appearance.branding')}
             isOn={!settings.hide_branding}
             onSwitch={isOn => change({ hide_branding: !isOn })}
           />
         </section>
         <section onFocusIn={() => setScreen('bubble')}>
-          <h2>{t('look.bubble')}</h2>
+          <h2>{t('appearance.bubble')}</h2>
           <BubbleFields {...editor} />
         </section>
         <section onFocusIn={() => setScreen('form')}>
-          <h2>{t('look.form_title')}</h2>
+          <h2>{t('appearance.form_title')}</h2>
           <FormFields {...editor} />
           {teams.length > 0 && (
             <CheckboxGroup
-              label={t('look.teams')}
-              hint={t('look.teams_why')}
+              label={t('appearance.teams')}
+              hint={t('appearance.teams_hint')}
               options={teams.map(({ team, name }) => [team, name] as const)}
               chosen={settings.teams ?? []}
               onChange={chosen => change({ teams: chosen })}
             />
           )}
           <TextField
-            label={t('look.privacy')}
-            error={wasSubmitted && !hasValidPrivacyUrl(settings) ? t('look.bad_privacy') : undefined}
+            label={t('appearance.privacy')}
+            error={wasSubmitted && !hasValidPrivacyUrl(settings) ? t('appearance.invalid_privacy') : undefined}
             type="url"
             maxBytes={1024}
             placeholder="https://"

@@ -10,21 +10,21 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
   return (
     <>
       <TextField
-        label={t('look.label', { language: languageName(language, t.locale) })}
-        hint={t('look.label_why')}
+        label={t('appearance.label', { language: languageName(language, t.locale) })}
+        hint={t('appearance.label_hint')}
         maxBytes={100}
         lang={language}
         value={settings.label?.[language] ?? ''}
         onText={text => change({ label: { ...settings.label, [language]: text } })}
       />
       <div class="opt">
-        <span>{t('look.corner')}</span>
+        <span>{t('appearance.position')}</span>
         <SegmentedControl
-          label={t('look.corner')}
+          label={t('appearance.position')}
           value={settings.corner ?? 'right'}
           options={[
-            ['left', t('look.left')],
-            ['right', t('look.right')],
+            ['left', t('appearance.left')],
+            ['right', t('appearance.right')],
           ]}
           onPick={corner => change({ corner })}
         />
@@ -36,8 +36,8 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
           return (
             <TextField
               key={name}
-              label={t(`look.${name}`)}
-              error={isValid ? undefined : t('say.range', { min: 0, max: OFFSET_MAX })}
+              label={t(`appearance.${name}`)}
+              error={isValid ? undefined : t('common.out_of_range', { min: 0, max: OFFSET_MAX })}
               type="number"
               min={0}
               max={OFFSET_MAX}

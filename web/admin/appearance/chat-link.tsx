@@ -32,22 +32,22 @@ export function ChatLink() {
   return (
     <>
       <SectionTitle text={t('tab.link')} />
-      <p class="about">{t('link.about')}</p>
+      <p class="about">{t('chat_link.description')}</p>
       <div class="plain-form two">
         <SelectField
-          label={t('look.language')}
+          label={t('appearance.language')}
           value={locale}
           options={[
-            ['', t('link.any_language')],
+            ['', t('chat_link.any_language')],
             ...WIDGET_LANGUAGES.map(tag => [tag, languageName(tag, t.locale)] as const),
           ]}
           onPick={setLocale}
         />
         {teams.length > 0 && (
           <SelectField
-            label={t('route.team')}
+            label={t('routing.team')}
             value={team}
-            options={[['', t('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
+            options={[['', t('routing.default')], ...teams.map(each => [each.team, each.name] as const)]}
             onPick={setTeam}
           />
         )}
@@ -56,11 +56,11 @@ export function ChatLink() {
       <p>
         <a class="btn small" href={link} target="_blank" rel="noopener noreferrer">
           <Icon path={external} size={14} />
-          {t('put.try')}
+          {t('install.try_chat')}
         </a>
       </p>
-      {LOOPBACK.test(location.hostname) && <Warning>{t('link.local')}</Warning>}
-      <SectionTitle text={t('link.qr')} level={2} />
+      {LOOPBACK.test(location.hostname) && <Warning>{t('chat_link.local_warning')}</Warning>}
+      <SectionTitle text={t('chat_link.qr')} level={2} />
       <QrCode text={link} fileName={`${site.account.site}-chat`} />
     </>
   )
@@ -82,12 +82,18 @@ function QrCode({ text, fileName }: { text: string; fileName: string }) {
   const saveSvg = () => saveFile(`${fileName}.svg`, renderSVG(text, QR_OPTIONS), 'image/svg+xml')
   return (
     <div class="qr">
-      <canvas ref={canvas} width={size * MODULE_PX} height={size * MODULE_PX} role="img" aria-label={t('link.qr')} />
+      <canvas
+        ref={canvas}
+        width={size * MODULE_PX}
+        height={size * MODULE_PX}
+        role="img"
+        aria-label={t('chat_link.qr')}
+      />
       <button type="button" class="btn small" onClick={savePng}>
-        {t('link.download', { format: 'PNG' })}
+        {t('chat_link.download', { format: 'PNG' })}
       </button>
       <button type="button" class="btn small" onClick={saveSvg}>
-        {t('link.download', { format: 'SVG' })}
+        {t('chat_link.download', { format: 'SVG' })}
       </button>
     </div>
   )

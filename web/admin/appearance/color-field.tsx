@@ -14,10 +14,12 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
   const black = brightness === null ? 0 : contrast(brightness, 0)
   const isWhite = brightness !== null && white >= 4.5
   const contrastHint =
-    brightness === null ? '' : t(isWhite ? 'look.white' : 'look.black', { n: Math.floor(isWhite ? white : black) })
+    brightness === null
+      ? ''
+      : t(isWhite ? 'appearance.white_text' : 'appearance.black_text', { n: Math.floor(isWhite ? white : black) })
   return (
     <fieldset class="field">
-      <legend class="label">{t('look.color')}</legend>
+      <legend class="label">{t('appearance.color')}</legend>
       <div class="swatches">
         {PRESET_COLORS.map(each => (
           <button
@@ -32,7 +34,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
         ))}
         <input
           class="in"
-          aria-label={t('look.other_color')}
+          aria-label={t('appearance.custom_color')}
           aria-describedby={hint}
           aria-invalid={color !== '' && brightness === null}
           placeholder="#0f6b4f"
@@ -44,7 +46,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
         />
       </div>
       <p class={`hint ${color && brightness === null ? 'bad' : ''}`} id={hint}>
-        {color && brightness === null ? t('look.bad_color') : contrastHint}
+        {color && brightness === null ? t('appearance.invalid_color') : contrastHint}
       </p>
     </fieldset>
   )

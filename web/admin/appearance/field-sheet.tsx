@@ -51,14 +51,14 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
   return (
     <Sheet
       title={t(field ? 'field.edit' : 'field.add')}
-      submitLabel={t('do.done')}
+      submitLabel={t('action.done')}
       save={save}
       isChanged={draft !== initial}
       onClose={onClose}
     >
       <TextField
-        label={t('look.label', inLanguage)}
-        hint={t('field.label_why')}
+        label={t('appearance.label', inLanguage)}
+        hint={t('field.label_hint')}
         required={!field}
         maxBytes={LABEL_BYTES_MAX}
         lang={language}
@@ -66,15 +66,15 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
         onText={text => change({ label: text })}
       />
       <SelectField
-        label={t('attr.type')}
+        label={t('attribute.type')}
         value={type}
         options={TYPES.map(each => [each, t(`field.type_${each}`)] as const)}
         onPick={next => change({ type: next })}
       />
       {type === 'select' && (
         <TextField
-          label={t('attr.options')}
-          error={hasValidOptions ? undefined : t('field.bad_options', { n: OPTIONS_MAX })}
+          label={t('attribute.options')}
+          error={hasValidOptions ? undefined : t('field.invalid_options', { n: OPTIONS_MAX })}
           isMultiline
           required
           value={draft.options}
@@ -83,8 +83,8 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
       )}
       <TextField
         label={t('fact.other_name')}
-        hint={t('field.name_why')}
-        error={isTaken ? t('say.taken') : undefined}
+        hint={t('field.name_hint')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxBytes={64}
         value={name}

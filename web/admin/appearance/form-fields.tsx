@@ -35,7 +35,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
       {BUILT_IN.map(name => (
         <Switch
           key={name}
-          label={t(`look.ask_${name}`)}
+          label={t(`appearance.ask_${name}`)}
           isOn={builtIn(name).length > 0}
           onSwitch={isOn => setIncluded(name, isOn)}
         />
@@ -58,26 +58,26 @@ export function FormFields({ settings, language, change }: EditorProps) {
                   <button
                     type="button"
                     class="ib small"
-                    aria-label={t('do.edit_one', { name })}
+                    aria-label={t('action.edit_named', { name })}
                     onClick={() => edit(index)}
                   >
                     <Icon path={pen} size={16} />
                   </button>
-                  <MenuButton icon={more} label={t('do.more_of', { name })} buttonClass="ib small">
+                  <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="ib small">
                     {() => (
                       <>
                         {index > 0 && (
                           <MenuItem icon={arrowUp} onPick={() => move(index - 1)}>
-                            {t('do.up')}
+                            {t('action.move_up')}
                           </MenuItem>
                         )}
                         {index < custom.length - 1 && (
                           <MenuItem icon={arrowDown} onPick={() => move(index + 1)}>
-                            {t('do.down')}
+                            {t('action.move_down')}
                           </MenuItem>
                         )}
                         <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, index))}>
-                          {t('do.remove')}
+                          {t('action.remove')}
                         </MenuItem>
                       </>
                     )}

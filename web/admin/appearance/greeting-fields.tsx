@@ -21,14 +21,14 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
   return (
     <>
       <SelectField
-        label={t('look.language')}
-        hint={t('look.language_why')}
+        label={t('appearance.language')}
+        hint={t('appearance.language_hint')}
         value={language}
         options={languageOptions(languages.filter(hasTexts), language, t)}
         onPick={onLanguage}
       />
       <TextField
-        label={t('look.greeting')}
+        label={t('appearance.greeting')}
         isMultiline
         rows={2}
         maxBytes={500}
@@ -37,7 +37,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         onText={text => change({ greeting: { ...settings.greeting, [language]: text } })}
       />
       <fieldset class="topics">
-        <legend class="label">{t('look.topics')}</legend>
+        <legend class="label">{t('appearance.topics')}</legend>
         {topics.map((topic, index) => (
           <div key={index}>
             <input
@@ -45,14 +45,14 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
               lang={language}
               dir="auto"
               maxLength={TOPIC_LENGTH_MAX}
-              aria-label={t('look.topic', { n: index + 1 })}
+              aria-label={t('appearance.topic', { n: index + 1 })}
               value={topic}
               onInput={event => setTopics(replaceAt(topics, index, event.currentTarget.value))}
             />
             <button
               type="button"
               class="ib"
-              aria-label={t('do.remove_one', { name: topic || t('look.topic', { n: index + 1 }) })}
+              aria-label={t('action.remove_named', { name: topic || t('appearance.topic', { n: index + 1 }) })}
               onClick={() => setTopics(removeAt(topics, index))}
             >
               <Icon path={close} size={16} />
@@ -62,7 +62,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         {topics.length < TOPICS_MAX && (
           <button type="button" class="btn bare small" onClick={() => setTopics([...topics, ''])}>
             <Icon path={plus} size={14} />
-            {t('look.add_topic')}
+            {t('appearance.add_topic')}
           </button>
         )}
       </fieldset>

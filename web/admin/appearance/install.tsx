@@ -25,26 +25,26 @@ export function Install() {
   const resource = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
   const snippet = SNIPPETS[kind](node, site.account.site, useFingerprint())
-  const body = encodeURIComponent(`${t('put.why')}\n\n${snippet}`)
+  const body = encodeURIComponent(`${t('install.description')}\n\n${snippet}`)
   return (
     <>
-      <SectionTitle text={t('put.title')} />
-      <p class="about">{t('put.why')}</p>
+      <SectionTitle text={t('install.title')} />
+      <p class="about">{t('install.description')}</p>
       <SegmentedControl
-        label={t('put.kind')}
+        label={t('install.method')}
         value={kind}
         options={[
           ['html', 'HTML'],
-          ['tag', t('put.tag')],
+          ['tag', t('install.script_tag')],
           ['npm', 'npm'],
         ]}
         onPick={setKind}
       />
-      <Code text={snippet} label={t('put.title')} />
+      <Code text={snippet} label={t('install.title')} />
       <p class="save-row">
-        <a class="btn small" href={`mailto:?subject=${encodeURIComponent(t('put.subject'))}&body=${body}`}>
+        <a class="btn small" href={`mailto:?subject=${encodeURIComponent(t('install.email_subject'))}&body=${body}`}>
           <Icon path={mail} size={14} />
-          {t('put.send')}
+          {t('install.send_to_developer')}
         </a>
       </p>
       <LastSeenPage />
@@ -70,11 +70,11 @@ function LastSeenPage() {
     <div class={`seen ${newest ? 'is-there' : ''}`} role="status">
       <Icon path={newest ? check : clock} />
       <span>
-        <b>{t(newest ? 'put.there' : 'put.waiting')}</b>
+        <b>{t(newest ? 'install.detected' : 'install.not_detected')}</b>
         <span class="cut" dir="auto">
           {newest
-            ? `${newest.url ?? t('put.unnamed')} · ${timeFormats(t.locale).ago(newest.at_ms, t('now'))}`
-            : t('put.waiting_why')}
+            ? `${newest.url ?? t('install.unknown_page')} · ${timeFormats(t.locale).ago(newest.at_ms, t('now'))}`
+            : t('install.not_detected_hint')}
         </span>
       </span>
       <a
@@ -83,7 +83,7 @@ function LastSeenPage() {
         target="_blank"
         rel="noopener noreferrer"
       >
-        {t('put.try')}
+        {t('install.try_chat')}
       </a>
     </div>
   )
@@ -110,9 +110,9 @@ function Origins({ settings, etag }: { settings: AppearanceSettings; etag: strin
       }}
     >
       <TextField
-        label={t('put.origins')}
-        hint={t('put.origins_why')}
-        error={isInvalid ? t('put.bad_origin') : undefined}
+        label={t('install.origins')}
+        hint={t('install.origins_hint')}
+        error={isInvalid ? t('install.invalid_origin') : undefined}
         isMultiline
         placeholder="https://shop.example"
         value={text}
@@ -124,7 +124,7 @@ function Origins({ settings, etag }: { settings: AppearanceSettings; etag: strin
       <ErrorMessage problem={isInvalid ? null : problem} />
       <p class="save-row">
         <button type="submit" class="btn" aria-disabled={text === initial}>
-          {t('do.save')}
+          {t('action.save')}
         </button>
         {text === initial && <SaveIndicator state={state} />}
       </p>

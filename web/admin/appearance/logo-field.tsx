@@ -22,15 +22,15 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
   }
   return (
     <fieldset class="field">
-      <legend class="label">{t('look.logo')}</legend>
+      <legend class="label">{t('appearance.logo')}</legend>
       <div class="logo-field">
-        {url && <img src={url} alt={t('look.logo')} />}
+        {url && <img src={url} alt={t('appearance.logo')} />}
         <button type="button" class="btn small" onClick={() => input.current?.click()}>
-          {t(url ? 'look.logo_replace' : 'look.logo_upload')}
+          {t(url ? 'appearance.logo_replace' : 'appearance.logo_upload')}
         </button>
         {url && (
           <button type="button" class="btn bare small" onClick={() => onChange({ file: new Blob(), url: null })}>
-            {t('look.logo_remove')}
+            {t('appearance.logo_remove')}
           </button>
         )}
         <input
@@ -46,7 +46,7 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
         />
       </div>
       <p class={`hint ${isRefused ? 'bad' : ''}`} aria-live="polite">
-        {t(isRefused ? 'look.bad_logo' : 'look.logo_why', { n: LOGO_MIB_MAX })}
+        {t(isRefused ? 'appearance.invalid_logo' : 'appearance.logo_hint', { n: LOGO_MIB_MAX })}
       </p>
     </fieldset>
   )

@@ -56,7 +56,7 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
     canChooseTeam: (settings.teams?.length ?? 0) > 1,
     teams: teams.filter(({ team }) => !settings.teams?.length || settings.teams.includes(team)),
     agents,
-    said: [t('look.visitor_says'), t('look.agent_says')],
+    said: [t('appearance.sample_question'), t('appearance.sample_answer')],
   }
   const text = JSON.stringify(options)
   useEffect(() => {
@@ -65,27 +65,33 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
   const label = localized(appearance.label, locale)
   const brand = brandOf(settings.color ?? '', theme)
   return (
-    <section class="see" aria-label={t('look.preview')}>
+    <section class="see" aria-label={t('appearance.preview')}>
       <div class="see-what">
         <SegmentedControl
-          label={t('look.screen')}
+          label={t('appearance.screen')}
           value={screen}
-          options={SCREENS.map(each => [each, t(`look.${each}`)] as const)}
+          options={SCREENS.map(each => [each, t(`appearance.${each}`)] as const)}
           onPick={onScreen}
         />
         <SegmentedControl
-          label={t('look.theme')}
+          label={t('appearance.theme')}
           value={theme}
           options={[
-            ['light', t('look.light')],
-            ['dark', t('look.dark')],
+            ['light', t('appearance.light')],
+            ['dark', t('appearance.dark')],
           ]}
           onPick={setTheme}
         />
       </div>
-      <iframe ref={frame} src="preview/" title={t('look.preview')} data-theme={theme} hidden={screen === 'bubble'} />
+      <iframe
+        ref={frame}
+        src="preview/"
+        title={t('appearance.preview')}
+        data-theme={theme}
+        hidden={screen === 'bubble'}
+      />
       {screen === 'bubble' && (
-        <div class="sample-page" data-theme={theme} role="img" aria-label={t('look.bubble')}>
+        <div class="sample-page" data-theme={theme} role="img" aria-label={t('appearance.bubble')}>
           <span
             class="sample-bubble"
             lang={locale}

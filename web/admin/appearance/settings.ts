@@ -50,7 +50,7 @@ export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean
 export const languageOptions = (customized: readonly string[], selected: string, t: AdminTranslator) =>
   [...new Set([...WIDGET_LANGUAGES, ...customized, selected])].map(tag => {
     const name = languageName(tag, t.locale)
-    return [tag, customized.includes(tag) ? t('look.customized', { name }) : name] as const
+    return [tag, customized.includes(tag) ? t('appearance.customized', { name }) : name] as const
   })
 
 /** The name of a language in the user's language, such as "German" or "Traditional Chinese". */

@@ -23,17 +23,19 @@ export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void 
     <Sheet title={t('accuracy.title', { name: titleOf(bot) })} isWide onClose={onClose}>
       <p role="status">
         {!evaluation && !problem && t('accuracy.running')}
-        {evaluation && evaluation.questions > 0 && t('accuracy.about', { n: evaluation.questions })}
+        {evaluation && evaluation.questions > 0 && t('accuracy.description', { n: evaluation.questions })}
       </p>
       {problem && (
         <div class="retry">
           <ErrorMessage problem={problem} text="accuracy.failed" />
           <button type="button" class="btn" onClick={() => void run()}>
-            {t('again')}
+            {t('retry')}
           </button>
         </div>
       )}
-      {evaluation?.questions === 0 && <EmptyState title={t('accuracy.none')} text={t('accuracy.none_why')} />}
+      {evaluation?.questions === 0 && (
+        <EmptyState title={t('accuracy.not_enough_data')} text={t('accuracy.not_enough_data_hint')} />
+      )}
       {evaluation && evaluation.questions > 0 && (
         <>
           <div class="accuracy-figures">
@@ -63,7 +65,7 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
   return (
     <section class="sheet-part">
       <h3>{t('bots.threshold')}</h3>
-      <p class="hint">{t('accuracy.thresholds_why', { threshold: formatConfidence(bot.threshold, t) })}</p>
+      <p class="hint">{t('accuracy.thresholds_hint', { threshold: formatConfidence(bot.threshold, t) })}</p>
       <table class="thresholds">
         <thead>
           <tr>
@@ -86,7 +88,7 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={t(isCurrent ? 'accuracy.current_one' : 'accuracy.use_one', { threshold: shown })}
+                    aria-label={t(isCurrent ? 'accuracy.current_named' : 'accuracy.use_named', { threshold: shown })}
                     aria-disabled={isCurrent}
                     onClick={() => isCurrent || void adopt(threshold)}
                   >
@@ -108,7 +110,7 @@ function ConfusedEntries({ pairs }: { pairs: Evaluation['confused'] }) {
   return (
     <section class="sheet-part">
       <h3>{t('accuracy.confused')}</h3>
-      <p class="hint">{t('accuracy.confused_why')}</p>
+      <p class="hint">{t('accuracy.confused_hint')}</p>
       <ul class="rows">
         {pairs.map(({ expected, got, count, example }) => (
           <li key={`${expected}/${got}`}>

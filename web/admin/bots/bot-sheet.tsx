@@ -52,15 +52,15 @@ export function BotSheet({ bot, taken, onClose }: Props) {
   const name = bot?.name ?? typedName ?? suggestName(draft.display_name, taken)
   return (
     <Sheet
-      title={bot ? titleOf(bot) : t('bots.one')}
+      title={bot ? titleOf(bot) : t('bots.new')}
       isWide
       onClose={onClose}
       isChanged={draft !== initial || typedName !== null}
       save={() => site.write('PUT', botPath(name), settingsFrom(draft))}
     >
       <TextField
-        label={t('say.name')}
-        hint={t('bots.name_why')}
+        label={t('common.name')}
+        hint={t('bots.name_hint')}
         required
         maxLength={64}
         value={draft.display_name}
@@ -76,17 +76,17 @@ export function BotSheet({ bot, taken, onClose }: Props) {
         <SelectField
           label={t('bots.team')}
           value={draft.team ?? ''}
-          options={[['', t('bots.team_usual')], ...teams.map(each => [each.team, each.name] as const)]}
+          options={[['', t('bots.team_default')], ...teams.map(each => [each.team, each.name] as const)]}
           onPick={team => change({ team: team || null })}
         />
       </div>
-      <ConditionsEditor rows={draft.when} hint={t('bots.when_why')} onChange={when => change({ when })} />
+      <ConditionsEditor rows={draft.when} hint={t('bots.conditions_hint')} onChange={when => change({ when })} />
       <PluginFields draft={draft} change={change} />
-      <Switch label={t('bots.on')} hint={t('bots.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Switch label={t('bots.enabled')} hint={t('bots.enabled_hint')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Foldout title={t('bots.answering')}>
         <AnswerFields draft={draft} change={change} />
       </Foldout>
-      <Foldout title={t('test.step_llm')} isOpen={initial.llm !== null}>
+      <Foldout title={t('bot_test.step_llm')} isOpen={initial.llm !== null}>
         <LlmFields draft={draft} change={change} />
       </Foldout>
       <Foldout title={t('bots.details')}>
@@ -96,8 +96,8 @@ export function BotSheet({ bot, taken, onClose }: Props) {
         <AdvancedFields draft={draft} change={change} />
         <TextField
           label={t('bots.api_name')}
-          hint={t('say.plain_name')}
-          error={!bot && typedName !== null && isTaken(name, taken) ? t('say.taken') : undefined}
+          hint={t('common.invalid_name')}
+          error={!bot && typedName !== null && isTaken(name, taken) ? t('common.name_taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -115,7 +115,7 @@ function StepSwitch({ step, draft, change }: DraftProps & { step: keyof BotDraft
   return (
     <Switch
       label={t(`bots.${step}`)}
-      hint={t(`bots.${step}_why`)}
+      hint={t(`bots.${step}_hint`)}
       isOn={draft.steps[step]}
       onSwitch={isOn => change({ steps: { ...draft.steps, [step]: isOn } })}
     />
@@ -129,7 +129,7 @@ function AnswerFields({ draft, change }: DraftProps) {
       <StepSwitch step="knowledge" draft={draft} change={change} />
       <TextField
         label={t('bots.threshold_percent')}
-        hint={t('bots.threshold_why')}
+        hint={t('bots.threshold_hint')}
         type="number"
         required
         min={0}
@@ -171,7 +171,7 @@ function EntityFields({ draft, change }: DraftProps) {
             <button
               type="button"
               class="ib"
-              aria-label={t('do.remove_one', { name: pattern.attribute || t('bots.pattern_regex') })}
+              aria-label={t('action.remove_named', { name: pattern.attribute || t('bots.pattern_regex') })}
               onClick={() => change({ patterns: removeAt(patterns, index) })}
             >
               <Icon path={close} size={16} />
@@ -186,7 +186,7 @@ function EntityFields({ draft, change }: DraftProps) {
           <Icon path={plus} size={14} />
           {t('bots.pattern_add')}
         </button>
-        <p class="hint">{t('bots.patterns_why', { regex: 'PM-\\d{6}' })}</p>
+        <p class="hint">{t('bots.patterns_hint', { regex: 'PM-\\d{6}' })}</p>
       </fieldset>
     </>
   )
@@ -198,7 +198,7 @@ function AdvancedFields({ draft, change }: DraftProps) {
     ({
       type: 'number',
       label: t(`bots.${field}`),
-      hint: t(`bots.${field}_why`),
+      hint: t(`bots.${field}_hint`),
       value: draft[field],
       onText: (text: string) => change({ [field]: text }),
     }) as const
@@ -214,7 +214,7 @@ function AdvancedFields({ draft, change }: DraftProps) {
       </div>
       <Switch
         label={t('bots.custom')}
-        hint={t('bots.custom_why')}
+        hint={t('bots.custom_hint')}
         isOn={draft.webhook}
         onSwitch={webhook => change({ webhook })}
       />

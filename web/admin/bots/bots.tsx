@@ -37,14 +37,14 @@ export function Bots() {
     <>
       <EditableList<BotList, Bot>
         title="nav.bots"
-        about="bots.about"
-        addLabel="bots.one"
+        about="bots.description"
+        addLabel="bots.new"
         path="bots"
         rows={list => byPriority(list.bots)}
         nameOf={bot => (bots.filter(each => titleOf(each) === titleOf(bot)).length > 1 ? bot.name : titleOf(bot))}
         searchTextOf={({ name }) => name}
         pathOf={({ name }) => botPath(name)}
-        removeWarning="bots.remove_why"
+        removeWarning="bots.remove_warning"
         empty={add => <FirstSteps onCreate={add} />}
         renderRow={bot => <BotRow bot={bot} />}
         actions={bot =>
@@ -53,7 +53,7 @@ export function Bots() {
               <button type="button" class="btn small" onClick={() => open({ sheet: 'accuracy', name: bot.name })}>
                 {t('accuracy.check')}
               </button>
-              <MenuButton icon={more} label={t('do.more_of', { name: titleOf(bot) })} buttonClass="ib small">
+              <MenuButton icon={more} label={t('action.more_for', { name: titleOf(bot) })} buttonClass="ib small">
                 {() => (
                   <MenuItem icon={file} onPick={() => open({ sheet: 'model', name: bot.name })}>
                     {t('model.file')}
@@ -112,7 +112,7 @@ function ModelState({ bot: { model, webhook } }: { bot: Bot }) {
   const t = useWords()
   if (webhook) return <span class="tag">{t('bots.custom')}</span>
   const details = [
-    model.entries > 0 && t('kb.count', { n: model.entries }),
+    model.entries > 0 && t('knowledge.count', { n: model.entries }),
     model.source === 'file' && t('model.file'),
     model.encoder && t('model.encoder'),
   ]

@@ -9,8 +9,8 @@ import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ACTION_KINDS, type ActionRow } from './entry.ts'
 
-const NAMES = { label: 'macro.label', note: 'macro.note', handoff: 'kb.handoff', close: 'macro.close' } as const
-const FIELDS = { label: 'do.label', note: 'kb.note', close: 'macro.reason' } as const
+const NAMES = { label: 'macro.label', note: 'macro.note', handoff: 'knowledge.handoff', close: 'macro.close' } as const
+const FIELDS = { label: 'action.label', note: 'knowledge.note', close: 'macro.reason' } as const
 
 /** Edits the actions that a bot runs after it has sent an entry's answer. */
 export function EntryActions({
@@ -25,7 +25,7 @@ export function EntryActions({
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   return (
     <fieldset class="steps">
-      <legend class="label">{t('kb.actions')}</legend>
+      <legend class="label">{t('knowledge.actions')}</legend>
       <datalist id="labels">
         {labels.map(({ label }) => (
           <option key={label} value={label} />
@@ -35,7 +35,7 @@ export function EntryActions({
         <div key={index}>
           <SelectField
             isBare
-            label={t('kb.action')}
+            label={t('knowledge.action')}
             value={kind}
             options={ACTION_KINDS.map(each => [each, t(NAMES[each])] as const)}
             onPick={next => onChange(replaceAt(rows, index, { kind: next, text: '' }))}
@@ -45,7 +45,7 @@ export function EntryActions({
               isBare
               label={t('bots.team')}
               value={text}
-              options={[['', t('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
+              options={[['', t('knowledge.team_default')], ...teams.map(({ team, name }) => [team, name] as const)]}
               onPick={team => onChange(replaceAt(rows, index, { kind, text: team }))}
             />
           ) : (
@@ -64,7 +64,7 @@ export function EntryActions({
           <button
             type="button"
             class="ib"
-            aria-label={t('do.remove_one', { name: t(NAMES[kind]) })}
+            aria-label={t('action.remove_named', { name: t(NAMES[kind]) })}
             onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
@@ -77,9 +77,9 @@ export function EntryActions({
         onClick={() => onChange([...rows, { kind: 'label', text: '' }])}
       >
         <Icon path={plus} size={14} />
-        {t('kb.action_add')}
+        {t('knowledge.action_add')}
       </button>
-      <p class="hint">{t('kb.actions_why')}</p>
+      <p class="hint">{t('knowledge.actions_hint')}</p>
     </fieldset>
   )
 }

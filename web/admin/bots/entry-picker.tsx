@@ -24,7 +24,7 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
     names.map((name, index) => ({ key: `${group}-${index}`, text: name, icon: bubble, pick: () => onPick(name) }))
   return (
     <Picker
-      label={t('review.find')}
+      label={t('review.search')}
       icon={search}
       groups={[
         { title: t('review.closest'), options: options(first, 'closest') },
@@ -38,7 +38,9 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
       }}
       onClose={onClose}
     >
-      {resource.value && first.length + found.length === 0 && <p class="below-options quiet">{t('empty.found')}</p>}
+      {resource.value && first.length + found.length === 0 && (
+        <p class="below-options quiet">{t('empty.no_results')}</p>
+      )}
       <ErrorMessage problem={resource.problem} />
     </Picker>
   )

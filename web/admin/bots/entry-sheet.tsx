@@ -50,16 +50,22 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     else setTakenName(name)
     return saved !== null
   }
-  const titleError = name === takenName ? 'say.taken' : nameError(name)
+  const titleError = name === takenName ? 'common.name_taken' : nameError(name)
   // Removed bots stay in the list, so that the entry can be detached from them.
   const botNames = [...new Set([...bots.map(bot => bot.name), ...entry.bots])]
   const botTitle = (botName: string) => bots.filter(bot => bot.name === botName).map(titleOf)[0] ?? botName
   return (
-    <Sheet title={isNew ? t('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet
+      title={isNew ? t('knowledge.new') : entry.name}
+      isWide
+      onClose={onClose}
+      save={save}
+      isChanged={draft !== initial}
+    >
       {note && <p class="notice">{note}</p>}
       <TextField
-        label={t('kb.title')}
-        hint={t('kb.title_why')}
+        label={t('knowledge.title')}
+        hint={t('knowledge.title_hint')}
         error={titleError ? t(titleError) : undefined}
         required
         pattern=".*\S.*"
@@ -67,10 +73,12 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         onText={next => change({ name: next })}
       />
       <TextField
-        label={t('kb.phrasings')}
-        hint={questions.length > 0 ? t('kb.phrasings_why', { n: questions.length }) : t('kb.phrasings_none')}
-        error={questions.length > PHRASINGS_MAX ? t('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
-        placeholder={t('kb.phrasings_example')}
+        label={t('knowledge.phrasings')}
+        hint={
+          questions.length > 0 ? t('knowledge.phrasings_hint', { n: questions.length }) : t('knowledge.phrasings_empty')
+        }
+        error={questions.length > PHRASINGS_MAX ? t('knowledge.too_many_phrasings', { n: PHRASINGS_MAX }) : undefined}
+        placeholder={t('knowledge.phrasings_example')}
         isMultiline
         rows={6}
         value={draft.questions}
@@ -78,9 +86,9 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
       />
       <div class="two answer-editor">
         <TextField
-          label={t('kb.answer')}
-          hint={t('kb.answer_why')}
-          error={isTooLarge({ name, ...body }) ? t('kb.too_large') : undefined}
+          label={t('knowledge.answer')}
+          hint={t('knowledge.answer_hint')}
+          error={isTooLarge({ name, ...body }) ? t('knowledge.too_large') : undefined}
           isMultiline
           rows={6}
           required
@@ -88,23 +96,23 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
           onText={answer => change({ answer })}
         />
         <div class="field">
-          <span>{t('kb.preview')}</span>
+          <span>{t('knowledge.preview')}</span>
           {draft.answer.trim() ? (
             <div class="bot-answer">
               <Markdown text={draft.answer} />
             </div>
           ) : (
-            <p class="hint">{t('kb.preview_why')}</p>
+            <p class="hint">{t('knowledge.preview_hint')}</p>
           )}
         </div>
       </div>
-      <Switch label={t('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
-      <Foldout title={t('kb.more')} isOpen={entry.actions.length + entry.bots.length > 0}>
+      <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Foldout title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />
         {botNames.length > 0 && (
           <CheckboxGroup
-            label={t('kb.bots')}
-            hint={t('kb.bots_why')}
+            label={t('knowledge.bots')}
+            hint={t('knowledge.bots_hint')}
             options={botNames.map(each => [each, botTitle(each)] as const)}
             chosen={draft.bots}
             onChange={chosen => change({ bots: chosen })}

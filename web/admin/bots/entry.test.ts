@@ -19,8 +19,8 @@ it('drops empty and repeated phrasings, and keeps commas', () => {
 })
 
 it('rejects titles that the API cannot store or a URL cannot hold', () => {
-  expect(['A/B', '.', '..'].map(nameError)).toEqual(Array(3).fill('kb.bad_title'))
-  expect(nameError('退'.repeat(34))).toBe('kb.long_title')
+  expect(['A/B', '.', '..'].map(nameError)).toEqual(Array(3).fill('knowledge.invalid_title'))
+  expect(nameError('退'.repeat(34))).toBe('knowledge.title_too_long')
   expect(['退'.repeat(33), 'Why? 100% #1...', ''].map(nameError)).toEqual([null, null, null])
 })
 

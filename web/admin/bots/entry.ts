@@ -40,8 +40,8 @@ export function uniquePhrasings(phrasings: readonly string[]): string[] {
 
 export function nameError(name: string): AdminKey | null {
   // A browser would resolve "." and ".." in the entry's URL.
-  if (name.includes('/') || /^\.+$/.test(name)) return 'kb.bad_title'
-  return byteLength(name) > NAME_BYTES_MAX ? 'kb.long_title' : null
+  if (name.includes('/') || /^\.+$/.test(name)) return 'knowledge.invalid_title'
+  return byteLength(name) > NAME_BYTES_MAX ? 'knowledge.title_too_long' : null
 }
 
 export const isTooLarge = ({ name, ...entry }: Entry) => byteLength(JSON.stringify(entry)) > ENTRY_BYTES_MAX

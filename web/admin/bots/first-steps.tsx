@@ -14,26 +14,26 @@ export function FirstSteps({ onCreate }: { onCreate: () => void }) {
   const t = useWords()
   const entries = useEntryCount() ?? 0
   return (
-    <EmptyState title={t('first.title')}>
+    <EmptyState title={t('bot_setup.title')}>
       <ol class="first-steps">
         <li>
           <span class="av s24">{entries > 0 ? <Icon path={check} size={14} /> : 1}</span>
           <p>
-            <b>{t('first.entries')}</b>
-            {entries > 0 ? t('first.entries_done', { n: entries }) : t('first.entries_why')}
+            <b>{t('bot_setup.entries')}</b>
+            {entries > 0 ? t('bot_setup.entries_done', { n: entries }) : t('bot_setup.entries_hint')}
           </p>
           <a class={`btn ${entries > 0 ? '' : 'main'}`} href={KNOWLEDGE_HASH}>
-            {t('first.entries_go')}
+            {t('bot_setup.add_entries')}
           </a>
         </li>
         <li>
           <span class="av s24">2</span>
           <p>
-            <b>{t('first.bot')}</b>
-            {t('first.bot_why')}
+            <b>{t('bot_setup.bot')}</b>
+            {t('bot_setup.bot_hint')}
           </p>
           <button type="button" class={`btn ${entries > 0 ? 'main' : ''}`} onClick={onCreate}>
-            {t('bots.one')}
+            {t('bots.new')}
           </button>
         </li>
       </ol>
@@ -47,9 +47,9 @@ export function MissingEntries() {
   if (useEntryCount() !== 0) return null
   return (
     <p class="next-step">
-      {t('first.no_entries')}
+      {t('bot_setup.no_entries')}
       <a class="btn small" href={KNOWLEDGE_HASH}>
-        {t('first.entries_go')}
+        {t('bot_setup.add_entries')}
       </a>
     </p>
   )

@@ -59,40 +59,40 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
     }
   }
   const status = () => {
-    if (stage === 'importing') return t('kb.importing')
-    if (!result) return file && !isTooLarge && !problem && t('kb.reading')
+    if (stage === 'importing') return t('knowledge.importing')
+    if (!result) return file && !isTooLarge && !problem && t('knowledge.reading')
     const { entries: n, added, changed } = result
-    return t(stage === 'done' ? 'kb.imported' : 'kb.found', { n, added, changed })
+    return t(stage === 'done' ? 'knowledge.imported' : 'knowledge.found', { n, added, changed })
   }
   return (
     <Sheet
-      title={t('kb.import')}
+      title={t('knowledge.import')}
       isWide
       onClose={onClose}
       isChanged={stage === 'importing'}
       staysOpen
       {...(file && result?.entries && stage !== 'done'
-        ? { save: () => run(file), submitLabel: t('kb.import_go', { n: result.entries }) }
+        ? { save: () => run(file), submitLabel: t('knowledge.import_submit', { n: result.entries }) }
         : {})}
     >
       {stage === 'preview' && (
         <>
-          <p>{t('kb.import_why')}</p>
-          <FileDrop label={t('kb.choose')} accept={FILE_TYPES} onFile={setFile} />
+          <p>{t('knowledge.import_hint')}</p>
+          <FileDrop label={t('knowledge.choose_file')} accept={FILE_TYPES} onFile={setFile} />
           {!result && (
             <button
               type="button"
               class="btn bare small start"
-              onClick={() => saveFile('knowledge-base.csv', `\uFEFF${t('kb.sample')}`, 'text/csv')}
+              onClick={() => saveFile('knowledge-base.csv', `\uFEFF${t('knowledge.sample_csv')}`, 'text/csv')}
             >
-              {t('kb.sample_get')}
+              {t('knowledge.download_sample')}
             </button>
           )}
           {bots.length > 1 && (
             <SelectField
-              label={t('kb.bots')}
+              label={t('knowledge.bots')}
               value={bot}
-              options={[['', t('kb.all_bots')], ...bots.map(each => [each.name, titleOf(each)] as const)]}
+              options={[['', t('knowledge.all_bots')], ...bots.map(each => [each.name, titleOf(each)] as const)]}
               onPick={setBot}
             />
           )}
@@ -101,8 +101,8 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       <p role="status" class="label">
         {status()}
       </p>
-      <Alert text={isTooLarge ? t('kb.file_large', { n: FILE_MIB_MAX }) : null} />
-      <ErrorMessage problem={problem} text="kb.unreadable" />
+      <Alert text={isTooLarge ? t('knowledge.file_too_large', { n: FILE_MIB_MAX }) : null} />
+      <ErrorMessage problem={problem} text="knowledge.unreadable" />
       {result && result.warnings.length > 0 && <Warnings warnings={result.warnings} />}
       {result && stage === 'preview' && <Preview result={result} />}
     </Sheet>
@@ -123,7 +123,7 @@ function Warnings({ warnings }: { warnings: readonly string[] }) {
       {list(warnings.slice(0, SHOWN_MAX))}
       {warnings.length > SHOWN_MAX && (
         <details>
-          <summary>{t('kb.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
+          <summary>{t('knowledge.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
           {list(warnings.slice(SHOWN_MAX))}
         </details>
       )}
@@ -142,7 +142,9 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
             <dt dir="auto">
               {name}
               <small class="hint">
-                {questions.length > 0 ? t('kb.phrasings_count', { n: questions.length }) : t('kb.passage')}
+                {questions.length > 0
+                  ? t('knowledge.phrasings_count', { n: questions.length })
+                  : t('knowledge.llm_only')}
               </small>
             </dt>
             <dd class="cut" dir="auto">
@@ -151,7 +153,7 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
           </div>
         ))}
       </dl>
-      {entries > SHOWN_MAX && <p class="hint">{t('kb.preview_more', { n: entries - SHOWN_MAX })}</p>}
+      {entries > SHOWN_MAX && <p class="hint">{t('knowledge.preview_more', { n: entries - SHOWN_MAX })}</p>}
     </div>
   )
 }

@@ -45,9 +45,9 @@ export function Knowledge() {
   }, [])
   const remove = async ({ name }: Entry) => {
     const question = {
-      title: t('ask.remove', { name }),
-      text: t('kb.remove_why'),
-      confirmLabel: t('do.remove'),
+      title: t('confirm.remove', { name }),
+      text: t('knowledge.remove_warning'),
+      confirmLabel: t('action.remove'),
       cancelLabel: t('cancel'),
     }
     if ((await site.confirm(question)) && (await act(() => site.write('DELETE', entryPath(name))))) setSaved(null)
@@ -69,50 +69,50 @@ export function Knowledge() {
               aria-disabled={download.state === 'busy'}
               onClick={() => void download.act(save)}
             >
-              {t('kb.export')}
+              {t('knowledge.export')}
             </button>
             <button type="button" class="btn main small" onClick={() => open(NEW_ENTRY)}>
               <Icon path={plus} size={14} />
-              {t('kb.one')}
+              {t('knowledge.new')}
             </button>
           </>
         )}
       </SectionTitle>
-      <p class="about">{t('kb.about')}</p>
+      <p class="about">{t('knowledge.description')}</p>
       <ErrorMessage problem={problem ?? download.problem} />
       <SimilarEntries saved={saved} />
       {hasNoBot && shown && !isEmpty && (
         <p class="next-step">
-          {t('kb.no_bot')}
+          {t('knowledge.no_bot')}
           <a class="btn small" href="#bots">
-            {t('first.bot')}
+            {t('bot_setup.bot')}
           </a>
         </p>
       )}
       <AsyncContent path={search.path} resource={search.resource}>
         {({ page, offset }) =>
           isEmpty ? (
-            <EmptyState title={t('kb.none')} text={t('kb.none_why')}>
+            <EmptyState title={t('knowledge.empty')} text={t('knowledge.empty_description')}>
               <p class="button-row">
                 <button type="button" class="btn main" onClick={() => setImporting(true)}>
                   {t('csv.import')}
                 </button>
                 <button type="button" class="btn" onClick={() => open(NEW_ENTRY)}>
-                  {t('kb.one')}
+                  {t('knowledge.new')}
                 </button>
               </p>
             </EmptyState>
           ) : (
             <>
               <TextField
-                label={t('do.search')}
+                label={t('action.search')}
                 type="search"
                 maxLength={100}
                 value={search.text}
                 onText={search.setText}
               />
               {page.entries.length === 0 ? (
-                <EmptyState title={t('empty.found')} />
+                <EmptyState title={t('empty.no_results')} />
               ) : (
                 <>
                   <Pager page={page} offset={offset} previous={search.previous} next={search.next} />
@@ -160,16 +160,16 @@ function Pager({ page, offset, previous, next }: PagerProps) {
     <p class="pager">
       <span class="quiet num gap" role="status">
         {hasPages
-          ? t('kb.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
-          : t('kb.count', { n: page.entries.length })}
+          ? t('knowledge.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
+          : t('knowledge.count', { n: page.entries.length })}
       </span>
       {hasPages && (
         <>
           <button type="button" class="btn small" aria-disabled={!previous} onClick={() => previous?.()}>
-            {t('kb.previous')}
+            {t('knowledge.previous')}
           </button>
           <button type="button" class="btn small" aria-disabled={!next} onClick={() => next?.()}>
-            {t('kb.next')}
+            {t('knowledge.next')}
           </button>
         </>
       )}
@@ -191,22 +191,22 @@ function EntryRow({
   return (
     <li>
       <div class="entry-row">
-        <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('kb.off')}</span>}{' '}
+        <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
         <span class="tag num">
-          {questions.length > 0 ? t('kb.phrasings_count', { n: questions.length }) : t('kb.passage')}
+          {questions.length > 0 ? t('knowledge.phrasings_count', { n: questions.length }) : t('knowledge.llm_only')}
         </span>
         <span class="cut" dir="auto">
           {plainText(answer)}
         </span>
       </div>
       {answered + handed_off > 0 && (
-        <span class="quiet num entry-counts">{t('kb.counts', { n: answered, handed_off })}</span>
+        <span class="quiet num entry-counts">{t('knowledge.stats', { n: answered, handed_off })}</span>
       )}
       <span class="acts">
-        <button type="button" class="ib small" aria-label={t('do.edit_one', { name })} onClick={onEdit}>
+        <button type="button" class="ib small" aria-label={t('action.edit_named', { name })} onClick={onEdit}>
           <Icon path={pen} size={16} />
         </button>
-        <button type="button" class="ib small" aria-label={t('do.remove_one', { name })} onClick={onRemove}>
+        <button type="button" class="ib small" aria-label={t('action.remove_named', { name })} onClick={onRemove}>
           <Icon path={close} size={16} />
         </button>
       </span>

@@ -16,24 +16,24 @@ export function LlmFields({ draft, change }: DraftProps) {
     <>
       <SelectField
         label={t('llm.choose')}
-        hint={t('llm.choose_why')}
+        hint={t('llm.choose_hint')}
         value={draft.llm ?? ''}
-        options={[['', t('say.none')], ...names.map(name => [name, name] as const)]}
+        options={[['', t('common.none')], ...names.map(name => [name, name] as const)]}
         onPick={llm => change({ llm: llm || null })}
       />
       {draft.llm && (
         <>
           <TextField
             label={t('llm.instructions')}
-            hint={t('llm.instructions_why')}
-            error={byteLength(draft.instructions) > INSTRUCTIONS_BYTES_MAX ? t('bad.large') : undefined}
+            hint={t('llm.instructions_hint')}
+            error={byteLength(draft.instructions) > INSTRUCTIONS_BYTES_MAX ? t('error.too_large') : undefined}
             isMultiline
             value={draft.instructions}
             onText={instructions => change({ instructions })}
           />
           <Switch
             label={t('llm.unsourced')}
-            hint={t('llm.unsourced_why')}
+            hint={t('llm.unsourced_hint')}
             isOn={draft.allow_unsourced}
             onSwitch={allow_unsourced => change({ allow_unsourced })}
           />

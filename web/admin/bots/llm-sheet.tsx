@@ -30,7 +30,7 @@ export function LlmSheet({
   const keepsKey = llm?.has_key && !draft.removesKey
   return (
     <Sheet
-      title={llm?.name ?? t('llm.one')}
+      title={llm?.name ?? t('llm.new')}
       isWide
       onClose={onClose}
       isChanged={draft !== initial}
@@ -38,9 +38,9 @@ export function LlmSheet({
     >
       <div class="two">
         <TextField
-          label={t('say.name')}
-          hint={t('say.plain_name')}
-          error={!llm && isTaken(draft.name, taken) ? t('say.taken') : undefined}
+          label={t('common.name')}
+          hint={t('common.invalid_name')}
+          error={!llm && isTaken(draft.name, taken) ? t('common.name_taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -50,7 +50,7 @@ export function LlmSheet({
         />
         <SelectField
           label={t('llm.format')}
-          hint={t('llm.format_why')}
+          hint={t('llm.format_hint')}
           value={draft.format}
           options={FORMATS.map(format => [format, t(`llm.${format}`)] as const)}
           onPick={format => change({ format })}
@@ -58,7 +58,7 @@ export function LlmSheet({
       </div>
       <TextField
         label={t('llm.url')}
-        hint={t('llm.url_why')}
+        hint={t('llm.url_hint')}
         type="url"
         required
         placeholder={EXAMPLE_URLS[draft.format]}
@@ -75,7 +75,7 @@ export function LlmSheet({
       )}
       <TextField
         label={t('llm.key')}
-        hint={t(keepsKey ? 'llm.key_kept' : 'llm.key_why')}
+        hint={t(keepsKey ? 'llm.key_saved' : 'llm.key_hint')}
         type="password"
         // Keeps browsers from filling in the admin's own password.
         autocomplete="new-password"
@@ -89,7 +89,7 @@ export function LlmSheet({
       )}
       <TextField
         label={t('llm.budget')}
-        hint={t('llm.budget_why')}
+        hint={t('llm.budget_hint')}
         type="number"
         min={0}
         value={draft.dailyTokens}
@@ -97,11 +97,11 @@ export function LlmSheet({
       />
       <Switch
         label={t('llm.assist')}
-        hint={t('llm.assist_why')}
+        hint={t('llm.assist_hint')}
         isOn={draft.assist}
         onSwitch={assist => change({ assist })}
       />
-      <Switch label={t('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
     </Sheet>
   )
 }

@@ -18,17 +18,17 @@ export function Llms() {
   return (
     <EditableList<Connectors, Connector>
       title="tab.llms"
-      about="llm.about"
-      addLabel="llm.one"
+      about="llm.description"
+      addLabel="llm.new"
       path="connectors"
       rows={llmsOf}
       nameOf={({ name }) => name}
       pathOf={({ name }) => connectorPath(name)}
-      removeWarning="llm.remove_why"
+      removeWarning="llm.remove_warning"
       empty={add => (
-        <EmptyState title={t('llm.none')} text={t('llm.none_why')}>
+        <EmptyState title={t('llm.empty')} text={t('llm.empty_description')}>
           <button type="button" class="btn main" onClick={add}>
-            {t('llm.one')}
+            {t('llm.new')}
           </button>
         </EmptyState>
       )}
@@ -58,8 +58,8 @@ function LlmRow({ llm }: { llm: Connector }) {
   return (
     <div class="llm-row">
       <p>
-        <b>{llm.name}</b> {!llm.on && <span class="tag warn">{t('kb.off')}</span>}{' '}
-        {budget > 0 && n >= budget && <span class="tag danger">{t('llm.spent')}</span>}{' '}
+        <b>{llm.name}</b> {!llm.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
+        {budget > 0 && n >= budget && <span class="tag danger">{t('llm.budget_spent')}</span>}{' '}
         <span class="quiet num">{budget > 0 ? t('llm.tokens_of', { n, budget }) : t('llm.tokens', { n })}</span>
       </p>
       <span class="cut">{[t(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
@@ -76,11 +76,11 @@ function LlmRow({ llm }: { llm: Connector }) {
         </button>
         <span role="status">
           {state === 'busy' && t('llm.testing')}
-          {result?.ok && <span class="tag ok">{t('llm.works', { n: result.ms })}</span>}
+          {result?.ok && <span class="tag ok">{t('llm.test_passed', { n: result.ms })}</span>}
         </span>
       </p>
-      <Alert text={result && !result.ok ? t('llm.failed') : null} detail={result?.error ?? undefined} />
-      <ErrorMessage problem={problem} text="llm.failed" />
+      <Alert text={result && !result.ok ? t('llm.test_failed') : null} detail={result?.error ?? undefined} />
+      <ErrorMessage problem={problem} text="llm.test_failed" />
     </div>
   )
 }

@@ -28,8 +28,8 @@ export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) 
   const remove = async () => {
     const question = {
       title: t('model.remove'),
-      text: t('model.remove_why'),
-      confirmLabel: t('do.remove'),
+      text: t('model.remove_warning'),
+      confirmLabel: t('action.remove'),
       cancelLabel: t('cancel'),
     }
     if (await site.confirm(question)) await removal.act(() => site.write('DELETE', path))
@@ -37,12 +37,12 @@ export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) 
   const hasFile = bot.model.source === 'file'
   return (
     <Sheet title={t('model.file')} onClose={onClose}>
-      <p>{t('model.about')}</p>
-      <FileDrop label={t('model.choose')} onFile={choose} />
+      <p>{t('model.description')}</p>
+      <FileDrop label={t('model.choose_file')} onFile={choose} />
       <p role="status">
-        {t(upload.state === 'busy' ? 'model.uploading' : hasFile ? 'model.uses_file' : 'model.trains')}
+        {t(upload.state === 'busy' ? 'model.uploading' : hasFile ? 'model.uses_file' : 'model.self_trained')}
       </p>
-      <Alert text={isTooLarge ? t('kb.file_large', { n: MODEL_MIB_MAX }) : null} />
+      <Alert text={isTooLarge ? t('knowledge.file_too_large', { n: MODEL_MIB_MAX }) : null} />
       <ErrorMessage problem={upload.problem} text="model.rejected" />
       <ErrorMessage problem={removal.problem} />
       {hasFile && (

@@ -18,7 +18,7 @@ export function PluginFields({ draft, change }: DraftProps) {
   return (
     <CheckboxGroup
       label={t('tab.plugins')}
-      hint={t('bots.plugins_why', { n: PLUGINS_MAX })}
+      hint={t('bots.plugins_hint', { n: PLUGINS_MAX })}
       options={names.map(name => [name, name] as const)}
       chosen={draft.plugins}
       onChange={plugins => change({ plugins: plugins.slice(0, PLUGINS_MAX) })}

@@ -24,12 +24,12 @@ export function Review() {
   return (
     <>
       <SectionTitle text={t('tab.review')} />
-      <p class="about">{t('review.about')}</p>
+      <p class="about">{t('review.description')}</p>
       <SimilarEntries saved={saved} />
       <AsyncContent path="reviews" resource={resource}>
         {({ groups }) =>
           groups.length === 0 ? (
-            <EmptyState title={t('review.none')} text={t('review.none_why')} />
+            <EmptyState title={t('review.empty')} text={t('review.empty_description')} />
           ) : (
             <>
               <ul class="reviews">
@@ -68,14 +68,14 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
         <span class="tag num">{t('review.asked', { n: group.count })}</span>
       </header>
       <dl>
-        {others.length > 0 && <dt>{t('review.others')}</dt>}
+        {others.length > 0 && <dt>{t('review.also_asked')}</dt>}
         {others.slice(0, PHRASINGS_SHOWN_MAX).map(phrasing => (
           <dd key={phrasing} dir="auto">
             {phrasing}
           </dd>
         ))}
         {others.length > PHRASINGS_SHOWN_MAX && (
-          <dd class="quiet">{t('kb.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
+          <dd class="quiet">{t('knowledge.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
         )}
         {replied && (
           <>
@@ -115,7 +115,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
       {edited && (
         <EntrySheet
           {...edited}
-          note={t(edited.isNew ? 'review.check_new' : 'review.check_added')}
+          note={t(edited.isNew ? 'review.new_entry_warning' : 'review.added_phrasings_warning')}
           onSaved={entry => {
             onSaved(entry)
             void dismiss()

@@ -12,7 +12,7 @@ export function SimilarEntries({ saved }: { saved: SavedEntry | null }) {
     <div role="alert">
       {saved && saved.similar.length > 0 && (
         <div class="notice" ref={notice}>
-          <p>{t('kb.similar', { name: saved.name })}</p>
+          <p>{t('knowledge.similar_warning', { name: saved.name })}</p>
           <ul>
             {saved.similar.map(({ entry, question }) => (
               <li key={`${entry}/${question}`}>

@@ -28,8 +28,8 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
   }
   return (
     <section class="bot-test">
-      <SectionTitle text={t('test.title')} level={2} />
-      <p class="about">{t('test.about')}</p>
+      <SectionTitle text={t('bot_test.title')} level={2} />
+      <p class="about">{t('bot_test.description')}</p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -38,25 +38,25 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
       >
         {bots.length > 1 && (
           <SelectField
-            label={t('test.bot')}
+            label={t('bot_test.bot')}
             value={bot.name}
             options={bots.map(each => [each.name, titleOf(each)] as const)}
             onPick={setName}
           />
         )}
         <TextField
-          label={t('test.question')}
-          placeholder={t('test.example')}
+          label={t('bot_test.question')}
+          placeholder={t('bot_test.example')}
           required
           maxLength={2000}
           value={text}
           onText={setText}
         />
         <button type="submit" class="btn" aria-disabled={state === 'busy'}>
-          {t('try.go')}
+          {t('routing_test.submit')}
         </button>
       </form>
-      <ErrorMessage problem={problem} text="test.failed" />
+      <ErrorMessage problem={problem} text="bot_test.failed" />
       <div role="status">{tested?.bot.name === bot.name && <Outcome {...tested} />}</div>
     </section>
   )
@@ -84,29 +84,29 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
             ))}
           </ul>
         )}
-        {handoff && <p class="notice">{t('test.hands_off', { reason: t(`test.reason_${handoff}`) })}</p>}
+        {handoff && <p class="notice">{t('bot_test.hands_off', { reason: t(`bot_test.reason_${handoff}`) })}</p>}
       </div>
       <dl>
-        <dt>{t('test.step')}</dt>
-        <dd>{t(`test.step_${step}`)}</dd>
+        <dt>{t('bot_test.step')}</dt>
+        <dd>{t(`bot_test.step_${step}`)}</dd>
         {confidence !== null && (
           <>
-            <dt>{t('test.confidence')}</dt>
+            <dt>{t('bot_test.confidence')}</dt>
             <dd class="num">
-              {t('test.of_threshold', {
+              {t('bot_test.score', {
                 score: formatConfidence(confidence, t),
                 threshold: formatConfidence(bot.threshold, t),
               })}
             </dd>
           </>
         )}
-        {matches.length > 0 && <dt>{t('test.matches')}</dt>}
+        {matches.length > 0 && <dt>{t('bot_test.matches')}</dt>}
         {matches.slice(0, MATCHES_SHOWN_MAX).map(({ entry }) => (
           <dd key={entry}>
             <EntryLink name={entry} />
           </dd>
         ))}
-        {entities.length > 0 && <dt>{t('test.entities')}</dt>}
+        {entities.length > 0 && <dt>{t('bot_test.entities')}</dt>}
         {entities.map(({ attribute, value }) => (
           <dd key={`${attribute} ${value}`}>
             <span class="quiet">{attribute}</span> <bdi>{value}</bdi>

@@ -50,7 +50,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
   }, [site])
   return (
     <Sheet
-      title={saved ? `${saved.name} · ${t(`channel.${saved.platform}`)}` : tAdmin('channels.one')}
+      title={saved ? `${saved.name} · ${t(`channel.${saved.platform}`)}` : tAdmin('channels.new')}
       isWide
       staysOpen
       isChanged={isChanged}
@@ -58,19 +58,19 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
       {...((isChanged || !saved) && { save })}
     >
       {saved ? (
-        <Switch label={t('account.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+        <Switch label={t('channel_account.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
       ) : (
         <div class="two">
           <SelectField
-            label={t('account.platform')}
+            label={t('channel_account.platform')}
             value={draft.platform}
             options={PLATFORMS.map(platform => [platform, t(`channel.${platform}`)] as const)}
             onPick={platform => setDraft(newDraft(platform))}
           />
           <TextField
-            label={t('account.name')}
-            hint={t('account.name_why')}
-            error={isTaken ? t('account.taken') : undefined}
+            label={t('channel_account.name')}
+            hint={t('channel_account.name_hint')}
+            error={isTaken ? t('channel_account.name_taken') : undefined}
             required
             maxLength={64}
             pattern="[A-Za-z0-9._\-]+"
@@ -95,12 +95,12 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
   const t = useChannelWords()
   const site = useSite()
   const { platform, fields } = draft
-  const saveFirst = <p class="quiet">{t('account.save_first')}</p>
+  const saveFirst = <p class="quiet">{t('channel_account.save_first')}</p>
   return (
     <ol class="channel-steps">
       <li>
-        <h3>{t('account.credentials')}</h3>
-        <p>{t(`find.${platform}`)}</p>
+        <h3>{t('channel_account.credentials')}</h3>
+        <p>{t(`credential_help.${platform}`)}</p>
         <div class="two">
           {FIELDS[platform].map(field => (
             <CredentialField
@@ -115,22 +115,22 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
         </div>
       </li>
       <li>
-        <h3>{t('account.connect')}</h3>
-        {saved ? <p>{t(`connect.${platform}`)}</p> : saveFirst}
+        <h3>{t('channel_account.connect')}</h3>
+        {saved ? <p>{t(`connect_help.${platform}`)}</p> : saveFirst}
         {saved && platform !== 'email' && (
           <>
-            <p class="label">{t('account.callback')}</p>
-            <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={t('account.callback')} />
+            <p class="label">{t('channel_account.callback')}</p>
+            <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={t('channel_account.callback')} />
           </>
         )}
       </li>
       <li>
-        <h3>{t('account.check')}</h3>
+        <h3>{t('channel_account.check')}</h3>
         {saved && (isChanged ? saveFirst : <ConnectionTest account={saved} />)}
       </li>
       <li>
-        <h3>{t('account.first')}</h3>
-        {saved && !saved.received_ms && <p>{t('account.first_why')}</p>}
+        <h3>{t('channel_account.first_message')}</h3>
+        {saved && !saved.received_ms && <p>{t('channel_account.first_message_hint')}</p>}
         <div role="status">{saved && <LastMessage account={saved} />}</div>
       </li>
     </ol>
@@ -142,12 +142,12 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
   const hasApi = draft.platform !== 'email' && draft.platform !== 'api'
   return (
     <>
-      <Foldout title={t('account.texts')}>
+      <Foldout title={t('channel_account.texts')}>
         {(['handoff', 'away'] as const).map(kind => (
           <TextField
             key={kind}
-            label={t(`account.${kind}`)}
-            hint={t(`account.${kind}_why`)}
+            label={t(`channel_account.${kind}`)}
+            hint={t(`channel_account.${kind}_hint`)}
             isMultiline
             rows={2}
             maxBytes={1024}
@@ -157,10 +157,10 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
         ))}
       </Foldout>
       {hasApi && (
-        <Foldout title={t('account.advanced')}>
+        <Foldout title={t('channel_account.advanced')}>
           <TextField
-            label={t('account.base_url')}
-            hint={t('account.base_url_why')}
+            label={t('channel_account.base_url')}
+            hint={t('channel_account.base_url_hint')}
             type="url"
             maxBytes={1024}
             value={draft.base_url}
@@ -168,8 +168,8 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
           />
           {(hasProxy || draft.use_proxy) && (
             <Switch
-              label={t('account.proxy')}
-              hint={t('account.proxy_why')}
+              label={t('channel_account.proxy')}
+              hint={t('channel_account.proxy_hint')}
               isOn={draft.use_proxy}
               onSwitch={use_proxy => change({ use_proxy })}
             />

@@ -13,13 +13,13 @@ export function Channels() {
   return (
     <EditableList<Accounts, Account>
       title="nav.channels"
-      about="channels.about"
-      addLabel="channels.one"
+      about="channels.description"
+      addLabel="channels.new"
       path={ACCOUNTS}
       rows={({ accounts }) => accounts}
       nameOf={({ name }) => name}
       pathOf={({ name }) => accountPath(name)}
-      removeWarning="channels.remove_why"
+      removeWarning="channels.remove_warning"
       renderRow={account => <AccountRow account={account} />}
       edit={(account, onClose) => <AccountSheet account={account} onClose={onClose} />}
     />
@@ -34,10 +34,12 @@ function AccountRow({ account }: { account: Account }) {
     <div class="channel-row">
       <p>
         <b>{name}</b> <span class="tag">{t(`channel.${platform}`)}</span>{' '}
-        {!on && <span class="tag warn">{t('account.off')}</span>}
-        {on && isFailing && <span class="tag danger">{t('account.failing')}</span>}
-        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('account.active')}</span>}{' '}
-        {failures.length > 0 && <span class="tag danger">{t('account.failed_count', { n: failures.length })}</span>}
+        {!on && <span class="tag warn">{t('channel_account.off')}</span>}
+        {on && isFailing && <span class="tag danger">{t('channel_account.failing')}</span>}
+        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{t('channel_account.active')}</span>}{' '}
+        {failures.length > 0 && (
+          <span class="tag danger">{t('channel_account.failed_count', { n: failures.length })}</span>
+        )}
       </p>
       {on && <LastMessage account={account} />}
       <LastError account={account} />

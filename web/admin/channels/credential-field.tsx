@@ -18,8 +18,8 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
   const { isSecret, isOptional, generate } = field
   const name = t(`credential.${field.name}`)
   const isKept = isStored && value === undefined
-  const kept = isOutdated ? 'account.again' : 'account.kept'
-  const hint = isKept ? kept : generate && value ? 'account.copy_now' : isOptional && 'account.optional'
+  const kept = isOutdated ? 'channel_account.reenter_secret' : 'channel_account.secret_saved'
+  const hint = isKept ? kept : generate && value ? 'channel_account.copy_now' : isOptional && 'channel_account.optional'
   return (
     <div class="credential">
       <TextField
@@ -34,15 +34,15 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
         onText={text => onChange(isSecret ? text || undefined : text)}
       />
       <p class="channel-buttons">
-        {generate && value && <CopyButton text={value} label={t('account.copy', { name })} />}
+        {generate && value && <CopyButton text={value} label={t('channel_account.copy', { name })} />}
         {generate && (
           <button type="button" class="btn bare small" onClick={() => onChange(generate())}>
-            {t('account.generate', { name })}
+            {t('channel_account.generate', { name })}
           </button>
         )}
         {isKept && isOptional && (
           <button type="button" class="btn bare small" onClick={() => onChange('')}>
-            {t('account.clear', { name })}
+            {t('channel_account.clear', { name })}
           </button>
         )}
       </p>

@@ -11,7 +11,7 @@ import { useChannelWords } from './words.ts'
 export function LastMessage({ account: { received_ms } }: { account: Account }) {
   const t = useChannelWords()
   const time = received_ms && timeFormats(t.locale).ago(received_ms, t('now'))
-  return <p class="quiet">{time ? t('account.received', { time }) : t('account.waiting')}</p>
+  return <p class="quiet">{time ? t('channel_account.received', { time }) : t('channel_account.waiting')}</p>
 }
 
 export function LastError({ account: { error } }: { account: Account }) {
@@ -19,7 +19,7 @@ export function LastError({ account: { error } }: { account: Account }) {
   if (!error) return null
   return (
     <p class="hint bad">
-      {t('account.error', { time: timeFormats(t.locale).ago(error.at_ms, t('now')) })}{' '}
+      {t('channel_account.error', { time: timeFormats(t.locale).ago(error.at_ms, t('now')) })}{' '}
       <span lang="en">{error.detail}</span>
     </p>
   )
@@ -40,13 +40,15 @@ export function ConnectionTest({ account }: { account: Account }) {
     <>
       <p class="channel-buttons">
         <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
-          {t('account.test')}
+          {t('channel_account.test')}
         </button>
         <span role="status">
-          {state === 'busy' ? t('account.testing') : result?.ok && <span class="tag ok">{t('account.works')}</span>}
+          {state === 'busy'
+            ? t('channel_account.testing')
+            : result?.ok && <span class="tag ok">{t('channel_account.test_passed')}</span>}
         </span>
       </p>
-      <Alert text={hasFailed ? t('account.test_failed') : null} detail={result?.error ?? undefined} />
+      <Alert text={hasFailed ? t('channel_account.test_failed') : null} detail={result?.error ?? undefined} />
       {!hasFailed && <LastError account={account} />}
       <ErrorMessage problem={problem} />
     </>
@@ -62,7 +64,7 @@ export function Failures({ account: { failures } }: { account: Account }) {
   if (failures.length === 0) return null
   return (
     <div class="channel-failures">
-      <h3>{t('account.failures')}</h3>
+      <h3>{t('channel_account.failures')}</h3>
       <ErrorMessage problem={problem} />
       <ul class="rows">
         {failures.map(({ session, seq, at_ms, detail }) => (
@@ -73,10 +75,10 @@ export function Failures({ account: { failures } }: { account: Account }) {
             </div>
             <span class="channel-buttons">
               <a class="btn bare small" href={`../console/#all/${session}/${seq}`} target="_blank" rel="noopener">
-                {t('account.open')}
+                {t('channel_account.open')}
               </a>
               <button type="button" class="btn small" onClick={() => void resend(session, seq)}>
-                {t('account.resend')}
+                {t('channel_account.resend')}
               </button>
             </span>
           </li>

@@ -19,7 +19,7 @@ export function CopyButton({ text, label }: { text: string; label?: string }) {
   return (
     <button type="button" class="btn small" onClick={() => void copyText(text).then(() => setCopied(true))}>
       <Icon path={isCopied ? check : copy} size={14} />
-      <span aria-live="polite">{isCopied ? t('do.copied') : (label ?? t('do.copy'))}</span>
+      <span aria-live="polite">{isCopied ? t('action.copied') : (label ?? t('action.copy'))}</span>
     </button>
   )
 }

@@ -67,11 +67,11 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const [query, setQuery] = useState('')
   const { act, problem } = useAction()
   const remove = async (row: Row) => {
-    const title = t('ask.remove', { name: nameOf(row) })
+    const title = t('confirm.remove', { name: nameOf(row) })
     const question = {
       title,
       ...(removeWarning && { text: t(removeWarning) }),
-      confirmLabel: t('do.remove'),
+      confirmLabel: t('action.remove'),
       cancelLabel: t('cancel'),
     }
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
@@ -99,8 +99,10 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
           const found = all.filter(isMatch)
           return (
             <>
-              {all.length >= SEARCH_ROWS_MIN && <TextField label={t('do.search')} value={query} onText={setQuery} />}
-              {found.length === 0 && <EmptyState title={t(all.length ? 'empty.found' : 'say.nothing')} />}
+              {all.length >= SEARCH_ROWS_MIN && (
+                <TextField label={t('action.search')} value={query} onText={setQuery} />
+              )}
+              {found.length === 0 && <EmptyState title={t(all.length ? 'empty.no_results' : 'common.empty')} />}
               <ul class="rows">
                 {found.map(row => (
                   <li key={nameOf(row)}>
@@ -111,7 +113,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                         <button
                           type="button"
                           class="ib small"
-                          aria-label={t('do.edit_one', { name: nameOf(row) })}
+                          aria-label={t('action.edit_named', { name: nameOf(row) })}
                           onClick={() => open({ row })}
                         >
                           <Icon path={pen} size={16} />
@@ -121,7 +123,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                         <button
                           type="button"
                           class="ib small"
-                          aria-label={t('do.remove_one', { name: nameOf(row) })}
+                          aria-label={t('action.remove_named', { name: nameOf(row) })}
                           onClick={() => void remove(row)}
                         >
                           <Icon path={close} size={16} />

@@ -12,12 +12,12 @@ interface ErrorMessageProps {
 /** Shows an error, the suggested next step and the server's detail message. */
 export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
   const t = useWords()
-  const isRejected = problem?.text === 'bad.wrong' || problem?.text === 'bad.taken'
+  const isRejected = problem?.text === 'error.invalid' || problem?.text === 'error.conflict'
   return (
     <Alert text={problem && t(text && isRejected ? text : problem.text)} detail={problem?.detail}>
       {problem?.status === 412 && onNewer && (
         <button type="button" class="btn small" onClick={onNewer}>
-          {t('bad.newer')}
+          {t('error.load_latest')}
         </button>
       )}
     </Alert>
@@ -31,7 +31,7 @@ export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () 
     <main class="not-yours">
       <ErrorMessage problem={problem} />
       <button type="button" class="btn main" onClick={onRetry}>
-        {t('again')}
+        {t('retry')}
       </button>
     </main>
   )
@@ -42,7 +42,7 @@ export function SaveIndicator({ state }: { state: 'idle' | 'busy' | 'done' }) {
   const t = useWords()
   return (
     <span class="quiet saved-mark" role="status">
-      {state !== 'idle' && t(state === 'busy' ? 'do.saving' : 'do.saved')}
+      {state !== 'idle' && t(state === 'busy' ? 'action.saving' : 'action.saved')}
     </span>
   )
 }

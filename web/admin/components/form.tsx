@@ -44,7 +44,7 @@ type TextProps = FieldProps & {
 export function TextField(props: TextProps) {
   const { label, hint, error: ownError, value, onText, isMultiline, rows = 3, maxBytes, ...attributes } = props
   const t = useWords()
-  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? t('say.too_long') : undefined)
+  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? t('common.too_long') : undefined)
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
   const hintId = error || hint ? `${id}-hint` : undefined

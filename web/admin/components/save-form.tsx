@@ -20,7 +20,7 @@ export function SaveForm({ draft, children }: { draft: Draft; children: Componen
       <ErrorMessage problem={draft.problem} />
       <p class="save-row">
         <button type="submit" class="btn main" aria-disabled={!draft.isChanged || draft.state === 'busy'}>
-          {t('do.save')}
+          {t('action.save')}
         </button>
         <SaveIndicator state={draft.state} />
       </p>

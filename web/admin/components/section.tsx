@@ -40,7 +40,7 @@ export function AsyncContent<Value>({ path, resource, children }: AsyncContentPr
         <div class="retry">
           <ErrorMessage problem={resource.problem} />
           <button type="button" class="btn" onClick={() => void site.load(path)}>
-            {t('again')}
+            {t('retry')}
           </button>
         </div>
       )}

@@ -41,10 +41,10 @@ export function Sheet({
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, select, textarea, .btn')?.focus(), [])
   const requestClose = async () => {
     const question = {
-      title: t('ask.leave'),
-      text: t('ask.leave_why'),
-      confirmLabel: t('ask.drop'),
-      cancelLabel: t('ask.stay'),
+      title: t('confirm.leave'),
+      text: t('confirm.leave_warning'),
+      confirmLabel: t('confirm.discard'),
+      cancelLabel: t('confirm.keep_editing'),
     }
     if (!isChanged || (await site.confirm(question))) onClose()
   }
@@ -75,7 +75,7 @@ export function Sheet({
             </button>
           )}
           <button type="submit" class="btn main" aria-disabled={state === 'busy'}>
-            {submitLabel ?? t(save ? 'do.save' : 'do.done')}
+            {submitLabel ?? t(save ? 'action.save' : 'action.done')}
           </button>
         </p>
       </form>

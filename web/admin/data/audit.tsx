@@ -34,7 +34,7 @@ const TOPICS: Readonly<Record<string, AdminKey>> = {
 const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/second-factors)/
 
 function keyOf(target: string): AdminKey | undefined {
-  if (target.startsWith('/v1/agents/login')) return 'in.title'
+  if (target.startsWith('/v1/agents/login')) return 'sign_in.title'
   if (target.startsWith('/everdesk.config.')) return TOPICS.settings
   return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : TOPICS[target.split('/')[2]?.split('?')[0] ?? '']
 }
@@ -56,7 +56,7 @@ export function Audit() {
   return (
     <>
       <SectionTitle text={t('tab.audit')} />
-      <p class="about">{t('audit.about')}</p>
+      <p class="about">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />
     </>

@@ -18,8 +18,8 @@ export function Blocklist() {
   return (
     <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
       title="tab.blocklist"
-      about="block.about"
-      addLabel="block.one"
+      about="blocklist.description"
+      addLabel="blocklist.add"
       path="blocklist"
       rows={({ blocked }) => blocked}
       nameOf={({ name }) => name}
@@ -27,7 +27,8 @@ export function Blocklist() {
       pathOf={pathOf}
       renderRow={({ name, network, word }) => (
         <>
-          <b dir="auto">{network ?? word}</b> <span class="tag">{t(network ? 'block.network' : 'block.word')}</span>
+          <b dir="auto">{network ?? word}</b>{' '}
+          <span class="tag">{t(network ? 'blocklist.network' : 'blocklist.word')}</span>
           <span class="cut" dir="auto">
             {name}
           </span>
@@ -56,30 +57,30 @@ function BlockSheet({ blocked, others, onClose }: SheetProps) {
   const name = draft.name.trim() || text.replaceAll('/', ' ')
   return (
     <Sheet
-      title={t('block.one')}
+      title={t('blocklist.add')}
       onClose={onClose}
       save={() => site.write('PUT', pathOf({ name }), { [kind]: text })}
       isChanged={kind !== initialKind || draft.text !== initial.text || draft.name !== initial.name}
     >
       <SelectField
-        label={t('attr.type')}
+        label={t('attribute.type')}
         value={kind}
         options={[
-          ['word', t('block.word')],
-          ['network', t('block.network')],
+          ['word', t('blocklist.word')],
+          ['network', t('blocklist.network')],
         ]}
         onPick={setKind}
       />
       <TextField
-        label={t(kind === 'word' ? 'block.word' : 'block.network')}
-        hint={t(kind === 'word' ? 'block.word_why' : 'block.network_why')}
+        label={t(kind === 'word' ? 'blocklist.word' : 'blocklist.network')}
+        hint={t(kind === 'word' ? 'blocklist.word_hint' : 'blocklist.network_hint')}
         required
         value={draft.text}
         onText={next => setDraft({ ...draft, text: next })}
       />
       <TextField
-        label={t('block.reason')}
-        error={others.some(each => each.name === name) ? t('say.taken') : undefined}
+        label={t('blocklist.reason')}
+        error={others.some(each => each.name === name) ? t('common.name_taken') : undefined}
         maxLength={100}
         disabled={blocked !== null}
         value={draft.name}

@@ -15,10 +15,10 @@ type Settings = SiteResponse<
 type Days = 'retention_days' | 'archive_after_days' | 'login_idle_days' | 'login_max_days'
 const DAYS_MAX = 36_500
 const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
-  ['retention_days', 'keep.retention', 'keep.retention_why'],
-  ['archive_after_days', 'keep.archive', 'keep.archive_why'],
-  ['login_idle_days', 'keep.idle', 'keep.never'],
-  ['login_max_days', 'keep.max', 'keep.never'],
+  ['retention_days', 'retention.erase_after', 'retention.erase_after_hint'],
+  ['archive_after_days', 'retention.archive_after', 'retention.archive_after_hint'],
+  ['login_idle_days', 'retention.idle_timeout', 'retention.no_limit_hint'],
+  ['login_max_days', 'retention.session_lifetime', 'retention.no_limit_hint'],
 ]
 
 /** The retention periods of conversations and logins. */
@@ -43,9 +43,9 @@ function Form({ settings }: { settings: Settings }) {
     const isShorter =
       value.retention_days > 0 && !(settings.retention_days <= value.retention_days && settings.retention_days > 0)
     const question = {
-      title: t('keep.ask', { n: value.retention_days }),
-      text: t('keep.ask_why'),
-      confirmLabel: t('do.save'),
+      title: t('retention.confirm', { n: value.retention_days }),
+      text: t('retention.warning'),
+      confirmLabel: t('action.save'),
       cancelLabel: t('cancel'),
     }
     if (isShorter && !(await site.confirm(question))) return false
@@ -76,8 +76,8 @@ function Form({ settings }: { settings: Settings }) {
         />
       ))}
       <TextField
-        label={t('keep.files')}
-        hint={t('keep.files_why')}
+        label={t('retention.archive_files_after')}
+        hint={t('retention.archive_files_after_hint')}
         type="number"
         min={0}
         max={876_000}

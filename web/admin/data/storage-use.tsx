@@ -14,7 +14,7 @@ export function StorageUse() {
   const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
   return (
     <p class="about">
-      {t('keep.storage', sizes)} {used >= quota && <b class="hint bad">{t('keep.storage_full')}</b>}
+      {t('retention.storage', sizes)} {used >= quota && <b class="hint bad">{t('retention.storage_full')}</b>}
     </p>
   )
 }

@@ -46,9 +46,9 @@ export function Visitors() {
   const erase = async (line: LineView) => {
     const name = visitorName(line, line.session, t)
     const question = {
-      title: t('erase.ask', { name }),
-      text: t('erase.why'),
-      confirmLabel: t('erase.go'),
+      title: t('erase.confirm', { name }),
+      text: t('erase.warning'),
+      confirmLabel: t('erase.submit'),
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
@@ -60,7 +60,7 @@ export function Visitors() {
   return (
     <>
       <SectionTitle text={t('tab.visitors')} />
-      <p class="about">{t('erase.about')}</p>
+      <p class="about">{t('erase.description')}</p>
       <form
         class="plain-form"
         onSubmit={event => {
@@ -68,15 +68,15 @@ export function Visitors() {
           void act(search)
         }}
       >
-        <TextField label={t('erase.who')} hint={t('erase.who_why')} required value={query} onText={setQuery} />
+        <TextField label={t('erase.visitor')} hint={t('erase.visitor_hint')} required value={query} onText={setQuery} />
         <p class="save-row">
           <button type="submit" class="btn main">
-            {t('do.search')}
+            {t('action.search')}
           </button>
         </p>
       </form>
       <ErrorMessage problem={problem} />
-      {found?.length === 0 && <EmptyState title={t('empty.found')} />}
+      {found?.length === 0 && <EmptyState title={t('empty.no_results')} />}
       <ul class="rows">
         {(found ?? []).map(line => (
           <li key={line.session}>
@@ -92,7 +92,7 @@ export function Visitors() {
                 {t('erase.export')}
               </button>
               <button type="button" class="btn small danger" onClick={() => void erase(line)}>
-                {t('erase.go')}
+                {t('erase.submit')}
               </button>
             </span>
           </li>

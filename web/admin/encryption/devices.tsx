@@ -23,20 +23,20 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
   const { act, problem } = useAction()
   const [approving, setApproving] = useState<CheckedDevice | null>(null)
   const remove = async (device: CheckedDevice) => {
-    const question = { title: t('ask.remove', { name: labelOf(device) }), text: t('crypt.remove_why') }
-    if (await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))
+    const question = { title: t('confirm.remove', { name: labelOf(device) }), text: t('encryption.remove_warning') }
+    if (await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `${PATH}/devices/${device.device}`))
   }
   return (
     <>
-      <SectionTitle text={t('crypt.devices')} level={2}>
+      <SectionTitle text={t('encryption.devices')} level={2}>
         {owner && !devices.some(({ isOwn, isApproved }) => isOwn && isApproved) && (
           <button type="button" class="btn small" onClick={() => void act(() => approveThisBrowser(site, owner))}>
-            {t('crypt.add_this')}
+            {t('encryption.approve_this_browser')}
           </button>
         )}
       </SectionTitle>
-      <p class="about">{t('crypt.devices_why')}</p>
+      <p class="about">{t('encryption.devices_hint')}</p>
       <ErrorMessage problem={problem} />
       <ul class="rows">
         {devices.map(device => (
@@ -44,28 +44,28 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
             <div>
               <b dir="auto">{labelOf(device)}</b>{' '}
               <span class={`tag ${device.isApproved ? '' : 'warn'}`}>
-                {t(device.isApproved ? 'crypt.approved' : 'crypt.waiting')}
+                {t(device.isApproved ? 'encryption.approved' : 'encryption.waiting')}
               </span>{' '}
-              {device.isOwn && <span class="tag">{t('crypt.this')}</span>}
+              {device.isOwn && <span class="tag">{t('encryption.this_browser')}</span>}
               {device.isApproved && <span class="cut num">{groupHex(device.fingerprint)}</span>}
             </div>
             {owner && !device.isApproved && !device.isOwn && (
               <button
                 type="button"
                 class="btn main small"
-                aria-label={t('crypt.approve_one', { name: labelOf(device) })}
+                aria-label={t('encryption.approve_named', { name: labelOf(device) })}
                 onClick={() => setApproving(device)}
               >
-                {t('crypt.approve')}
+                {t('encryption.approve')}
               </button>
             )}
             <button
               type="button"
               class="btn small"
-              aria-label={t('do.remove_one', { name: labelOf(device) })}
+              aria-label={t('action.remove_named', { name: labelOf(device) })}
               onClick={() => void remove(device)}
             >
-              {t('do.remove')}
+              {t('action.remove')}
             </button>
           </li>
         ))}
@@ -100,11 +100,16 @@ function ApprovalSheet({ name, fingerprint, approve, onClose }: ApprovalSheetPro
     return false
   }
   return (
-    <Sheet title={t('crypt.approve_one', { name })} submitLabel={t('crypt.approve')} save={save} onClose={onClose}>
-      <p>{t('crypt.approve_why')}</p>
+    <Sheet
+      title={t('encryption.approve_named', { name })}
+      submitLabel={t('encryption.approve')}
+      save={save}
+      onClose={onClose}
+    >
+      <p>{t('encryption.approve_hint')}</p>
       <TextField
-        label={t('crypt.device_fingerprint')}
-        error={typed === rejected ? t('crypt.mismatch') : undefined}
+        label={t('encryption.device_fingerprint')}
+        error={typed === rejected ? t('encryption.mismatch') : undefined}
         required
         spellcheck={false}
         value={typed}

@@ -29,25 +29,25 @@ export function Encryption() {
   }, [site])
   return (
     <>
-      <SectionTitle text={t('crypt.title')} />
-      <p class="about">{t('crypt.about')}</p>
+      <SectionTitle text={t('encryption.title')} />
+      <p class="about">{t('encryption.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {view => {
-          if (site.role !== 'owner') return <p class="about">{t('crypt.only_owners')}</p>
-          if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{t('crypt.unsupported')}</Warning>
+          if (site.role !== 'owner') return <p class="about">{t('encryption.only_owners')}</p>
+          if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{t('encryption.unsupported')}</Warning>
           return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
         }}
       </AsyncContent>
-      <SectionTitle text={t('crypt.stops')} level={2} />
+      <SectionTitle text={t('encryption.limitations')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5, 6] as const).map(n => (
-          <li key={n}>{t(`crypt.stops_${n}`)}</li>
+          <li key={n}>{t(`encryption.limitations_${n}`)}</li>
         ))}
       </ul>
-      <SectionTitle text={t('crypt.risks')} level={2} />
+      <SectionTitle text={t('encryption.risks')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5] as const).map(n => (
-          <li key={n}>{t(`crypt.risks_${n}`)}</li>
+          <li key={n}>{t(`encryption.risks_${n}`)}</li>
         ))}
       </ul>
     </>
@@ -69,9 +69,9 @@ function Settings({ view }: { view: EndToEndView }) {
   }, [site, view])
   const setEnabled = async (enabled: boolean) => {
     const question = {
-      title: t('crypt.off_ask'),
-      text: t('crypt.off_why'),
-      confirmLabel: t('crypt.off'),
+      title: t('encryption.disable_confirm'),
+      text: t('encryption.disable_warning'),
+      confirmLabel: t('encryption.disable'),
       cancelLabel: t('cancel'),
     }
     if (enabled || (await site.confirm(question))) await act(() => site.write('PUT', PATH, { enabled }))
@@ -79,21 +79,21 @@ function Settings({ view }: { view: EndToEndView }) {
   if (!keys) return null
   return (
     <>
-      {keys.hasChanged && <Warning>{t('crypt.changed')}</Warning>}
+      {keys.hasChanged && <Warning>{t('encryption.key_changed')}</Warning>}
       <div class="plain-form">
         <Switch
-          label={t('crypt.on')}
-          hint={t('crypt.on_why')}
+          label={t('encryption.enable')}
+          hint={t('encryption.enable_hint')}
           isOn={view.enabled}
           onSwitch={isOn => void setEnabled(isOn)}
         />
         {fingerprint && (
           <div class="field">
-            <span>{t('crypt.fingerprint')}</span>
-            <Code label={t('crypt.fingerprint')} text={fingerprint} />
-            <p class="hint">{t('crypt.fingerprint_why')}</p>
+            <span>{t('encryption.fingerprint')}</span>
+            <Code label={t('encryption.fingerprint')} text={fingerprint} />
+            <p class="hint">{t('encryption.fingerprint_hint')}</p>
             <a class="btn small start-btn" href="#install">
-              {t('crypt.install')}
+              {t('encryption.install')}
             </a>
           </div>
         )}

@@ -24,18 +24,18 @@ export function SetUp({ view }: { view: EndToEndView }) {
     <>
       <p>
         <button type="button" class="btn main" onClick={() => void generateOwnerKey().then(setGenerated)}>
-          {t('crypt.set_up')}
+          {t('encryption.set_up')}
         </button>
       </p>
       {generated && (
         <Sheet
-          title={t('crypt.code')}
-          submitLabel={t('crypt.create')}
+          title={t('encryption.recovery_code')}
+          submitLabel={t('encryption.create')}
           save={() => create(generated.owner)}
           onClose={() => setGenerated(null)}
         >
-          <p>{t('crypt.code_why')}</p>
-          <Code label={t('crypt.code')} text={generated.recoveryCode} />
+          <p>{t('encryption.recovery_code_hint')}</p>
+          <Code label={t('encryption.recovery_code')} text={generated.recoveryCode} />
           <p>
             <button
               type="button"
@@ -44,13 +44,13 @@ export function SetUp({ view }: { view: EndToEndView }) {
                 saveFile(`everdesk-${site.account.site}-recovery-code.txt`, `${generated.recoveryCode}\n`, 'text/plain')
               }
             >
-              {t('crypt.download')}
+              {t('encryption.download')}
             </button>
           </p>
-          <Warning>{t('crypt.code_lost')}</Warning>
+          <Warning>{t('encryption.code_lost')}</Warning>
           <label class="save-row">
             <input type="checkbox" required />
-            {t('crypt.code_saved')}
+            {t('encryption.code_saved')}
           </label>
         </Sheet>
       )}
@@ -72,17 +72,22 @@ export function Unlock({ signingKey }: { signingKey: string }) {
   }
   return (
     <>
-      <p class="about">{t('crypt.locked')}</p>
+      <p class="about">{t('encryption.locked')}</p>
       <p>
         <button type="button" class="btn main" onClick={() => setCode('')}>
-          {t('crypt.unlock')}
+          {t('encryption.unlock')}
         </button>
       </p>
       {code !== null && (
-        <Sheet title={t('crypt.unlock')} submitLabel={t('crypt.unlock_go')} save={unlock} onClose={() => setCode(null)}>
+        <Sheet
+          title={t('encryption.unlock')}
+          submitLabel={t('encryption.unlock_submit')}
+          save={unlock}
+          onClose={() => setCode(null)}
+        >
           <TextField
-            label={t('crypt.code')}
-            error={code === wrongCode ? t('crypt.code_wrong') : undefined}
+            label={t('encryption.recovery_code')}
+            error={code === wrongCode ? t('encryption.code_wrong') : undefined}
             required
             spellcheck={false}
             value={code}

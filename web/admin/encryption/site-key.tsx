@@ -20,11 +20,11 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   // A snapshot, so that the devices cannot change while the owner reviews them.
   const [rotating, setRotating] = useState<CheckedKeys | null>(null)
   const forget = async (action: 'lock' | 'reset') => {
-    const title = t(`crypt.${action}`)
+    const title = t(`encryption.${action}`)
     if (
       !(await site.confirm({
         title,
-        text: t(`crypt.${action}_why`),
+        text: t(`encryption.${action}_warning`),
         confirmLabel: title,
         cancelLabel: t('cancel'),
       }))
@@ -35,23 +35,23 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   }
   return (
     <>
-      <SectionTitle text={t('crypt.key', { n: view.keys.length })} level={2} />
-      {view.rotation_needed && <Warning>{t('crypt.rotate_needed')}</Warning>}
-      <p class="about">{t('crypt.key_why')}</p>
+      <SectionTitle text={t('encryption.key', { n: view.keys.length })} level={2} />
+      {view.rotation_needed && <Warning>{t('encryption.rotate_needed')}</Warning>}
+      <p class="about">{t('encryption.key_hint')}</p>
       <p class="save-row">
         {owner && (
           <>
             <button type="button" class="btn small" onClick={() => setRotating(keys)}>
-              {t('crypt.rotate')}
+              {t('encryption.rotate')}
             </button>
             <button type="button" class="btn small" onClick={() => void act(() => forget('lock'))}>
-              {t('crypt.lock')}
+              {t('encryption.lock')}
             </button>
           </>
         )}
         {!view.enabled && (
           <button type="button" class="btn small" onClick={() => void act(() => forget('reset'))}>
-            {t('crypt.reset')}
+            {t('encryption.reset')}
           </button>
         )}
       </p>
@@ -73,10 +73,10 @@ function RotationSheet({ keys, owner, onClose }: { keys: CheckedKeys; owner: Own
     await site.load(PATH)
   }
   return (
-    <Sheet title={t('crypt.rotate')} submitLabel={t('do.create')} save={save} onClose={onClose}>
+    <Sheet title={t('encryption.rotate')} submitLabel={t('action.create')} save={save} onClose={onClose}>
       <CheckboxGroup
-        label={t('crypt.rotate_why')}
-        hint={t('crypt.rotate_hint')}
+        label={t('encryption.rotate_devices')}
+        hint={t('encryption.rotate_hint')}
         options={approved.map(
           device => [device.fingerprint, `${labelOf(device)} · ${groupHex(device.fingerprint.slice(0, 8))}`] as const,
         )}

@@ -34,7 +34,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
   const save = () => site.write('PUT', path, bodyOf(draft), { changes: ['experiments', `${path}/report`] })
   return (
     <Sheet
-      title={experiment?.name ?? t('experiments.one')}
+      title={experiment?.name ?? t('experiments.new')}
       isWide
       onClose={onClose}
       save={save}
@@ -42,9 +42,9 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
     >
       <div class="two">
         <TextField
-          label={t('say.name')}
-          hint={t('experiment.name_why')}
-          error={isTaken(draft.name, taken) ? t('say.taken') : undefined}
+          label={t('common.name')}
+          hint={t('experiment.name_hint')}
+          error={isTaken(draft.name, taken) ? t('common.name_taken') : undefined}
           required
           maxLength={62}
           pattern="[\p{L}\p{N}._\-]+"
@@ -54,7 +54,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
         />
         <TextField
           label={t('experiment.goal')}
-          hint={t('experiment.goal_why')}
+          hint={t('experiment.goal_hint')}
           maxBytes={64}
           value={draft.goal}
           onText={goal => change({ goal })}
@@ -62,7 +62,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
       </div>
       <SelectField
         label={t('experiment.language')}
-        hint={t('experiment.language_why')}
+        hint={t('experiment.language_hint')}
         value={language}
         options={languageOptions(translated, language, t)}
         onPick={setLanguage}
@@ -86,10 +86,10 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
           {t('experiment.add')}
         </button>
       )}
-      <ConditionsEditor rows={draft.when} hint={t('experiment.when_why')} onChange={when => change({ when })} />
+      <ConditionsEditor rows={draft.when} hint={t('experiment.conditions_hint')} onChange={when => change({ when })} />
       <Switch
-        label={t('experiment.on')}
-        hint={t('experiment.on_why')}
+        label={t('experiment.running')}
+        hint={t('experiment.running_hint')}
         isOn={draft.on}
         onSwitch={on => change({ on })}
       />

@@ -23,14 +23,14 @@ export function Experiments() {
     <>
       <EditableList<ExperimentList, Experiment>
         title="tab.experiments"
-        about="experiments.about"
-        addLabel="experiments.one"
+        about="experiments.description"
+        addLabel="experiments.new"
         path="experiments"
         isReadOnly={isReadOnly}
         rows={({ experiments }) => experiments}
         nameOf={({ name }) => name}
         pathOf={({ name }) => experimentPath(name)}
-        removeWarning="experiments.remove_why"
+        removeWarning="experiments.remove_warning"
         renderRow={experiment => <ExperimentRow experiment={experiment} isReadOnly={isReadOnly} />}
         edit={(experiment, onClose, others) => (
           <ExperimentSheet experiment={experiment} others={others} onClose={onClose} />
@@ -70,7 +70,8 @@ function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isR
       {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void setEnabled(on)} />}
       <div class="experiment-row">
         <p>
-          <b>{name}</b> <span class={`tag ${on ? 'ok' : ''}`}>{t(on ? 'experiment.on' : 'experiment.off')}</span>
+          <b>{name}</b>{' '}
+          <span class={`tag ${on ? 'ok' : ''}`}>{t(on ? 'experiment.running' : 'experiment.stopped')}</span>
         </p>
         <p class="quiet num">
           {variants.map(each => `${each.name} ${formatPercent(each.percent / 100, t)}`).join(' · ')}

@@ -27,7 +27,7 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
           <>
             <div class="verdict">
               <h3>{t(`experiment.${verdict}`)}</h3>
-              <p>{t(`experiment.${verdict}_why`)}</p>
+              <p>{t(`experiment.${verdict}_hint`)}</p>
               <ul>
                 {variants.map(({ name, visitors }) => (
                   <li key={name}>
@@ -36,9 +36,9 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
                 ))}
               </ul>
             </div>
-            {partial && <p class="hint">{t('rep.partial')}</p>}
+            {partial && <p class="hint">{t('reports.partial')}</p>}
             {measured.length > 0 && <p class="hint">{t('experiment.legend')}</p>}
-            {measured.length > 0 && hasGreeting && <p class="hint">{t('experiment.greeting_why')}</p>}
+            {measured.length > 0 && hasGreeting && <p class="hint">{t('experiment.greeting_hint')}</p>}
             {measured.map(metric => (
               <IntervalChart key={metric} metric={metric} variants={variants} />
             ))}

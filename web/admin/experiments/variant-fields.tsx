@@ -31,8 +31,8 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
       <legend class="label">{isControl ? t('experiment.control') : t('experiment.variant', { n: index })}</legend>
       <div class="two">
         <TextField
-          label={t('say.name')}
-          error={isTaken(variant.name, taken) ? t('say.taken') : undefined}
+          label={t('common.name')}
+          error={isTaken(variant.name, taken) ? t('common.name_taken') : undefined}
           required
           maxBytes={LABEL_BYTES_MAX - `${name}:`.length}
           disabled={variant.isSaved}
@@ -41,8 +41,8 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
         />
         <TextField
           label={t('experiment.percent')}
-          hint={isControl && t('experiment.rest')}
-          error={!isControl && rest < 0 ? t('experiment.too_many') : undefined}
+          hint={isControl && t('experiment.control_share_hint')}
+          error={!isControl && rest < 0 ? t('experiment.shares_over_limit') : undefined}
           type="number"
           required
           min={0}
@@ -54,8 +54,8 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
       </div>
       <RoutingFields variant={variant} change={change} />
       <TextField
-        label={t('look.greeting')}
-        placeholder={t('experiment.usual')}
+        label={t('appearance.greeting')}
+        placeholder={t('experiment.default')}
         maxBytes={500}
         lang={language}
         value={variant.greeting[language] ?? ''}
@@ -63,7 +63,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
       />
       {!isControl && variants.length > 2 && (
         <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, index))}>
-          {t('do.remove_one', { name: variant.name })}
+          {t('action.remove_named', { name: variant.name })}
         </button>
       )}
     </fieldset>
@@ -74,17 +74,17 @@ function RoutingFields({ variant, change }: { variant: VariantDraft; change: (pa
   const t = useExperimentWords()
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const teams = useResource<Desk>('desk').value?.teams ?? []
-  const usual = ['', t('experiment.usual')] as const
+  const usual = ['', t('experiment.default')] as const
   return (
     <div class="two">
       <SelectField
-        label={t('test.bot')}
+        label={t('bot_test.bot')}
         value={variant.skip_bots ? NO_BOT : (variant.bot ?? '')}
         options={[usual, [NO_BOT, t('experiment.no_bot')], ...bots.map(bot => [bot.name, titleOf(bot)] as const)]}
         onPick={bot => change({ skip_bots: bot === NO_BOT, bot: bot && bot !== NO_BOT ? bot : null })}
       />
       <SelectField
-        label={t('rep.team')}
+        label={t('reports.team')}
         value={variant.team ?? ''}
         options={[usual, ...teams.map(({ team, name }) => [team, name] as const)]}
         onPick={team => change({ team: team || null })}

@@ -92,7 +92,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const isRunning = done !== null && done < rows.length
   const isDone = done !== null && !isRunning
   const errors: RowError[] = [
-    ...(parsed?.errors ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: t(text, places) })),
+    ...(parsed?.errors ?? []).map(({ row, text, placeholders }) => ({ row: row ?? 0, text: t(text, placeholders) })),
     ...rejected,
   ]
   const canStart = rows.length > 0 && done === null
@@ -103,17 +103,17 @@ export function ImportSheet<Row extends NumberedRow>(props: {
       onClose={onClose}
       isChanged={isRunning || links.length > 0}
       staysOpen
-      {...((canStart || isRunning) && { save: run, submitLabel: t('csv.go', { n: rows.length }) })}
+      {...((canStart || isRunning) && { save: run, submitLabel: t('csv.submit', { n: rows.length }) })}
     >
       <p>{t(importer.about)}</p>
       {done === null && (
-        <FileDrop label={t('csv.choose')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
+        <FileDrop label={t('csv.choose_file')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
       )}
       {bytes && parsed && done === null && (
         <>
           <SelectField
-            label={t('csv.letters')}
-            hint={t('csv.letters_why')}
+            label={t('csv.encoding')}
+            hint={t('csv.encoding_hint')}
             value={encoding}
             options={ENCODINGS.map(each => [each, each.toUpperCase()] as const)}
             onPick={setEncoding}
@@ -135,7 +135,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         </>
       )}
       <p role="status">
-        {parsed && done === null && rows.length > 0 && t('csv.found', { n: rows.length })}
+        {parsed && done === null && rows.length > 0 && t('csv.ready_count', { n: rows.length })}
         {isRunning && t('csv.progress', { n: done, all: rows.length })}
         {isDone && t('csv.done', { n: rows.length - rejected.length })}
       </p>
@@ -147,14 +147,14 @@ export function ImportSheet<Row extends NumberedRow>(props: {
                 {row > 0 && <b>{t('csv.row', { n: row })}</b>} {text}
               </li>
             ))}
-            {errors.length > ERRORS_MAX && <li>{t('csv.faults', { n: errors.length })}</li>}
+            {errors.length > ERRORS_MAX && <li>{t('csv.error_count', { n: errors.length })}</li>}
           </ul>
         )}
       </div>
       {isDone && links.length > 0 && (
         <>
           <h3>{t('csv.links')}</h3>
-          <p class="hint">{t('csv.links_why')}</p>
+          <p class="hint">{t('csv.links_hint')}</p>
           <Code text={links.join('\n')} label={t('csv.links')} />
         </>
       )}

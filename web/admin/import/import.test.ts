@@ -86,10 +86,10 @@ it('invalid rows are reported with their row numbers', async () => {
   const { rows, errors } = await readCanned(text, teams)
   expect(rows.map(({ shortcut }) => shortcut)).toEqual(['hi'])
   expect(errors.map(({ row, text: value }) => [row, value])).toEqual([
-    [3, 'csv.bad_shortcut'],
+    [3, 'csv.invalid_shortcut'],
     [4, 'csv.no_text'],
-    [5, 'csv.twice'],
-    [6, 'csv.no_team'],
+    [5, 'csv.duplicate'],
+    [6, 'csv.unknown_team'],
   ])
 })
 
@@ -106,7 +106,7 @@ it('a stray zero byte is not mistaken for UTF-16', () => {
 it('a row with more cells than the header is flagged, not cut off', async () => {
   const { rows, errors } = await readCanned('Shortcut,Text\nhi,Hello, how can I help?\nbye,Goodbye,,\n', teams)
   expect(rows.map(({ text }) => text)).toEqual(['Goodbye'])
-  expect(errors).toEqual([{ row: 2, text: 'csv.extra_cells', places: { name: ',' } }])
+  expect(errors).toEqual([{ row: 2, text: 'csv.extra_cells', placeholders: { name: ',' } }])
 })
 
 it('workbooks and oversized files are refused with the reason', async () => {
@@ -119,14 +119,14 @@ it('workbooks and oversized files are refused with the reason', async () => {
 it('a totals row is rejected, but a reply named "total" is kept', async () => {
   const people = await readPeople('Login,Role,Capacity\nclover,,4\nsage,,3\nTotal,,7\n', teams)
   expect(people.rows.map(({ name }) => name)).toEqual(['clover', 'sage'])
-  expect(people.errors).toEqual([{ row: 4, text: 'csv.total', places: { name: 'Total' } }])
+  expect(people.errors).toEqual([{ row: 4, text: 'csv.totals_row', placeholders: { name: 'Total' } }])
   const { rows } = await readCanned('shortcut,text\ntotal,The total is in the e-mail\n', teams)
   expect(rows).toHaveLength(1)
 })
 
 it('an unclosed quote is reported with its row number', async () => {
   const { errors } = await readCanned('shortcut,text\nhi,Hello\nbye,"Good\n', teams)
-  expect(errors).toEqual([{ row: 3, text: 'csv.quote' }])
+  expect(errors).toEqual([{ row: 3, text: 'csv.invalid_quote' }])
 })
 
 it.each(['', 'a,b\n1,2\n', 'just a text'])('a file without the required columns is rejected: %j', async text => {

@@ -36,8 +36,8 @@ export function ApiKeys() {
   const { act, problem } = useAction()
   const date = (time_ms: number) => new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium' }).format(time_ms)
   const revoke = async (name: string) => {
-    const question = { title: t('key.revoke_ask', { name }), text: t('key.revoke_why') }
-    if (await site.confirm({ ...question, confirmLabel: t('key.revoke'), cancelLabel: t('cancel') }))
+    const question = { title: t('api_key.revoke_confirm', { name }), text: t('api_key.revoke_warning') }
+    if (await site.confirm({ ...question, confirmLabel: t('api_key.revoke'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `keys/${name}`))
   }
   return (
@@ -45,36 +45,36 @@ export function ApiKeys() {
       <SectionTitle text={t('tab.api_keys')}>
         <button type="button" class="btn main small" onClick={() => open('new')}>
           <Icon path={plus} size={14} />
-          {t('key.one')}
+          {t('api_key.new')}
         </button>
       </SectionTitle>
-      <p class="about">{t('key.about')}</p>
+      <p class="about">{t('api_key.description')}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path="keys" resource={resource}>
         {({ keys }) => (
           <>
-            {keys.length === 0 && <EmptyState title={t('say.nothing')} />}
+            {keys.length === 0 && <EmptyState title={t('common.empty')} />}
             <ul class="rows">
               {keys.map(({ name, scopes, created_ms, expires_ms, expired, can_set_passwords }) => (
                 <li key={name}>
                   <div>
-                    <b>{name}</b> {expired && <span class="tag warn">{t('key.expired')}</span>}{' '}
-                    {can_set_passwords && <span class="tag warn">{t('key.passwords')}</span>}{' '}
+                    <b>{name}</b> {expired && <span class="tag warn">{t('api_key.expired')}</span>}{' '}
+                    {can_set_passwords && <span class="tag warn">{t('api_key.passwords')}</span>}{' '}
                     <span class="quiet">
                       {expires_ms
-                        ? t('key.until', { day: date(expires_ms) })
-                        : t('key.since', { day: date(created_ms) })}
+                        ? t('api_key.expires_on', { day: date(expires_ms) })
+                        : t('api_key.created_on', { day: date(created_ms) })}
                     </span>
                     <span class="cut">{scopes.join(', ')}</span>
-                    {can_set_passwords && <p class="hint bad">{t('key.passwords_why')}</p>}
+                    {can_set_passwords && <p class="hint bad">{t('api_key.passwords_hint')}</p>}
                   </div>
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={t('key.revoke_one', { name })}
+                    aria-label={t('api_key.revoke_named', { name })}
                     onClick={() => void revoke(name)}
                   >
-                    {t('key.revoke')}
+                    {t('api_key.revoke')}
                   </button>
                 </li>
               ))}
@@ -84,7 +84,12 @@ export function ApiKeys() {
       </AsyncContent>
       {opened === 'new' && <NewKey onClose={() => open(null)} onKey={secret => open({ secret })} />}
       {opened && opened !== 'new' && (
-        <Secret title="key.made" about="key.made_why" secret={opened.secret} onClose={() => open(null)} />
+        <Secret
+          title="api_key.created"
+          about="api_key.created_hint"
+          secret={opened.secret}
+          onClose={() => open(null)}
+        />
       )}
     </>
   )
@@ -105,15 +110,15 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
     new Intl.NumberFormat(t.locale, { style: 'unit', unit: 'day', unitDisplay: 'long' }).format(count)
   return (
     <Sheet
-      title={t('key.new')}
-      submitLabel={t('do.create')}
+      title={t('api_key.new_title')}
+      submitLabel={t('action.create')}
       onClose={onClose}
       save={save}
       isChanged={name !== '' || scopes.length > 0}
     >
       <TextField
-        label={t('say.name')}
-        hint={t('say.plain_name')}
+        label={t('common.name')}
+        hint={t('common.invalid_name')}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._@\-]+"
@@ -121,16 +126,19 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
         onText={setName}
       />
       <CheckboxGroup
-        label={t('key.scopes')}
-        hint={t('key.scopes_why')}
+        label={t('api_key.scopes')}
+        hint={t('api_key.scopes_hint')}
         options={SCOPES.map(scope => [scope, scope] as const)}
         chosen={scopes}
         onChange={setScopes}
       />
       <SelectField
-        label={t('key.lasts')}
+        label={t('api_key.expiration')}
         value={days}
-        options={[['', t('key.for_ever')], ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const)]}
+        options={[
+          ['', t('api_key.no_expiration')],
+          ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const),
+        ]}
         onPick={setDays}
       />
     </Sheet>

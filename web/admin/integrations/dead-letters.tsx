@@ -18,16 +18,16 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
     act(() => site.write('POST', `${owner}/replay`, letter ? { letter } : {}, { changes }))
   const drop = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
   return (
-    <Sheet title={t('hook.dead_title', { name })} isWide onClose={onClose}>
+    <Sheet title={t('webhook.undelivered_title', { name })} isWide onClose={onClose}>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>
         {({ letters }) =>
           letters.length === 0 ? (
-            <EmptyState title={t('hook.none_dead')} />
+            <EmptyState title={t('webhook.no_undelivered')} />
           ) : (
             <>
               <button type="button" class="btn start-btn" onClick={() => void replay()}>
-                {t('hook.replay_all')}
+                {t('webhook.resend_all')}
               </button>
               <ul class="rows">
                 {letters.map(({ letter, why, at_ms, replays }) => (
@@ -35,16 +35,16 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
                     <div>
                       <b>{letter}</b> <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                       <span class="cut" lang="en">
-                        {replays ? t('hook.replays') : why}
+                        {replays ? t('webhook.resending') : why}
                       </span>
                     </div>
                     {!replays && (
                       <span class="acts">
                         <button type="button" class="btn small" onClick={() => void replay(letter)}>
-                          {t('hook.replay')}
+                          {t('webhook.resend')}
                         </button>
                         <button type="button" class="btn bare small" onClick={() => void drop(letter)}>
-                          {t('do.remove')}
+                          {t('action.remove')}
                         </button>
                       </span>
                     )}

@@ -12,20 +12,20 @@ export function DeliveryLog({ name, onClose }: { name: string; onClose: () => vo
   const path = `${pathOf(name)}/deliveries`
   const resource = useResource<SiteResponse<'Deliveries'>>(path)
   return (
-    <Sheet title={t('hook.log_title', { name })} isWide onClose={onClose}>
+    <Sheet title={t('webhook.log_title', { name })} isWide onClose={onClose}>
       <AsyncContent path={path} resource={resource}>
         {({ deliveries }) =>
           deliveries.length === 0 ? (
-            <EmptyState title={t('hook.none_sent')} />
+            <EmptyState title={t('webhook.no_deliveries')} />
           ) : (
             <ul class="rows">
               {deliveries.map(({ event, kind, at_ms, took_ms, why }) => (
                 <li key={`${event} ${at_ms}`}>
                   <div>
-                    <b>{kind}</b> {why !== null && <span class="tag danger">{t('hook.failed')}</span>}{' '}
+                    <b>{kind}</b> {why !== null && <span class="tag danger">{t('webhook.failed')}</span>}{' '}
                     <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                     {why === null ? (
-                      <span class="cut">{t('hook.took', { n: took_ms })}</span>
+                      <span class="cut">{t('webhook.delivered_in', { n: took_ms })}</span>
                     ) : (
                       <span class="cut" lang="en">
                         {why}

@@ -28,8 +28,8 @@ export function Identity() {
   const { act, problem } = useAction()
   const set = (part: Partial<Settings>) => void act(() => site.write('PUT', 'settings', part))
   const remove = async (name: string) => {
-    const question = { title: t('ask.remove', { name }), text: t('id.remove_why') }
-    if (await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))
+    const question = { title: t('confirm.remove', { name }), text: t('identity.remove_warning') }
+    if (await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))
       await act(() => site.write('DELETE', `identity-keys/${name}`, undefined, { changes: ['settings'] }))
   }
   return (
@@ -42,13 +42,13 @@ export function Identity() {
               {keys.length < KEYS_MAX && (
                 <button type="button" class="btn main small" onClick={() => open('new')}>
                   <Icon path={plus} size={14} />
-                  {t('key.one')}
+                  {t('api_key.new')}
                 </button>
               )}
             </SectionTitle>
-            <p class="about">{t('id.about')}</p>
+            <p class="about">{t('identity.description')}</p>
             <ErrorMessage problem={problem} />
-            {keys.length === 0 && <EmptyState title={t('id.none')} text={t('id.none_why')} />}
+            {keys.length === 0 && <EmptyState title={t('identity.empty')} text={t('identity.empty_description')} />}
             <ul class="rows">
               {keys.map(name => (
                 <li key={name}>
@@ -58,39 +58,44 @@ export function Identity() {
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={t('do.remove_one', { name })}
+                    aria-label={t('action.remove_named', { name })}
                     onClick={() => void remove(name)}
                   >
-                    {t('do.remove')}
+                    {t('action.remove')}
                   </button>
                 </li>
               ))}
             </ul>
             <Switch
-              label={t('id.required')}
-              hint={t('id.required_why')}
+              label={t('identity.required')}
+              hint={t('identity.required_hint')}
               isOn={settings.identity === 'required'}
               onSwitch={isOn => set({ identity: isOn ? 'required' : 'optional' })}
             />
             <Switch
-              label={t('id.keep')}
+              label={t('identity.keep_signed_in')}
               isOn={settings.keep_logins_of_removed_keys}
               onSwitch={isOn => set({ keep_logins_of_removed_keys: isOn })}
             />
-            <SectionTitle text={t('id.server')} level={2}>
+            <SectionTitle text={t('identity.server_code')} level={2}>
               <SegmentedControl
-                label={t('id.server')}
+                label={t('identity.server_code')}
                 value={server}
                 options={SERVERS.map(each => [each, TITLES[each]] as const)}
                 onPick={setServer}
               />
             </SectionTitle>
-            <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={t('id.server')} />
-            <SectionTitle text={t('id.page')} level={2} />
-            <Code text={PAGE_CODE} label={t('id.page')} />
+            <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={t('identity.server_code')} />
+            <SectionTitle text={t('identity.website_code')} level={2} />
+            <Code text={PAGE_CODE} label={t('identity.website_code')} />
             {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
             {opened && opened !== 'new' && (
-              <Secret title="id.made" about="id.made_why" secret={opened.secret} onClose={() => open(null)} />
+              <Secret
+                title="identity.created"
+                about="identity.created_hint"
+                secret={opened.secret}
+                onClose={() => open(null)}
+              />
             )}
           </>
         )
@@ -119,11 +124,11 @@ function NewKey({ taken, onClose, onKey }: NewKeyProps) {
     setTimeout(() => onKey(secret))
   }
   return (
-    <Sheet title={t('id.new')} submitLabel={t('do.create')} onClose={onClose} save={save}>
+    <Sheet title={t('identity.new')} submitLabel={t('action.create')} onClose={onClose} save={save}>
       <TextField
-        label={t('say.name')}
-        hint={t('say.plain_name')}
-        error={isTaken ? t('say.taken') : undefined}
+        label={t('common.name')}
+        hint={t('common.invalid_name')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"

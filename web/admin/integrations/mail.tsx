@@ -29,7 +29,7 @@ export function Mail() {
   return (
     <>
       <SectionTitle text={t('nav.mail')} />
-      <p class="about">{t('mail.about')}</p>
+      <p class="about">{t('mail.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {settings => <Settings settings={settings} etag={resource.etag} />}
       </AsyncContent>
@@ -48,13 +48,13 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
     <SaveForm draft={draft}>
       {!settings.can_send && <Warning>{t('mail.no_server')}</Warning>}
       <Switch
-        label={t('mail.on')}
+        label={t('mail.enabled')}
         isOn={value.on}
         onSwitch={on => change({ on, ...(!value.base_url && { base_url: site.api.nodes[0] ?? '' }) })}
       />
       <TextField
         label={t('mail.base_url')}
-        hint={t('mail.base_url_why')}
+        hint={t('mail.base_url_hint')}
         type="url"
         placeholder="https://chat.example.com"
         value={value.base_url}
@@ -63,13 +63,13 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
       <div class="two">
         <TextField
           label={t('mail.sender')}
-          hint={t('mail.sender_why')}
+          hint={t('mail.sender_hint')}
           maxLength={120}
           value={value.sender}
           onText={sender => change({ sender })}
         />
         <SelectField
-          label={t('look.language')}
+          label={t('appearance.language')}
           value={value.language}
           options={[
             ['en', 'English'],
@@ -80,7 +80,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
       </div>
       <TextField
         label={t('mail.missed')}
-        hint={t('mail.missed_why')}
+        hint={t('mail.missed_hint')}
         type="number"
         min={0}
         max={10080}
@@ -89,7 +89,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
       />
       <TextField
         label={t('mail.forms_to')}
-        hint={t('mail.forms_to_why')}
+        hint={t('mail.forms_to_hint')}
         type="email"
         value={value.forms_to}
         onText={forms_to => change({ forms_to })}
@@ -122,7 +122,7 @@ function Test() {
         <ErrorMessage problem={problem} />
         <p class="save-row">
           <button type="submit" class="btn" aria-disabled={state === 'busy'}>
-            {t('write.send')}
+            {t('composer.send')}
           </button>
           <span role="status" class={result && !result.sent ? 'hint bad' : 'hint'}>
             {result && (result.sent ? t('mail.sent') : `${t('mail.not_sent')} ${result.why ?? ''}`)}
@@ -154,9 +154,11 @@ function Queue() {
                   <div>
                     <b>{t(`mail.kind_${email.kind}`)}</b>{' '}
                     {email.state === 'dead' ? (
-                      <span class="tag danger">{t('mail.dead')}</span>
+                      <span class="tag danger">{t('mail.undelivered')}</span>
                     ) : (
-                      <span class="quiet">{t('mail.due', { time: timeFormats(t.locale).clock(email.due_ms) })}</span>
+                      <span class="quiet">
+                        {t('mail.next_attempt', { time: timeFormats(t.locale).clock(email.due_ms) })}
+                      </span>
                     )}
                     <span class="cut" lang="en">
                       {email.why}
@@ -171,14 +173,14 @@ function Queue() {
                           void act(() => site.write('POST', `${pathOf(email)}/retry`, undefined, { changes }))
                         }
                       >
-                        {t('again')}
+                        {t('retry')}
                       </button>
                       <button
                         type="button"
                         class="btn bare small"
                         onClick={() => void act(() => site.write('DELETE', pathOf(email), undefined, { changes }))}
                       >
-                        {t('do.remove')}
+                        {t('action.remove')}
                       </button>
                     </span>
                   )}

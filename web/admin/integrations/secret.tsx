@@ -16,7 +16,7 @@ export function Secret({ title, about, secret, onClose }: Props) {
     <Sheet title={t(title)} onClose={onClose}>
       <p>{t(about)}</p>
       <Code text={secret} label={t(title)} />
-      <p class="hint">{t('say.shown_once')}</p>
+      <p class="hint">{t('common.shown_once')}</p>
     </Sheet>
   )
 }

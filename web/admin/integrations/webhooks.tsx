@@ -26,14 +26,14 @@ export function Webhooks() {
     <>
       <EditableList<SiteResponse<'Webhooks'>, Webhook>
         title="tab.webhooks"
-        about="hook.about"
-        addLabel="hook.one"
+        about="webhook.description"
+        addLabel="webhook.new"
         path="webhooks"
         rows={({ webhooks }) => webhooks}
         nameOf={({ name }) => name}
         searchTextOf={({ url }) => url}
         pathOf={({ name }) => pathOf(name)}
-        removeWarning="hook.remove_why"
+        removeWarning="webhook.remove_warning"
         renderRow={hook => <WebhookRow hook={hook} onOpen={sheet => open({ sheet, name: hook.name })} />}
         edit={(row, onClose, others) => (
           <WebhookSheet
@@ -49,7 +49,7 @@ export function Webhooks() {
       )}
       {opened?.sheet === 'log' && <DeliveryLog name={opened.name} onClose={() => open(null)} />}
       {opened?.sheet === 'secret' && (
-        <Secret title="hook.secret" about="hook.secret_why" secret={opened.secret} onClose={() => open(null)} />
+        <Secret title="webhook.secret" about="webhook.secret_hint" secret={opened.secret} onClose={() => open(null)} />
       )}
     </>
   )
@@ -61,19 +61,19 @@ function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 
   const why = status?.lags[0]?.why
   return (
     <>
-      <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{t('hook.paused')}</span>}{' '}
+      <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{t('webhook.disabled')}</span>}{' '}
       {status !== null && status.dead > 0 && (
         <button type="button" class="tag danger" onClick={() => onOpen('dead')}>
-          {t('hook.dead', { n: status.dead })}
+          {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
       <span class="cut">{hook.url}</span>
       <button type="button" class="btn bare small" onClick={() => onOpen('log')}>
-        {t('hook.log')}
+        {t('webhook.log')}
       </button>
       {status !== null && status.behind > 0 && (
         <span class="quiet">
-          {t('hook.behind', { n: status.behind })}
+          {t('webhook.pending_count', { n: status.behind })}
           {why && ` · ${why}`}
         </span>
       )}
@@ -105,9 +105,9 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   }
   const rotateSecret = async () => {
     const question = {
-      title: t('hook.renew'),
-      text: t('hook.renew_why'),
-      confirmLabel: t('hook.renew'),
+      title: t('webhook.rotate_secret'),
+      text: t('webhook.rotate_secret_warning'),
+      confirmLabel: t('webhook.rotate_secret'),
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
@@ -116,12 +116,12 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
     onSecret(secret)
   }
   return (
-    <Sheet title={hook?.name ?? t('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet title={hook?.name ?? t('webhook.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       <div class="two">
         <TextField
-          label={t('say.name')}
-          hint={t('say.plain_name')}
-          error={others.some(({ name }) => name === draft.name.trim()) ? t('say.taken') : undefined}
+          label={t('common.name')}
+          hint={t('common.invalid_name')}
+          error={others.some(({ name }) => name === draft.name.trim()) ? t('common.name_taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -130,7 +130,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
           onText={name => change({ name })}
         />
         <TextField
-          label={t('hook.give_up')}
+          label={t('webhook.retry_period')}
           type="number"
           min={1}
           max={168}
@@ -139,8 +139,8 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         />
       </div>
       <TextField
-        label={t('hook.url')}
-        hint={t('hook.url_why')}
+        label={t('webhook.url')}
+        hint={t('webhook.url_hint')}
         type="url"
         required
         placeholder="https://"
@@ -148,16 +148,21 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         onText={url => change({ url })}
       />
       <CheckboxGroup
-        label={t('hook.kinds')}
-        hint={t('hook.kinds_why')}
+        label={t('webhook.events')}
+        hint={t('webhook.events_hint')}
         options={EVENT_KINDS.map(kind => [kind, kind] as const)}
         chosen={draft.kinds}
         onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
       />
-      <Switch label={t('hook.on')} hint={t('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Switch
+        label={t('webhook.enabled')}
+        hint={t('webhook.enabled_hint')}
+        isOn={draft.on}
+        onSwitch={on => change({ on })}
+      />
       {hook && (
         <button type="button" class="btn bare start" onClick={() => void rotateSecret()}>
-          {t('hook.renew')}
+          {t('webhook.rotate_secret')}
         </button>
       )}
     </Sheet>

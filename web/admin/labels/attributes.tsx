@@ -16,18 +16,18 @@ export function Attributes() {
   return (
     <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
       title="tab.attributes"
-      about="attr.about"
-      addLabel="attr.one"
+      about="attribute.description"
+      addLabel="attribute.new"
       path="attributes"
       rows={({ attributes }) => attributes}
-      nameOf={({ name, title, whose }) => `${title || name} (${t(`attr.${whose}`)})`}
+      nameOf={({ name, title, whose }) => `${title || name} (${t(`attribute.${whose}`)})`}
       pathOf={pathOf}
-      removeWarning="attr.remove_why"
+      removeWarning="attribute.remove_warning"
       renderRow={({ name, title, whose, type, options = [] }) => (
         <>
-          <b dir="auto">{title || name}</b> <span class="tag">{t(`attr.${whose}`)}</span>
+          <b dir="auto">{title || name}</b> <span class="tag">{t(`attribute.${whose}`)}</span>
           <span class="cut" dir="auto">
-            {[t(`attr.${type}`), ...options].join(' · ')}
+            {[t(`attribute.${type}`), ...options].join(' · ')}
           </span>
         </>
       )}
@@ -58,27 +58,27 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={attribute ? attribute.title || attribute.name : t('attr.one')}
+      title={attribute ? attribute.title || attribute.name : t('attribute.new')}
       onClose={onClose}
       save={save}
       isChanged={draft !== initial || options !== initialOptions}
     >
       {!attribute && (
         <SelectField
-          label={t('attr.whose')}
-          hint={t(draft.whose === 'visitor' ? 'attr.visitor_why' : 'attr.conversation_why')}
+          label={t('attribute.scope')}
+          hint={t(draft.whose === 'visitor' ? 'attribute.visitor_hint' : 'attribute.conversation_hint')}
           value={draft.whose}
           options={[
-            ['visitor', t('attr.visitor')],
-            ['conversation', t('attr.conversation')],
+            ['visitor', t('attribute.visitor')],
+            ['conversation', t('attribute.conversation')],
           ]}
           onPick={whose => setDraft({ ...draft, whose })}
         />
       )}
       <TextField
-        label={t('say.name')}
-        hint={t('attr.name_why')}
-        error={isTaken ? t('say.taken') : undefined}
+        label={t('common.name')}
+        hint={t('attribute.name_hint')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"
@@ -87,20 +87,20 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
         onText={name => setDraft({ ...draft, name })}
       />
       <TextField
-        label={t('attr.title')}
-        hint={t('attr.title_why')}
+        label={t('attribute.display_name')}
+        hint={t('attribute.display_name_hint')}
         maxLength={80}
         value={draft.title ?? ''}
         onText={title => setDraft({ ...draft, title })}
       />
       <SelectField
-        label={t('attr.type')}
+        label={t('attribute.type')}
         value={draft.type}
-        options={TYPES.map(type => [type, t(`attr.${type}`)] as const)}
+        options={TYPES.map(type => [type, t(`attribute.${type}`)] as const)}
         onPick={type => setDraft({ ...draft, type })}
       />
       {draft.type === 'choice' && (
-        <TextField label={t('attr.options')} isMultiline required value={options} onText={setOptions} />
+        <TextField label={t('attribute.options')} isMultiline required value={options} onText={setOptions} />
       )}
     </Sheet>
   )

@@ -12,14 +12,14 @@ export function Labels() {
   return (
     <EditableList<{ labels: readonly LabelView[] }, LabelView>
       title="tab.labels"
-      about="labels.about"
-      addLabel="labels.one"
+      about="labels.description"
+      addLabel="labels.new"
       path="labels"
       rows={({ labels }) => labels}
       nameOf={({ label }) => label}
       searchTextOf={({ about }) => about}
       pathOf={pathOf}
-      removeWarning="labels.remove_why"
+      removeWarning="labels.remove_warning"
       renderRow={({ label, color, about }) => (
         <>
           <b dir="auto">
@@ -52,11 +52,11 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
     return site.write('PUT', pathOf({ ...draft, label: draft.label.trim() }), { color: color.toLowerCase(), about })
   }
   return (
-    <Sheet title={label?.label ?? t('labels.one')} onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet title={label?.label ?? t('labels.new')} onClose={onClose} save={save} isChanged={draft !== initial}>
       <TextField
-        label={t('say.name')}
-        hint={label ? t('labels.name_stays') : undefined}
-        error={isTaken ? t('say.taken') : undefined}
+        label={t('common.name')}
+        hint={label ? t('labels.rename_hint') : undefined}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={64}
         disabled={label !== null}
@@ -64,7 +64,7 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
         onText={name => setDraft({ ...draft, label: name })}
       />
       <label class="field">
-        <span>{t('look.color')}</span>
+        <span>{t('appearance.color')}</span>
         <input
           type="color"
           class="in color-in"
@@ -73,8 +73,8 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
         />
       </label>
       <TextField
-        label={t('labels.meaning')}
-        hint={t('labels.meaning_why')}
+        label={t('labels.description_field')}
+        hint={t('labels.description_hint')}
         maxLength={200}
         value={draft.about}
         onText={about => setDraft({ ...draft, about })}

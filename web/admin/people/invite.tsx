@@ -51,15 +51,15 @@ export function Invite({ onClose, onLink, onSent }: Props) {
   }
   return (
     <Sheet
-      title={t('who.invite')}
-      submitLabel={t(isEmailed ? 'who.send_invite' : 'who.make_link')}
+      title={t('teammate.invite')}
+      submitLabel={t(isEmailed ? 'teammate.send_invite' : 'teammate.create_invite_link')}
       onClose={onClose}
       save={invite}
       isChanged={name !== ''}
     >
       <TextField
-        label={t('who.login')}
-        hint={t('who.login_why')}
+        label={t('teammate.username')}
+        hint={t('teammate.username_hint')}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._@\-]+"
@@ -67,23 +67,25 @@ export function Invite({ onClose, onLink, onSent }: Props) {
         onText={setName}
       />
       <TextField
-        label={t('you.name')}
-        hint={t('who.shown_why')}
+        label={t('profile.display_name')}
+        hint={t('teammate.display_name_hint')}
         maxLength={60}
         value={displayName}
         onText={setDisplayName}
       />
       {canSetEmail(site, draft.role) && (
         <TextField
-          label={t('who.email')}
-          hint={t(canSend ? 'who.email_why' : 'who.email_off')}
+          label={t('teammate.email')}
+          hint={t(canSend ? 'teammate.email_hint' : 'teammate.email_off')}
           type="email"
           maxLength={254}
           value={email}
           onText={setEmail}
         />
       )}
-      {hasEmail && canSend && <Switch label={t('who.by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />}
+      {hasEmail && canSend && (
+        <Switch label={t('teammate.invite_by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />
+      )}
       <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
     </Sheet>
   )

@@ -9,10 +9,10 @@ export function PasswordLink({ link, name, onClose }: { link: string; name: stri
   const t = useWords()
   const site = useSite()
   return (
-    <Sheet title={t('who.link_for', { name })} onClose={onClose}>
-      <p>{t('who.link_why', { name })}</p>
-      <Code text={passwordLinkUrl(site, link)} label={t('who.link_for', { name })} />
-      <p class="hint">{t('say.shown_once')}</p>
+    <Sheet title={t('teammate.link_title', { name })} onClose={onClose}>
+      <p>{t('teammate.link_hint', { name })}</p>
+      <Code text={passwordLinkUrl(site, link)} label={t('teammate.link_title', { name })} />
+      <p class="hint">{t('common.shown_once')}</p>
     </Sheet>
   )
 }

@@ -50,7 +50,7 @@ export function People() {
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
   const capacityOf = ({ agent, role }: AgentView) => {
     const { capacity } = seatOf(desk, agent)
-    return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? t('who.no_limit') : capacity
+    return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? t('teammate.no_limit') : capacity
   }
   return (
     <>
@@ -60,25 +60,27 @@ export function People() {
         </button>
         <button type="button" class="btn main small" onClick={() => open({ sheet: 'invite' })}>
           <Icon path={plus} size={14} />
-          {t('who.invite')}
+          {t('teammate.invite')}
         </button>
       </SectionTitle>
       <ErrorMessage problem={problem} />
       <p class="confirmation" role="status">
-        {sentTo && !problem && t('who.sent', { address: sentTo })}
+        {sentTo && !problem && t('teammate.link_sent', { address: sentTo })}
       </p>
       <AsyncContent path="agents" resource={resource}>
         {({ agents }) => (
           <>
-            {agents.length >= SEARCH_ROWS_MIN && <TextField label={t('do.search')} value={query} onText={setQuery} />}
+            {agents.length >= SEARCH_ROWS_MIN && (
+              <TextField label={t('action.search')} value={query} onText={setQuery} />
+            )}
             <div class="table">
               <table>
                 <thead>
                   <tr>
-                    <th>{t('say.name')}</th>
-                    <th>{t('who.role')}</th>
-                    <th class="not-on-phone">{t('con.teams')}</th>
-                    <th class="r not-on-phone">{t('who.at_once')}</th>
+                    <th>{t('common.name')}</th>
+                    <th>{t('teammate.role')}</th>
+                    <th class="not-on-phone">{t('inbox.teams')}</th>
+                    <th class="r not-on-phone">{t('teammate.concurrent')}</th>
                     <th>
                       <span class="sr">{t('more')}</span>
                     </th>
@@ -103,9 +105,11 @@ export function People() {
                       </td>
                       <td>
                         <span class="no-wrap">{t(`role.${person.role}`)}</span>
-                        {person.suspended && <span class="tag warn">{t('who.suspended')}</span>}
-                        {hasFactor(person) && <span class="tag">{tAuth('who.has_factor')}</span>}
-                        {signIn?.with_sso.includes(person.agent) && <span class="tag">{tAuth('who.has_sso')}</span>}
+                        {person.suspended && <span class="tag warn">{t('teammate.suspended')}</span>}
+                        {hasFactor(person) && <span class="tag">{tAuth('teammate.has_factor')}</span>}
+                        {signIn?.with_sso.includes(person.agent) && (
+                          <span class="tag">{tAuth('teammate.has_sso')}</span>
+                        )}
                       </td>
                       <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
                       <td class="r num not-on-phone">{capacityOf(person)}</td>
@@ -115,7 +119,7 @@ export function People() {
                             <button
                               type="button"
                               class="ib small"
-                              aria-label={t('do.edit_one', { name: nameOf(person) })}
+                              aria-label={t('action.edit_named', { name: nameOf(person) })}
                               onClick={() => open({ sheet: 'edit', person })}
                             >
                               <Icon path={pen} size={16} />

@@ -42,26 +42,26 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
     if (await site.confirm({ title, text, confirmLabel, cancelLabel: t('cancel') })) await act(work)
   }
   const suspend = () =>
-    confirmAndRun(t('who.suspend_ask', { name }), t('who.suspend_why'), t('who.suspend'), () =>
+    confirmAndRun(t('teammate.suspend_confirm', { name }), t('teammate.suspend_warning'), t('teammate.suspend'), () =>
       site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk'] }),
     )
   const remove = () =>
-    confirmAndRun(t('ask.remove', { name }), t('who.remove_why'), t('do.remove'), () =>
+    confirmAndRun(t('confirm.remove', { name }), t('teammate.remove_warning'), t('action.remove'), () =>
       site.write('DELETE', path, undefined, { changes: ['agents', 'desk'] }),
     )
   const endLogins = () =>
-    confirmAndRun(t('who.logout_ask', { name }), t('who.logout_why'), t('in.out'), () =>
+    confirmAndRun(t('teammate.logout_confirm', { name }), t('teammate.logout_warning'), t('sign_in.sign_out'), () =>
       site.write('DELETE', `${path}/logins`),
     )
   const resetFactors = () =>
     confirmAndRun(
-      tAuth('who.reset_factors_ask', { name }),
-      tAuth('who.reset_factors_why'),
-      tAuth('who.reset_factors'),
+      tAuth('teammate.reset_factors_confirm', { name }),
+      tAuth('teammate.reset_factors_warning'),
+      tAuth('teammate.reset_factors'),
       () => site.write('DELETE', `${path}/second-factors`, undefined, { changes: ['sign-in'] }),
     )
   return (
-    <MenuButton icon={more} label={t('do.more_of', { name })} buttonClass="ib small">
+    <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="ib small">
       {() => (
         <>
           {canCreateLink && canEmail && (
@@ -69,25 +69,25 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
               icon={mail}
               onPick={() => void act(async () => onSent(await emailLink(site, person.agent, t.language)))}
             >
-              {t('who.email_link')}
+              {t('teammate.email_link')}
             </MenuItem>
           )}
           {canCreateLink && (
             <MenuItem icon={link} onPick={() => void act(createLink)}>
-              {t('who.new_link')}
+              {t('teammate.create_reset_link')}
             </MenuItem>
           )}
           {hasFactor && hasLowerRole && (
             <MenuItem icon={shield} onPick={() => void resetFactors()}>
-              {tAuth('who.reset_factors')}
+              {tAuth('teammate.reset_factors')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void endLogins()}>
-            {t('who.logout')}
+            {t('teammate.logout')}
           </MenuItem>
           {!isMe && !person.suspended && (
             <MenuItem icon={stop} onPick={() => void suspend()}>
-              {t('who.suspend')}
+              {t('teammate.suspend')}
             </MenuItem>
           )}
           {person.suspended && (
@@ -95,12 +95,12 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
               icon={undo}
               onPick={() => void act(() => site.write('PUT', `${path}/suspended`, { suspended: false }))}
             >
-              {t('who.let_back')}
+              {t('teammate.reactivate')}
             </MenuItem>
           )}
           {!isMe && (
             <MenuItem icon={close} onPick={() => void remove()}>
-              {t('do.remove')}
+              {t('action.remove')}
             </MenuItem>
           )}
         </>

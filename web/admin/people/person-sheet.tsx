@@ -37,9 +37,9 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
   const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset
   const save = async () => {
     const question = {
-      title: t('who.own_role'),
-      text: t('who.own_role_why'),
-      confirmLabel: t('do.save'),
+      title: t('teammate.own_role_confirm'),
+      text: t('teammate.own_role_warning'),
+      confirmLabel: t('action.save'),
       cancelLabel: t('cancel'),
     }
     if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
@@ -72,15 +72,17 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       isChanged={hasChanged('displayName', 'email', 'role', 'capacity', 'teams', 'skills')}
     >
       <TextField
-        label={t('you.name')}
-        hint={t('who.shown_why')}
+        label={t('profile.display_name')}
+        hint={t('teammate.display_name_hint')}
         maxLength={60}
         value={draft.displayName}
         onText={displayName => setDraft({ ...draft, displayName })}
       />
       <TextField
-        label={t('who.email')}
-        hint={t(!isEmailEditable ? 'who.email_own' : isResetOff ? 'who.reset_off' : 'who.email_why')}
+        label={t('teammate.email')}
+        hint={t(
+          !isEmailEditable ? 'teammate.email_self_managed' : isResetOff ? 'teammate.reset_off' : 'teammate.email_hint',
+        )}
         type="email"
         maxLength={254}
         disabled={!isEmailEditable}

@@ -28,8 +28,8 @@ export function SeatFields({ draft, desk, isPeer, change }: Props) {
   return (
     <>
       <SelectField
-        label={t('who.role')}
-        hint={t(isPeer ? 'who.same_role' : `role.${draft.role}_why`)}
+        label={t('teammate.role')}
+        hint={t(isPeer ? 'teammate.same_role' : `role.${draft.role}_hint`)}
         value={draft.role}
         options={roles.map(role => [role, t(`role.${role}`)] as const)}
         onPick={role => change({ role })}
@@ -37,7 +37,7 @@ export function SeatFields({ draft, desk, isPeer, change }: Props) {
       {draft.role !== 'viewer' && (
         <>
           <TextField
-            label={t('who.capacity')}
+            label={t('teammate.capacity')}
             type="number"
             min={0}
             max={10000}
@@ -47,15 +47,15 @@ export function SeatFields({ draft, desk, isPeer, change }: Props) {
           />
           {desk && desk.teams.length > 0 && (
             <CheckboxGroup
-              label={t('con.teams')}
+              label={t('inbox.teams')}
               options={desk.teams.map(({ team, name }) => [team, name] as const)}
               chosen={draft.teams}
               onChange={teams => change({ teams })}
             />
           )}
           <TextField
-            label={t('who.skills')}
-            hint={t('who.skills_why')}
+            label={t('teammate.skills')}
+            hint={t('teammate.skills_hint')}
             value={draft.skills}
             onText={skills => change({ skills })}
           />

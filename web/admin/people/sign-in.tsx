@@ -56,13 +56,13 @@ function Form({ settings }: { settings: Settings }) {
     <>
       <Switch
         label={tAdmin('auth.require')}
-        hint={t('auth.require_why')}
+        hint={t('auth.require_hint')}
         isOn={value.requiresSecondFactor}
         onSwitch={requiresSecondFactor => change({ requiresSecondFactor })}
       />
       <Switch
         label={tAdmin('auth.sso')}
-        hint={t('auth.sso_why')}
+        hint={t('auth.sso_hint')}
         isOn={value.hasSso}
         onSwitch={hasSso => change({ hasSso })}
       />
@@ -101,28 +101,28 @@ function ProviderFields({ settings, value: { provider, secret }, change }: Provi
   const base = provider.public_url.trim().replace(/\/+$/, '')
   return (
     <>
-      <TextField {...field('public_url')} hint={t('auth.public_url_why')} type="url" required />
+      <TextField {...field('public_url')} hint={t('auth.public_url_hint')} type="url" required />
       <div class="field">
         <span>{t('auth.redirect')}</span>
         {siteName && <Code label={t('auth.redirect')} text={`${base}/v1/sites/${encodeURI(siteName)}/sso/callback`} />}
-        <p class="hint">{t('auth.redirect_why')}</p>
+        <p class="hint">{t('auth.redirect_hint')}</p>
       </div>
-      <TextField {...field('label')} hint={t('auth.label_why')} required />
+      <TextField {...field('label')} hint={t('auth.label_hint')} required />
       <TextField {...field('issuer')} type="url" placeholder="https://accounts.google.com" required />
       <TextField {...field('client_id')} required />
       <TextField
         label={t('auth.secret')}
-        hint={isSameClient && settings.has_client_secret && t('auth.secret_kept')}
+        hint={isSameClient && settings.has_client_secret && t('auth.secret_saved')}
         type="password"
         autocomplete="new-password"
         required={!isSameClient}
         value={secret}
         onText={text => change({ secret: text })}
       />
-      <TextField {...field('create_agents_for')} hint={t('auth.create_agents_why')} placeholder="example.com" />
+      <TextField {...field('create_agents_for')} hint={t('auth.create_agents_hint')} placeholder="example.com" />
       <Switch
         label={t('auth.required')}
-        hint={t('auth.required_why')}
+        hint={t('auth.required_hint')}
         isOn={provider.required}
         onSwitch={required => set({ required })}
       />

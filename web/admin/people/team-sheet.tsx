@@ -37,17 +37,22 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
     await site.refresh(changes)
   }
   const remove = async () => {
-    const question = { title: t('ask.remove', { name: team.name }), text: t('team.remove_why') }
-    if (!(await site.confirm({ ...question, confirmLabel: t('do.remove'), cancelLabel: t('cancel') }))) return
+    const question = { title: t('confirm.remove', { name: team.name }), text: t('team.remove_warning') }
+    if (!(await site.confirm({ ...question, confirmLabel: t('action.remove'), cancelLabel: t('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
   const isChanged = draft !== team || members !== initial
   return (
-    <Sheet title={team.name || t('team.new')} onClose={onClose} save={save} isChanged={isChanged && draft.name !== ''}>
+    <Sheet
+      title={team.name || t('team.new_title')}
+      onClose={onClose}
+      save={save}
+      isChanged={isChanged && draft.name !== ''}
+    >
       <TextField
-        label={t('say.name')}
-        hint={t('team.name_why')}
+        label={t('common.name')}
+        hint={t('team.name_hint')}
         required
         maxLength={80}
         value={draft.name}
@@ -62,8 +67,8 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
         onChange={setMembers}
       />
       <Switch
-        label={t('team.asks')}
-        hint={t('team.asks_why')}
+        label={t('team.require_accept')}
+        hint={t('team.require_accept_hint')}
         isOn={draft.accept_s > 0}
         onSwitch={isOn => change({ accept_s: isOn ? DEFAULT_ACCEPT_S : 0 })}
       />
@@ -77,8 +82,8 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
           onText={text => change({ accept_s: Number(text) })}
         />
       )}
-      <Switch label={t('team.shares')} isOn={draft.shares} onSwitch={shares => change({ shares })} />
-      <Switch label={t('team.helps')} isOn={draft.helps} onSwitch={helps => change({ helps })} />
+      <Switch label={t('team.receives_unrouted')} isOn={draft.shares} onSwitch={shares => change({ shares })} />
+      <Switch label={t('team.takes_overflow')} isOn={draft.helps} onSwitch={helps => change({ helps })} />
       {team.team && (
         <button type="button" class="btn bare danger start" onClick={() => void remove()}>
           {t('team.remove')}

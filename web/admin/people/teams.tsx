@@ -14,8 +14,8 @@ const NEW_TEAM: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, 
 
 /** Describes how a team gets conversations, such as "offered for 30 s; helps others". */
 function describeTeam({ accept_s, helps }: TeamSettings, t: AdminTranslator): string {
-  const first = accept_s ? t('team.offered', { n: accept_s }) : t('team.given')
-  return helps ? `${first}${t('team.and_helps')}` : first
+  const first = accept_s ? t('team.accept_within', { n: accept_s }) : t('team.automatic')
+  return helps ? `${first}${t('team.overflow_suffix')}` : first
 }
 
 export function Teams() {
@@ -28,23 +28,23 @@ export function Teams() {
       <SectionTitle text={t('tab.teams')}>
         <button type="button" class="btn main small" onClick={() => open(NEW_TEAM)}>
           <Icon path={plus} size={14} />
-          {t('team.one')}
+          {t('team.new')}
         </button>
       </SectionTitle>
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
-            <EmptyState title={t('team.none')} text={t('team.none_why')} />
+            <EmptyState title={t('team.empty')} text={t('team.empty_description')} />
           ) : (
             <div class="table">
               <table>
                 <thead>
                   <tr>
-                    <th>{t('say.name')}</th>
+                    <th>{t('common.name')}</th>
                     <th>{t('tab.people')}</th>
-                    <th class="not-on-phone">{t('team.how')}</th>
+                    <th class="not-on-phone">{t('team.assignment')}</th>
                     <th>
-                      <span class="sr">{t('do.edit')}</span>
+                      <span class="sr">{t('action.edit')}</span>
                     </th>
                   </tr>
                 </thead>
@@ -68,7 +68,7 @@ export function Teams() {
                           <button
                             type="button"
                             class="ib small"
-                            aria-label={t('do.edit_one', { name: team.name })}
+                            aria-label={t('action.edit_named', { name: team.name })}
                             onClick={() => open(team)}
                           >
                             <Icon path={pen} size={16} />

@@ -11,7 +11,7 @@ export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => vo
   const resource = useResource<PluginStatus>(path)
   return (
     <Sheet title={t('plugin.errors_title', { name })} isWide onClose={onClose}>
-      <p class="hint">{t('plugin.errors_why')}</p>
+      <p class="hint">{t('plugin.errors_hint')}</p>
       <AsyncContent path={path} resource={resource}>
         {({ errors }) => (
           <ul class="rows">

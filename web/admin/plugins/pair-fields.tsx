@@ -24,13 +24,13 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
       {pairs.map((pair, index) => (
         <div key={index}>
           <input
-            ref={input => input?.setCustomValidity(isRepeated(pair, index) ? t('say.taken') : '')}
+            ref={input => input?.setCustomValidity(isRepeated(pair, index) ? t('common.name_taken') : '')}
             class="in pair-name"
             required
             spellcheck={false}
             disabled={pair.isSaved}
-            aria-label={t('say.name')}
-            placeholder={t('say.name')}
+            aria-label={t('common.name')}
+            placeholder={t('common.name')}
             value={pair.name}
             onInput={event => onChange(replaceAt(pairs, index, { ...pair, name: event.currentTarget.value }))}
           />
@@ -39,15 +39,17 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             // "new-password" keeps browsers from filling in the admin's own password.
             {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
             required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
-            aria-label={`${t('route.value')} ${pair.name}`}
-            placeholder={t(pair.isSaved ? (hasNewHost ? 'plugin.again' : 'plugin.kept') : 'route.value')}
+            aria-label={`${t('routing.value')} ${pair.name}`}
+            placeholder={t(
+              pair.isSaved ? (hasNewHost ? 'plugin.reenter_secret' : 'plugin.secret_saved') : 'routing.value',
+            )}
             value={pair.value}
             onInput={event => onChange(replaceAt(pairs, index, { ...pair, value: event.currentTarget.value }))}
           />
           <button
             type="button"
             class="ib"
-            aria-label={t('do.remove_one', { name: pair.name })}
+            aria-label={t('action.remove_named', { name: pair.name })}
             onClick={() => onChange(removeAt(pairs, index))}
           >
             <Icon path={close} size={16} />
@@ -58,7 +60,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
         <Icon path={plus} size={14} />
         {t(`plugin.${kind}_add`)}
       </button>
-      <p class="hint">{t(`plugin.${kind}_why`)}</p>
+      <p class="hint">{t(`plugin.${kind}_hint`)}</p>
     </fieldset>
   )
 }

@@ -35,7 +35,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
   const nameOf = ({ name }: File) => suggestName(name.replace(/\.wasm$/i, ''), taken)
   const choose = (chosen: File) => {
     setFile(chosen)
-    setFileError(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? t('kb.file_large', { n: MODULE_MIB_MAX }) : null)
+    setFileError(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? t('knowledge.file_too_large', { n: MODULE_MIB_MAX }) : null)
     const isSuggested = !exists && draft.name === (file ? nameOf(file) : '')
     change({ name: isSuggested ? nameOf(chosen) : draft.name })
   }
@@ -52,15 +52,15 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
   }
   return (
-    <Sheet title={plugin?.name ?? t('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
-      <FileDrop label={t(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
+    <Sheet title={plugin?.name ?? t('plugins.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+      <FileDrop label={t(plugin ? 'plugin.replace' : 'plugin.choose_file')} accept=".wasm" onFile={choose} />
       {plugin ? (
         <ModuleSummary {...plugin.module} />
       ) : (
         <TextField
-          label={t('say.name')}
-          hint={t('say.plain_name')}
-          error={!exists && isTaken(draft.name, taken) ? t('say.taken') : undefined}
+          label={t('common.name')}
+          hint={t('common.invalid_name')}
+          error={!exists && isTaken(draft.name, taken) ? t('common.name_taken') : undefined}
           required
           maxLength={64}
           pattern="[\p{L}\p{N}._\-]+"
@@ -94,7 +94,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
     <>
       <Switch
         label={t('plugins.filter')}
-        hint={t('plugin.filter_why')}
+        hint={t('plugin.filter_hint')}
         isOn={draft.filter}
         onSwitch={filter => change({ filter })}
       />
@@ -108,7 +108,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
       )}
       <TextField
         label={t('plugin.hosts')}
-        hint={t('plugin.hosts_why')}
+        hint={t('plugin.hosts_hint')}
         placeholder="api.example.com"
         value={draft.hosts}
         onText={hosts => change({ hosts })}
@@ -120,7 +120,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         pairs={draft.secrets}
         onChange={secrets => change({ secrets })}
       />
-      <Foldout title={t('hook.kinds')} isOpen={draft.events.length > 0}>
+      <Foldout title={t('webhook.events')} isOpen={draft.events.length > 0}>
         <CheckboxGroup
           label={t('plugin.events')}
           options={EVENT_KINDS.filter(kind => kind !== 'question').map(kind => [kind, kind] as const)}
@@ -128,7 +128,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
           onChange={events => change({ events })}
         />
         <TextField
-          label={t('hook.give_up')}
+          label={t('webhook.retry_period')}
           type="number"
           required
           min={0}

@@ -25,13 +25,13 @@ export function Plugins() {
     <>
       <EditableList<PluginList, Plugin>
         title="tab.plugins"
-        about="plugins.about"
-        addLabel="plugins.one"
+        about="plugins.description"
+        addLabel="plugins.new"
         path="plugins"
         rows={({ plugins }) => plugins}
         nameOf={({ name }) => name}
         pathOf={({ name }) => pluginPath(name)}
-        removeWarning="plugins.remove_why"
+        removeWarning="plugins.remove_warning"
         renderRow={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
         edit={(plugin, onClose, others) => <PluginSheet plugin={plugin} others={others} onClose={onClose} />}
       />
@@ -61,7 +61,7 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
           {status && <Status status={status} onOpen={onOpen} />}
         </p>
         <Uses plugin={plugin} />
-        {status?.partial && <p class="hint">{t('rep.partial')}</p>}
+        {status?.partial && <p class="hint">{t('reports.partial')}</p>}
         <ErrorMessage problem={problem} />
       </div>
     </div>
@@ -82,7 +82,7 @@ function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: Shee
       )}
       {status.dead > 0 && (
         <button type="button" class="btn bare small" onClick={() => onOpen('dead')}>
-          {t('hook.dead', { n: status.dead })}
+          {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
     </>
@@ -94,8 +94,8 @@ function Uses({ plugin: { name, filter, events } }: { plugin: Plugin }) {
   const bots = useResource<Bots>('bots').value?.bots.filter(({ plugins }) => plugins.includes(name))
   const uses = [
     filter && t('plugin.filters'),
-    events.length && t('plugin.handles', { names: events.join(', ') }),
-    bots?.length && t('plugin.answers', { names: bots.map(titleOf).join(', ') }),
+    events.length && t('plugin.event_list', { names: events.join(', ') }),
+    bots?.length && t('plugin.bot_list', { names: bots.map(titleOf).join(', ') }),
   ]
   return <p class="quiet">{uses.filter(Boolean).join(' · ') || (bots && t('plugin.unused'))}</p>
 }

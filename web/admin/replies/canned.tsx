@@ -25,8 +25,8 @@ export function Canned() {
   return (
     <EditableList<CannedReplies, CannedView>
       title="tab.canned"
-      about="canned.about"
-      addLabel="canned.one"
+      about="canned.description"
+      addLabel="canned.new"
       path="canned"
       rows={({ canned }) => canned.filter(({ mine }) => !mine)}
       nameOf={({ shortcut, team }) => (team ? `/${shortcut} (${teamName(team)})` : `/${shortcut}`)}
@@ -73,15 +73,15 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={reply ? `/${reply.shortcut}` : t('canned.one')}
+      title={reply ? `/${reply.shortcut}` : t('canned.new')}
       onClose={onClose}
       save={save}
       isChanged={JSON.stringify(draft) !== JSON.stringify(initial)}
     >
       <TextField
         label={t('canned.shortcut')}
-        hint={t('canned.shortcut_why')}
-        error={isTaken ? t('say.taken') : isInvalid ? t('csv.bad_shortcut', { name: shortcut }) : undefined}
+        hint={t('canned.shortcut_hint')}
+        error={isTaken ? t('common.name_taken') : isInvalid ? t('csv.invalid_shortcut', { name: shortcut }) : undefined}
         required
         maxLength={64}
         value={draft.shortcut}
@@ -89,7 +89,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       />
       <TextField
         label={t('canned.text')}
-        hint={t('canned.text_why', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
+        hint={t('canned.text_hint', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
         isMultiline
         required
         value={draft.text}
@@ -97,9 +97,9 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       />
       {teams.length > 0 && (
         <SelectField
-          label={t('canned.whose')}
+          label={t('canned.visibility')}
           value={draft.team}
-          options={[['', t('view.all')], ...teams.map(({ team, name }) => [team, name] as const)]}
+          options={[['', t('view.everyone')], ...teams.map(({ team, name }) => [team, name] as const)]}
           onPick={team => setDraft({ ...draft, team })}
         />
       )}

@@ -57,8 +57,8 @@ export function Macros() {
   return (
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
       title="tab.macros"
-      about="macro.about"
-      addLabel="macro.one"
+      about="macro.description"
+      addLabel="macro.new"
       path="macros"
       rows={({ macros }) => macros}
       nameOf={({ name }) => name}
@@ -100,15 +100,15 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
   }
   return (
     <Sheet
-      title={macro?.name ?? t('macro.one')}
+      title={macro?.name ?? t('macro.new')}
       isWide
       onClose={onClose}
       save={save}
       isChanged={steps !== initial || name !== (macro?.name ?? '')}
     >
       <TextField
-        label={t('say.name')}
-        error={isTaken ? t('say.taken') : undefined}
+        label={t('common.name')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={100}
         value={name}
@@ -125,7 +125,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
           <div key={index}>
             <SelectField
               isBare
-              label={t('macro.what')}
+              label={t('macro.step')}
               value={step.kind}
               options={KINDS.map(kind => [kind, t(`macro.${kind}`)] as const)}
               onPick={kind => change(index, { kind, text: '' })}
@@ -133,10 +133,10 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
             {step.kind === 'transfer' ? (
               <SelectField
                 isBare
-                label={t('route.team')}
+                label={t('routing.team')}
                 value={step.text}
                 options={[
-                  ['', t('macro.anybody')],
+                  ['', t('macro.any_agent')],
                   ...(isAgent(step.text) ? [[step.text, step.text] as const] : []),
                   ...(desk?.teams ?? []).map(({ team, name: title }) => [team, title] as const),
                 ]}
@@ -148,7 +148,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
             <button
               type="button"
               class="ib"
-              aria-label={t('do.remove_one', { name: t(`macro.${step.kind}`) })}
+              aria-label={t('action.remove_named', { name: t(`macro.${step.kind}`) })}
               onClick={() => setSteps(removeAt(steps, index))}
             >
               <Icon path={close} size={16} />
@@ -161,9 +161,9 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
           onClick={() => setSteps([...steps, { kind: 'say', text: '' }])}
         >
           <Icon path={plus} size={14} />
-          {t('macro.add')}
+          {t('macro.add_step')}
         </button>
-        <p class="hint">{t('macro.last')}</p>
+        <p class="hint">{t('macro.last_step_hint')}</p>
       </fieldset>
     </Sheet>
   )
@@ -194,7 +194,7 @@ function StepText({ step, onText }: { step: Step; onText: (text: string) => void
       type="text"
       {...(isLabel && { list: 'labels' })}
       required={isLabel}
-      placeholder={isLabel ? t('do.label') : t('macro.reason')}
+      placeholder={isLabel ? t('action.label') : t('macro.reason')}
       onInput={event => onText(event.currentTarget.value)}
     />
   )

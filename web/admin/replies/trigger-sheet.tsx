@@ -48,7 +48,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
     if (trigger && trigger.name !== name) await site.write('DELETE', `triggers/${encodeURIComponent(trigger.name)}`)
   }
   const field = (name: keyof ConditionFields) => ({
-    label: t(`trig.${name}`),
+    label: t(`trigger.${name}`),
     value: when[name],
     onText: (text: string) => setWhen({ ...when, [name]: text }),
   })
@@ -57,23 +57,23 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
   )
   return (
     <Sheet
-      title={trigger?.name ?? t('trig.one')}
+      title={trigger?.name ?? t('trigger.new')}
       isWide
       onClose={onClose}
       save={save}
       isChanged={draft !== initial || when !== initialWhen}
     >
       <TextField
-        label={t('say.name')}
-        hint={t('trig.name_why')}
-        error={isTaken ? t('say.taken') : undefined}
+        label={t('common.name')}
+        hint={t('trigger.name_hint')}
+        error={isTaken ? t('common.name_taken') : undefined}
         required
         maxLength={100}
         value={draft.name}
         onText={name => change({ name })}
       />
       <TextField
-        label={t('trig.text')}
+        label={t('trigger.text')}
         isMultiline
         required
         maxLength={4096}
@@ -82,21 +82,26 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       />
       <div class="two">
         <TextField
-          label={t('trig.speaks_as')}
-          hint={t('trig.speaks_as_why')}
+          label={t('trigger.sender_name')}
+          hint={t('trigger.sender_name_hint')}
           maxLength={64}
           value={draft.speaks_as ?? ''}
           onText={speaks_as => change({ speaks_as })}
         />
         <SelectField
-          label={t('trig.team')}
+          label={t('trigger.team')}
           value={draft.team ?? ''}
-          options={[['', t('macro.anybody')], ...teams.map(({ team, name }) => [team, name] as const)]}
+          options={[['', t('macro.any_agent')], ...teams.map(({ team, name }) => [team, name] as const)]}
           onPick={team => change({ team })}
         />
       </div>
-      <h3>{t('trig.when')}</h3>
-      <TextField {...field('page')} hint={t('trig.page_why')} isMultiline placeholder="https://shop.example/shoes*" />
+      <h3>{t('trigger.conditions')}</h3>
+      <TextField
+        {...field('page')}
+        hint={t('trigger.page_hint')}
+        isMultiline
+        placeholder="https://shop.example/shoes*"
+      />
       <div class="two">
         {number('page_s')}
         {number('scroll')}
@@ -105,47 +110,47 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
         {CHOICES.map(name => (
           <SelectField
             key={name}
-            label={t(`trig.${name}`)}
+            label={t(`trigger.${name}`)}
             value={when[name]}
             options={[
-              ['', t('trig.either')],
-              ['true', t('who.yes')],
-              ['false', t('who.no')],
+              ['', t('trigger.any')],
+              ['true', t('visitor.yes')],
+              ['false', t('visitor.no')],
             ]}
             onPick={text => setWhen({ ...when, [name]: text })}
           />
         ))}
       </div>
       <details open={MORE.some(name => initialWhen[name])}>
-        <summary>{t('trig.more')}</summary>
+        <summary>{t('trigger.more_conditions')}</summary>
         <div class="form-rest">
           <div class="two">{MORE_NUMBERS.map(number)}</div>
           <div class="two">
             {MORE_LISTS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={t(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
             ))}
           </div>
           <div class="two">
             {PAIRS.map(name => (
-              <TextField key={name} {...field(name)} isMultiline hint={t(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
             ))}
           </div>
         </div>
       </details>
       <div class="two">
         <SelectField
-          label={t('trig.again')}
+          label={t('trigger.frequency')}
           value={again}
           options={[
-            ['once', t('trig.once')],
-            ['visit', t('trig.visit')],
-            ['days', t('trig.days')],
+            ['once', t('trigger.once_per_visitor')],
+            ['visit', t('trigger.once_per_visit')],
+            ['days', t('trigger.repeat_after_days')],
           ]}
           onPick={next => change({ again: next === 'days' ? { days: DAYS } : next })}
         />
         {typeof draft.again === 'object' && (
           <TextField
-            label={t('trig.days_count')}
+            label={t('trigger.days_count')}
             type="number"
             min={1}
             max={3650}
@@ -154,8 +159,8 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
           />
         )}
         <TextField
-          label={t('route.priority')}
-          hint={t('trig.priority_why')}
+          label={t('routing.priority')}
+          hint={t('trigger.priority_hint')}
           type="number"
           min={0}
           max={255}
@@ -163,7 +168,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
           onText={priority => change({ priority: Number(priority) })}
         />
       </div>
-      <Switch label={t('trig.enabled')} isOn={draft.enabled} onSwitch={enabled => change({ enabled })} />
+      <Switch label={t('trigger.enabled')} isOn={draft.enabled} onSwitch={enabled => change({ enabled })} />
     </Sheet>
   )
 }

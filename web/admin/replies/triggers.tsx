@@ -13,14 +13,14 @@ export function Triggers() {
   return (
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
-      about="trig.about"
-      addLabel="trig.one"
+      about="trigger.description"
+      addLabel="trigger.new"
       path="triggers"
       rows={({ triggers }) => triggers}
       nameOf={({ name }) => name}
       searchTextOf={({ text }) => text}
       pathOf={pathOf}
-      removeWarning="trig.remove_why"
+      removeWarning="trigger.remove_warning"
       renderRow={trigger => <TriggerRow trigger={trigger} />}
       edit={(row, onClose, others) => <TriggerSheet trigger={row} others={others} onClose={onClose} />}
     />
@@ -38,7 +38,7 @@ function TriggerRow({ trigger }: { trigger: Trigger }) {
       <RowSwitch label={name} isOn={trigger.enabled} onSwitch={() => void toggle()} />
       <div>
         <b dir="auto">{name}</b>{' '}
-        <span class="quiet num">{t('trig.counts', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
+        <span class="quiet num">{t('trigger.stats', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
         <span class="cut" dir="auto">
           {trigger.text}
         </span>

@@ -7,10 +7,10 @@ import { formatPercent, ratio } from './report.ts'
 
 const COLUMNS = ['conversations', 'answers', 'resolved', 'handed_off'] as const
 const NAMES = {
-  conversations: 'rep.opened',
-  answers: 'rep.answers',
-  resolved: 'rep.resolved',
-  handed_off: 'rep.handed_off',
+  conversations: 'reports.opened',
+  answers: 'reports.answers',
+  resolved: 'reports.resolved',
+  handed_off: 'reports.handed_off',
 } as const
 
 /** The metrics of the site's bots. Renders nothing if no bot was active in the period. */
@@ -27,20 +27,20 @@ export function BotReport({ from, to }: { from: number; to: number }) {
   // Both percentages are based on the conversations that bots finished, so that open ones do not lower them.
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
-    bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('rep.removed_bot')
+    bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
   const cellClass = (column: string) =>
     column === 'answers' || column === 'conversations' ? 'r num not-on-phone' : 'r num'
   return (
     <section class="chart-part">
       <SectionTitle text={t('nav.bots')} level={2} />
-      {report?.partial && <p class="hint">{t('rep.partial')}</p>}
+      {report?.partial && <p class="hint">{t('reports.partial')}</p>}
       <dl class="kpi">
         {(['resolved', 'handed_off'] as const).map(column => (
           <div key={column}>
             <dt>{t(NAMES[column])}</dt>
             <dd>
               {formatPercent(ratio(total(column), finished), t)}
-              <small>{t('rep.of_bot', { n: total(column) })}</small>
+              <small>{t('reports.bot_conversations', { n: total(column) })}</small>
             </dd>
           </div>
         ))}
@@ -49,7 +49,7 @@ export function BotReport({ from, to }: { from: number; to: number }) {
         <table>
           <thead>
             <tr>
-              <th>{t('test.bot')}</th>
+              <th>{t('bot_test.bot')}</th>
               {COLUMNS.map(column => (
                 <th key={column} class={cellClass(column)}>
                   {t(NAMES[column])}

@@ -33,21 +33,21 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
   const count = countOf(dimension)
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
-    if (dimension === 'team' && id === NO_TEAM) return t('rep.no_team')
-    return names.get(id) ?? row.name ?? (id || t('rep.other_labels'))
+    if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
+    return names.get(id) ?? row.name ?? (id || t('reports.other_labels'))
   }
   return (
     <section class="chart-part breakdown">
       <SegmentedControl
-        label={t('rep.breakdown')}
+        label={t('reports.breakdown')}
         value={dimension}
-        options={DIMENSIONS.map(each => [each, t(`rep.by_${each}`)] as const)}
+        options={DIMENSIONS.map(each => [each, t(`reports.by_${each}`)] as const)}
         onPick={onDimension}
       />
       <AsyncContent path={path} resource={resource}>
         {report => {
           const rows = report.rows.filter(row => row[dimension] != null).sort((a, b) => b[count] - a[count])
-          if (rows.length === 0) return <p class="quiet">{t('rep.nothing')}</p>
+          if (rows.length === 0) return <p class="quiet">{t('reports.empty')}</p>
           const columns = columnsOf(dimension, rows, t)
           const cellClass = (index: number) => `r num ${index > 1 ? 'not-on-phone' : ''}`
           return (
@@ -55,7 +55,7 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
               <table>
                 <thead>
                   <tr>
-                    <th>{t(`rep.${dimension}`)}</th>
+                    <th>{t(`reports.${dimension}`)}</th>
                     {columns.map(([name], index) => (
                       <th key={name} class={cellClass(index)}>
                         {t(name)}
@@ -101,16 +101,16 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: Admi
     sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
-    [`rep.${count}`, row => formatNumber(row[count])],
-    ['rep.first', row => formatDuration(row.first_response.p50, t)],
-    ['rep.resolution', row => formatDuration(row.resolution.p50, t)],
-    hasSla && ['rep.breaches', row => formatNumber(slaCount(row, 'breached'))],
-    dimension === 'team' && ['rep.left', row => formatNumber(row.left)],
+    [`reports.${count}`, row => formatNumber(row[count])],
+    ['reports.first_response', row => formatDuration(row.first_response.p50, t)],
+    ['reports.resolution', row => formatDuration(row.resolution.p50, t)],
+    hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached'))],
+    dimension === 'team' && ['reports.left', row => formatNumber(row.left)],
     dimension === 'agent' && [
-      'who.at_once',
+      'teammate.concurrent',
       ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),
     ],
-    ['rep.satisfied', row => formatPercent(satisfaction(row), t)],
+    ['reports.satisfaction', row => formatPercent(satisfaction(row), t)],
   ]
   return columns.filter(column => column !== false)
 }

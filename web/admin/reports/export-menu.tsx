@@ -40,15 +40,15 @@ export function ExportMenu({ query, groupings, children }: Props) {
         {children}
         <span class="gap" />
         <span class="quiet num saved-mark">
-          {state === 'busy' && t('rep.exporting', { n: Math.round(bytes / 1024) })}
+          {state === 'busy' && t('reports.exporting', { n: Math.round(bytes / 1024) })}
         </span>
         <MenuRoot
-          label={t('rep.csv')}
+          label={t('reports.export_csv')}
           buttonClass="btn small"
           button={
             <>
               <Icon path={save} size={14} />
-              {t('rep.csv')}
+              {t('reports.export_csv')}
             </>
           }
         >
@@ -60,19 +60,19 @@ export function ExportMenu({ query, groupings, children }: Props) {
                   icon={chart}
                   onPick={() => void download(`by-${group_by}`, 'export', { group_by })}
                 >
-                  {t(`rep.by_${group_by}`)}
+                  {t(`reports.by_${group_by}`)}
                 </MenuItem>
               ))}
               {site.role !== 'viewer' && (
                 <MenuItem icon={bubble} onPick={() => void download('conversations', 'conversations')}>
-                  {t('rep.conversation_list')}
+                  {t('reports.conversation_list')}
                 </MenuItem>
               )}
             </>
           )}
         </MenuRoot>
       </div>
-      <ErrorMessage problem={problem} text="rep.export_failed" />
+      <ErrorMessage problem={problem} text="reports.export_failed" />
     </>
   )
 }

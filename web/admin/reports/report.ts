@@ -51,9 +51,9 @@ export function formatDuration(ms: number | null, t: AdminTranslator): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
   const minutes = Math.floor(seconds / 60)
-  if (seconds < 60) return t('rep.seconds', { s: seconds })
-  if (seconds < 3600) return t('rep.minutes', { min: minutes, s: seconds % 60 })
-  if (seconds < 86_400) return t('rep.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
+  if (seconds < 60) return t('reports.seconds', { s: seconds })
+  if (seconds < 3600) return t('reports.minutes', { min: minutes, s: seconds % 60 })
+  if (seconds < 86_400) return t('reports.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
   return new Intl.NumberFormat(t.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
 }
 

@@ -36,7 +36,7 @@ export function Reports() {
   const dimension = DIMENSIONS.find(each => filter.startsWith(`${each}:`))
   const filters = DIMENSIONS.flatMap(each =>
     [...names[each]].map(
-      ([id, name]) => [`${each}:${id}`, t('rep.filter_by', { dimension: t(`rep.${each}`), name })] as const,
+      ([id, name]) => [`${each}:${id}`, t('reports.filter_by', { dimension: t(`reports.${each}`), name })] as const,
     ),
   )
   const pickPreset = (next: Preset | 'custom') => {
@@ -44,23 +44,23 @@ export function Reports() {
     if (next !== 'custom') setRange(rangeOf(next, Date.now()))
   }
   const presetName = (each: Preset) =>
-    each === 'today' || each === 'yesterday' ? t(`rep.${each}`) : t('rep.days', { n: Number(each) })
+    each === 'today' || each === 'yesterday' ? t(`reports.${each}`) : t('reports.days', { n: Number(each) })
   const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
   return (
     <>
       <SectionTitle text={t('nav.reports')}>
         <SelectField
           isBare
-          label={t('rep.period')}
+          label={t('reports.period')}
           value={preset}
-          options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', t('rep.custom')]]}
+          options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', t('reports.custom')]]}
           onPick={pickPreset}
         />
         <SelectField
           isBare
-          label={t('rep.filter')}
+          label={t('reports.filter')}
           value={filter}
-          options={[['', t('rep.all')], ...filters]}
+          options={[['', t('reports.all')], ...filters]}
           onPick={setFilter}
         />
       </SectionTitle>
@@ -69,7 +69,7 @@ export function Reports() {
           {(['first', 'last'] as const).map(end => (
             <TextField
               key={end}
-              label={t(`rep.${end}_day`)}
+              label={t(`reports.${end}_day`)}
               type="date"
               value={range[end]}
               onText={date => setRange({ ...range, [end]: date })}
@@ -85,7 +85,7 @@ export function Reports() {
         />
       ) : (
         <div role="alert">
-          <Warning>{t('rep.bad_range', { n: daysMax })}</Warning>
+          <Warning>{t('reports.invalid_range', { n: daysMax })}</Warning>
         </div>
       )}
     </>
@@ -116,11 +116,11 @@ function Results({ period, dimension, filter }: ResultsProps) {
       <ExportMenu query={query} groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}>
         {days > 1 && days <= DAYS_MAX_BY_HOUR && (
           <SegmentedControl
-            label={t('rep.interval')}
+            label={t('reports.interval')}
             value={interval}
             options={[
-              ['day', t('rep.by_day')],
-              ['hour', t('rep.by_hour')],
+              ['day', t('reports.by_day')],
+              ['hour', t('reports.by_hour')],
             ]}
             onPick={chooseInterval}
           />
@@ -130,11 +130,11 @@ function Results({ period, dimension, filter }: ResultsProps) {
       <AsyncContent path={trendsPath} resource={trends}>
         {({ partial, rows }) => (
           <>
-            {partial && <Warning>{t('rep.partial')}</Warning>}
+            {partial && <Warning>{t('reports.partial')}</Warning>}
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
               <Trends rows={rows} interval={interval} count={countOf(dimension)} />
             ) : (
-              <EmptyState title={t('rep.nothing')} />
+              <EmptyState title={t('reports.empty')} />
             )}
           </>
         )}

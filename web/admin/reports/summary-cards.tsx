@@ -17,40 +17,41 @@ export function SummaryCards({ total, earlier, count }: Props) {
   const duration = (name: string, { p50, p90 }: ReportMetrics['resolution']) => ({
     name,
     value: formatDuration(p50, t),
-    about: p90 === null ? '' : t('rep.within', { time: formatDuration(p90, t) }),
+    about: p90 === null ? '' : t('reports.p90_within', { time: formatDuration(p90, t) }),
   })
   const cards = [
     {
-      name: t(`rep.${count}`),
+      name: t(`reports.${count}`),
       value: numbers.format(total[count]),
-      about: change === null ? '' : t('rep.change', { share: formatPercent(change, t, { signDisplay: 'exceptZero' }) }),
+      about:
+        change === null ? '' : t('reports.change', { share: formatPercent(change, t, { signDisplay: 'exceptZero' }) }),
     },
-    duration(t('rep.first'), total.first_response),
-    duration(t('rep.resolution'), total.resolution),
+    duration(t('reports.first_response'), total.first_response),
+    duration(t('reports.resolution'), total.resolution),
     {
-      name: t('rep.satisfied'),
+      name: t('reports.satisfaction'),
       value: formatPercent(satisfaction(total), t),
-      about: t('rep.ratings', { n: total.csat.ratings }),
+      about: t('reports.ratings', { n: total.csat.ratings }),
     },
     ...(['first_response', 'next_response'] as const).map(target => {
       const { met = 0, breached = 0 } = sla?.[target] ?? {}
       return (
         met + breached > 0 && {
-          name: t(`rep.sla_${target}`),
+          name: t(`reports.sla_${target}`),
           value: formatPercent(ratio(met, met + breached), t),
-          about: t('rep.breached', { n: breached, all: met + breached }),
+          about: t('reports.breached', { n: breached, all: met + breached }),
         }
       )
     }),
     left != null && {
-      name: t('rep.left'),
+      name: t('reports.left'),
       value: formatPercent(ratio(left, Math.max(total.opened, left)), t),
-      about: t('rep.visitors', { n: left }),
+      about: t('reports.visitors', { n: left }),
     },
     count === 'opened' && {
-      name: t('rep.gave_up'),
+      name: t('reports.abandoned'),
       value: formatPercent(ratio(abandoned, total.closed), t),
-      about: abandoned ? t('rep.after', { n: abandoned, time: formatDuration(abandonment.p50, t) }) : '',
+      about: abandoned ? t('reports.abandoned_detail', { n: abandoned, time: formatDuration(abandonment.p50, t) }) : '',
     },
   ]
   return (

@@ -23,8 +23,8 @@ export function Trends({ rows, interval, count }: Props) {
   const counts = rows.map(row => row[count])
   const medians = rows.map(row => row.first_response.p50)
   const time = (ms: number | null) => formatDuration(ms, t)
-  const volumeTitle = t(`rep.per_${interval}`, { name: t(`rep.${count}`) })
-  const responseTitle = t(`rep.per_${interval}`, { name: t('rep.first') })
+  const volumeTitle = t(`reports.per_${interval}`, { name: t(`reports.${count}`) })
+  const responseTitle = t(`reports.per_${interval}`, { name: t('reports.first_response') })
   return (
     <>
       <section class="chart-part">
@@ -44,24 +44,24 @@ export function Trends({ rows, interval, count }: Props) {
             title={responseTitle}
             columns={columns}
             lines={[
-              { name: t('rep.half'), values: medians },
-              { name: t('rep.nine'), values: rows.map(row => row.first_response.p90) },
+              { name: t('reports.median'), values: medians },
+              { name: t('reports.p90'), values: rows.map(row => row.first_response.p90) },
             ]}
             format={ms => (ms ? time(ms) : '0')}
           />
         </section>
       )}
       <details>
-        <summary>{t('rep.as_table')}</summary>
+        <summary>{t('reports.as_table')}</summary>
         <div class="table">
           <table>
             <thead>
               <tr>
                 <th>{t('hours.date')}</th>
-                <th class="r">{t(`rep.${count}`)}</th>
-                <th class="r">{t('rep.first')}</th>
-                <th class="r not-on-phone">{t('rep.nine')}</th>
-                <th class="r not-on-phone">{t('rep.resolution')}</th>
+                <th class="r">{t(`reports.${count}`)}</th>
+                <th class="r">{t('reports.first_response')}</th>
+                <th class="r not-on-phone">{t('reports.p90')}</th>
+                <th class="r not-on-phone">{t('reports.resolution')}</th>
               </tr>
             </thead>
             <tbody>

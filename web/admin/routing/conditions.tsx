@@ -30,18 +30,18 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
     onChange(rows.map((row, each) => (each === index ? { ...row, ...part } : row)))
   return (
     <fieldset class="conditions">
-      <legend class="label">{t('route.if')}</legend>
+      <legend class="label">{t('routing.conditions')}</legend>
       {rows.map((row, index) => (
         <div key={index}>
           <FactField fact={row.fact} facts={facts} onChange={fact => change(index, { fact })} />
           <SelectField
             isBare
-            label={t('route.test')}
+            label={t('routing.operator')}
             value={row.test}
             options={[
-              ['is', t('route.test_is')],
-              ['starts_with', t('route.test_starts')],
-              ['contains', t('route.test_contains')],
+              ['is', t('routing.operator_is')],
+              ['starts_with', t('routing.operator_starts_with')],
+              ['contains', t('routing.operator_contains')],
             ]}
             onPick={test => change(index, { test })}
           />
@@ -49,15 +49,15 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             class="in"
             required
             dir="auto"
-            aria-label={t('route.value')}
-            placeholder={t('route.value')}
+            aria-label={t('routing.value')}
+            placeholder={t('routing.value')}
             value={row.text}
             onInput={event => change(index, { text: event.currentTarget.value })}
           />
           <button
             type="button"
             class="ib"
-            aria-label={t('do.remove_one', { name: factName(row.fact) || t('route.fact') })}
+            aria-label={t('action.remove_named', { name: factName(row.fact) || t('routing.field') })}
             onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
@@ -66,7 +66,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
       ))}
       <button type="button" class="btn bare small start" onClick={() => onChange([...rows, NEW_CONDITION])}>
         <Icon path={plus} size={14} />
-        {t('route.add')}
+        {t('routing.add_condition')}
       </button>
       <p class="hint">{hint}</p>
     </fieldset>
@@ -88,7 +88,7 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
     <div class="fact">
       <SelectField
         isBare
-        label={t('route.fact')}
+        label={t('routing.field')}
         value={isOther ? OTHER : fact}
         options={[...facts, [OTHER, t('fact.other')]]}
         onPick={next => {
@@ -114,16 +114,16 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
   )
 }
 
-const SENTENCES = { is: 'route.is', starts_with: 'route.starts_with', contains: 'route.contains' } as const
+const SENTENCES = { is: 'routing.is', starts_with: 'routing.starts_with', contains: 'routing.contains' } as const
 
 export function Conditions({ when }: { when: readonly Condition[] }) {
   const t = useWords()
   const factName = useFactName()
   return when.map((condition, index) => {
-    const value = condition.is?.join(` ${t('say.or')} `) ?? condition.starts_with ?? condition.contains
+    const value = condition.is?.join(` ${t('common.or')} `) ?? condition.starts_with ?? condition.contains
     return (
       <Fragment key={JSON.stringify(condition)}>
-        {index > 0 && ` ${t('say.and')} `}
+        {index > 0 && ` ${t('common.and')} `}
         <Sentence
           textKey={SENTENCES[operatorOf(condition)]}
           values={{

@@ -44,8 +44,8 @@ export function DryRunSection({ routes, teams }: Props) {
   }
   return (
     <section class="dry-run">
-      <SectionTitle text={t('try.title')} level={2} />
-      <p class="about">{t(facts.length > 0 ? 'try.about' : 'try.about_all')}</p>
+      <SectionTitle text={t('routing_test.title')} level={2} />
+      <p class="about">{t(facts.length > 0 ? 'routing_test.description' : 'routing_test.description_no_rules')}</p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -71,7 +71,7 @@ export function DryRunSection({ routes, teams }: Props) {
           ),
         )}
         <button type="submit" class="btn" disabled={state === 'busy'}>
-          {t('try.go')}
+          {t('routing_test.submit')}
         </button>
       </form>
       <ErrorMessage problem={problem} />
@@ -87,21 +87,22 @@ function Outcome({ result, allTeams }: { result: DryRun; allTeams: readonly Team
   const names = useNames()
   return (
     <>
-      <p>{route === null ? t('try.no_rule') : t('try.rule', { n: route + 1 })}</p>
+      <p>{route === null ? t('routing_test.no_rule') : t('routing_test.rule_matches', { n: route + 1 })}</p>
       <ul>
         {teams.map(({ team, agent, is_possible }) => {
-          const name = team === null ? t('try.everybody') : (allTeams.find(each => each.team === team)?.name ?? team)
+          const name =
+            team === null ? t('routing_test.all_agents') : (allTeams.find(each => each.team === team)?.name ?? team)
           const placeholders = {
             team: <SentenceValue>{name}</SentenceValue>,
             who: <SentenceValue>{names.find(each => each.agent === agent)?.name ?? agent}</SentenceValue>,
           }
           const outcome = agent
-            ? 'try.gets'
+            ? 'routing_test.assigned'
             : !is_possible
-              ? 'try.never'
+              ? 'routing_test.no_skilled_agent'
               : closed_until_ms === null
-                ? 'try.waits'
-                : 'try.closed'
+                ? 'routing_test.queued'
+                : 'routing_test.queued_until_open'
           return (
             <li key={team ?? ''} class={is_possible ? '' : 'bad'}>
               <Sentence textKey={outcome} values={placeholders} />

@@ -54,8 +54,8 @@ export function HoursSheet({ hours, save, onClose }: Props) {
         ))}
       </datalist>
       <TextField
-        label={t('hours.zone')}
-        hint={t('hours.zone_why')}
+        label={t('hours.time_zone')}
+        hint={t('hours.time_zone_hint')}
         required
         list="zones"
         value={draft.zone}
@@ -150,7 +150,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
             <button
               type="button"
               class="ib small"
-              aria-label={t('do.remove_one', { name: `${name} ${range.from}` })}
+              aria-label={t('action.remove_named', { name: `${name} ${range.from}` })}
               onClick={() => onChange(removeAt(open, index))}
             >
               <Icon path={close} size={14} />
@@ -168,7 +168,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
       </button>
       {onRemove && (
         <button type="button" class="btn bare small" onClick={onRemove}>
-          {t('do.remove')}
+          {t('action.remove')}
         </button>
       )}
     </div>

@@ -29,7 +29,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>
             <Icon path={pen} size={14} />
-            {t('do.edit')}
+            {t('action.edit')}
           </button>
         )}
       </SectionTitle>
@@ -41,7 +41,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
               name={
                 first === last
                   ? dayName(first, t.locale)
-                  : t('hours.span', { from: dayName(first, t.locale), to: dayName(last, t.locale) })
+                  : t('hours.range', { from: dayName(first, t.locale), to: dayName(last, t.locale) })
               }
               open={open}
             />
@@ -51,7 +51,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
           ))}
         </ol>
       ) : (
-        <EmptyState title={t('hours.always')} text={t('hours.always_why')}>
+        <EmptyState title={t('hours.always_open')} text={t('hours.always_open_description')}>
           <button type="button" class="btn" onClick={() => setOpen(true)}>
             {t('hours.set')}
           </button>
@@ -92,7 +92,7 @@ function DayRow({ name, open }: { name: string; open: readonly TimeRange[] }) {
         ))}
       </span>
       <span class="num">
-        {open.map(({ from, to }) => t('hours.span', { from, to })).join(', ') || t('hours.closed')}
+        {open.map(({ from, to }) => t('hours.range', { from, to })).join(', ') || t('hours.closed')}
       </span>
     </li>
   )

@@ -30,7 +30,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
     rows !== initial.rows || team !== initial.team || skills !== initial.skills || priority !== initial.priority
   return (
     <Sheet
-      title={t(isNew ? 'route.one' : 'route.edit')}
+      title={t(isNew ? 'routing.new_rule' : 'routing.edit_rule')}
       isWide
       onClose={onClose}
       isChanged={isChanged}
@@ -38,18 +38,18 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
         save({ when: rows.map(conditionOf), team: team || null, skills: parseList(skills), priority: Number(priority) })
       }
     >
-      <ConditionsEditor rows={rows} hint={t('route.if_why')} onChange={setRows} />
+      <ConditionsEditor rows={rows} hint={t('routing.conditions_hint')} onChange={setRows} />
       <SelectField
-        label={t('route.team')}
+        label={t('routing.team')}
         value={team}
-        options={[['', t('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
+        options={[['', t('routing.default')], ...teams.map(each => [each.team, each.name] as const)]}
         onPick={setTeam}
       />
       <div class="two">
-        <TextField label={t('who.skills')} hint={t('route.skills_why')} value={skills} onText={setSkills} />
+        <TextField label={t('teammate.skills')} hint={t('routing.skills_hint')} value={skills} onText={setSkills} />
         <TextField
-          label={t('route.priority')}
-          hint={t('route.priority_why')}
+          label={t('routing.priority')}
+          hint={t('routing.priority_hint')}
           type="number"
           min={0}
           max={255}

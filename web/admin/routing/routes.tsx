@@ -50,7 +50,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
           <button
             type="button"
             class="handle"
-            aria-label={t('route.move', { n: index + 1 })}
+            aria-label={t('routing.move_hint', { n: index + 1 })}
             onKeyDown={event => {
               const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
               if (!step || !event.altKey) return
@@ -64,29 +64,29 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
             <RouteSentence route={route} teams={teams} />
           </p>
           <span class="acts">
-            {(route.priority ?? 0) > 0 && <span class="tag ok">{t('route.before')}</span>}
+            {(route.priority ?? 0) > 0 && <span class="tag ok">{t('routing.high_priority')}</span>}
             <MenuButton
               icon={more}
-              label={t('do.more_of', { name: t('route.nth', { n: index + 1 }) })}
+              label={t('action.more_for', { name: t('routing.rule_number', { n: index + 1 }) })}
               buttonClass="ib small"
             >
               {() => (
                 <>
                   <MenuItem icon={pen} onPick={() => onOpen(index)}>
-                    {t('do.edit')}
+                    {t('action.edit')}
                   </MenuItem>
                   {index > 0 && (
                     <MenuItem icon={arrowUp} onPick={() => move(index, index - 1)}>
-                      {t('do.up')}
+                      {t('action.move_up')}
                     </MenuItem>
                   )}
                   {index < routes.length - 1 && (
                     <MenuItem icon={arrowDown} onPick={() => move(index, index + 1)}>
-                      {t('do.down')}
+                      {t('action.move_down')}
                     </MenuItem>
                   )}
                   <MenuItem icon={close} onPick={() => onChange(removeAt(routes, index))}>
-                    {t('do.remove')}
+                    {t('action.remove')}
                   </MenuItem>
                 </>
               )}
@@ -98,9 +98,12 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
         <span />
         <p>
           {sharing.length > 0 ? (
-            <Sentence textKey="route.rest" values={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }} />
+            <Sentence
+              textKey="routing.fallback_teams"
+              values={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }}
+            />
           ) : (
-            t('route.rest_all')
+            t('routing.fallback_any')
           )}
         </p>
       </li>
@@ -112,7 +115,7 @@ function Joined({ items }: { items: readonly string[] }) {
   const t = useWords()
   return items.map((item, index) => (
     <Fragment key={item}>
-      {index > 0 && ` ${t('say.and')} `}
+      {index > 0 && ` ${t('common.and')} `}
       <SentenceValue>{item}</SentenceValue>
     </Fragment>
   ))
@@ -123,18 +126,18 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
   const { when = [], skills = [] } = route
   const team = teams.find(each => each.team === route.team)?.name ?? route.team
   const then = team ? (
-    <Sentence textKey="route.to_team" values={{ team: <SentenceValue>{team}</SentenceValue> }} />
+    <Sentence textKey="routing.to_team" values={{ team: <SentenceValue>{team}</SentenceValue> }} />
   ) : (
-    t('route.to_rest')
+    t('routing.to_default')
   )
   return (
     <>
       {when.length > 0 ? (
-        <Sentence textKey="route.when" values={{ conditions: <Conditions when={when} />, then }} />
+        <Sentence textKey="routing.summary_if" values={{ conditions: <Conditions when={when} />, then }} />
       ) : (
-        <Sentence textKey="route.always" values={{ then }} />
+        <Sentence textKey="routing.summary_always" values={{ then }} />
       )}
-      {skills.length > 0 && <Sentence textKey="route.with" values={{ skills: <Joined items={skills} /> }} />}
+      {skills.length > 0 && <Sentence textKey="routing.with_skills" values={{ skills: <Joined items={skills} /> }} />}
     </>
   )
 }

@@ -45,7 +45,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
   }
   return (
     <>
-      <SectionTitle text={t('route.title')}>
+      <SectionTitle text={t('routing.title')}>
         <SaveIndicator state={state} />
         <button
           type="button"
@@ -53,7 +53,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, index: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
-          {t('route.one')}
+          {t('routing.new_rule')}
         </button>
       </SectionTitle>
       <ErrorMessage problem={problem} onNewer={loadNewer} />
@@ -70,14 +70,14 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
       <div class="opt">
         <span>
           <Sentence
-            textKey="route.sticky"
+            textKey="routing.sticky"
             values={{
               time: (
                 <SelectField
                   isBare
-                  label={t('route.sticky_time')}
+                  label={t('routing.sticky_time')}
                   value={String(rules.sticky_s)}
-                  options={durationOptions([0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY], rules.sticky_s, t, 'route.never')}
+                  options={durationOptions([0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY], rules.sticky_s, t, 'routing.off')}
                   onPick={seconds => change({ sticky_s: Number(seconds) })}
                 />
               ),
@@ -88,18 +88,18 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
       <div class="opt">
         <span>
           <Sentence
-            textKey="route.requeue"
+            textKey="routing.requeue"
             values={{
               time: (
                 <SelectField
                   isBare
-                  label={t('route.requeue_time')}
+                  label={t('routing.requeue_time')}
                   value={String(rules.requeue_s)}
                   options={durationOptions(
                     [0, MINUTE, 3 * MINUTE, 10 * MINUTE, 60 * MINUTE],
                     rules.requeue_s,
                     t,
-                    'route.never',
+                    'routing.off',
                   )}
                   onPick={seconds => change({ requeue_s: Number(seconds) })}
                 />
@@ -123,7 +123,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
 }
 
 /** The options of a duration menu: the presets and the current value. */
-function durationOptions(presets: readonly number[], current: number, t: AdminTranslator, none: 'route.never') {
+function durationOptions(presets: readonly number[], current: number, t: AdminTranslator, none: 'routing.off') {
   const all = [...new Set([...presets, current])].sort((a, b) => a - b)
   return all.map(seconds => [String(seconds), seconds ? formatSpan(seconds, t) : t(none)] as const)
 }

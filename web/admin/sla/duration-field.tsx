@@ -33,7 +33,7 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
       <TextField
         label={label}
         hint={hint}
-        error={isValid ? undefined : t('targets.bad_target')}
+        error={isValid ? undefined : t('sla_targets.invalid_target')}
         type="number"
         step="any"
         placeholder={placeholder}
@@ -42,9 +42,9 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
       />
       <SelectField
         isBare
-        label={t('targets.unit', { name: label })}
+        label={t('sla_targets.unit', { name: label })}
         value={unit}
-        options={(Object.keys(UNITS) as Unit[]).map(each => [each, t(`targets.${each}`)] as const)}
+        options={(Object.keys(UNITS) as Unit[]).map(each => [each, t(`sla_targets.${each}`)] as const)}
         onPick={next => change(amount, next)}
       />
     </div>

@@ -22,7 +22,7 @@ export function Sla() {
   return (
     <>
       <SectionTitle text={t('nav.sla')} />
-      <p class="about">{t('targets.about')}</p>
+      <p class="about">{t('sla_targets.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {saved => <Settings saved={saved} />}
       </AsyncContent>
@@ -49,17 +49,17 @@ function Settings({ saved }: { saved: SlaSettings }) {
         {TARGETS.map(target => (
           <DurationField
             key={target}
-            label={t(`targets.${target}`)}
-            hint={t(`targets.${target}_why`)}
-            placeholder={t('targets.no_target')}
+            label={t(`sla_targets.${target}`)}
+            hint={t(`sla_targets.${target}_hint`)}
+            placeholder={t('sla_targets.no_target')}
             seconds={value[`${target}_seconds`]}
             onChange={seconds => change({ [`${target}_seconds`]: seconds })}
           />
         ))}
       </div>
       <TextField
-        label={t('targets.warning')}
-        hint={t('targets.warning_why')}
+        label={t('sla_targets.warning')}
+        hint={t('sla_targets.warning_hint')}
         type="number"
         required
         min={1}
@@ -68,13 +68,13 @@ function Settings({ saved }: { saved: SlaSettings }) {
         onText={text => change({ warning_percent: Number(text) })}
       />
       <Switch
-        label={t('targets.business_hours')}
-        hint={t('targets.business_hours_why')}
+        label={t('sla_targets.business_hours')}
+        hint={t('sla_targets.business_hours_hint')}
         isOn={value.business_hours}
         onSwitch={business_hours => change({ business_hours })}
       />
       {teams.length > 0 && (
-        <Foldout title={t('targets.teams')} isOpen={saved.teams.length > 0}>
+        <Foldout title={t('sla_targets.teams')} isOpen={saved.teams.length > 0}>
           {teams.map(({ team, name }) => (
             <fieldset key={team} class="team-targets">
               <legend dir="auto">{name}</legend>
@@ -82,8 +82,8 @@ function Settings({ saved }: { saved: SlaSettings }) {
                 {TARGETS.map(target => (
                   <DurationField
                     key={target}
-                    label={t(`targets.${target}`)}
-                    placeholder={t('targets.site_target')}
+                    label={t(`sla_targets.${target}`)}
+                    placeholder={t('sla_targets.site_target')}
                     seconds={targetsOf(team)[`${target}_seconds`]}
                     onChange={seconds => changeTeam({ ...targetsOf(team), [`${target}_seconds`]: seconds })}
                   />

@@ -9,12 +9,12 @@ async function unfold() {
 }
 
 const ask = (question: string) => async () => {
-  await fill('test.question', question)
-  await press('try.go')
+  await fill('bot_test.question', question)
+  await press('routing_test.submit')
 }
 
 async function openModel() {
-  await press('do.more_of', { name: 'Repair helper' })
+  await press('action.more_for', { name: 'Repair helper' })
   await press('model.file')
 }
 
@@ -32,8 +32,8 @@ export const botStates: Record<string, State> = {
   'bots-second-step': { section: 'bots', prepare: without(BOTS) },
   'bots-no-entries': { section: 'bots', prepare: without(ENTRIES) },
   bots: { section: 'bots' },
-  'bot-new': { section: 'bots', act: () => press('bots.one') },
-  bot: { section: 'bots', act: () => press('do.edit_one', { name: 'Shop assistant' }).then(unfold) },
+  'bot-new': { section: 'bots', act: () => press('bots.new') },
+  bot: { section: 'bots', act: () => press('action.edit_named', { name: 'Shop assistant' }).then(unfold) },
   'bot-test': { section: 'bots', act: ask('Can I return order PM-104233?') },
   'bot-test-unsure': { section: 'bots', act: ask('It broke') },
   'bot-test-handoff': { section: 'bots', act: ask('I want a real person') },
@@ -55,16 +55,19 @@ export const botStates: Record<string, State> = {
   knowledge: { section: 'bots/knowledge' },
   'knowledge-empty': { section: 'bots/knowledge', prepare: without(ENTRIES) },
   'knowledge-no-bot': { section: 'bots/knowledge', prepare: without(BOTS) },
-  'knowledge-no-results': { section: 'bots/knowledge', act: () => fill('do.search', 'kayak').then(() => pause(400)) },
-  'entry-new': { section: 'bots/knowledge', act: () => press('kb.one') },
+  'knowledge-no-results': {
+    section: 'bots/knowledge',
+    act: () => fill('action.search', 'kayak').then(() => pause(400)),
+  },
+  'entry-new': { section: 'bots/knowledge', act: () => press('knowledge.new') },
   entry: { section: 'bots/knowledge/Returns' },
-  'entry-actions': { section: 'bots/knowledge', act: () => press('do.edit_one', { name: 'Repairs' }) },
+  'entry-actions': { section: 'bots/knowledge', act: () => press('action.edit_named', { name: 'Repairs' }) },
   'entry-similar': {
     section: 'bots/knowledge',
     async act() {
-      await press('do.edit_one', { name: 'Returns' })
-      await fill('kb.phrasings', 'Can I send this back?\nCan I get my money back?')
-      await press('do.save')
+      await press('action.edit_named', { name: 'Returns' })
+      await fill('knowledge.phrasings', 'Can I send this back?\nCan I get my money back?')
+      await press('action.save')
     },
   },
   'knowledge-import': {
@@ -92,6 +95,6 @@ export const botStates: Record<string, State> = {
       await pause(100)
     },
   },
-  llm: { section: 'bots/llms', act: () => press('do.edit_one', { name: 'main' }) },
+  llm: { section: 'bots/llms', act: () => press('action.edit_named', { name: 'main' }) },
   'reports-no-bots': { section: 'reports', prepare: without(['reports/bots', 'bots']), act: () => pause(300) },
 }

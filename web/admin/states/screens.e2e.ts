@@ -52,7 +52,7 @@ it('search finds and opens every setting by its name', async () => {
     const [label, shown] = typeof setting.each === 'string' ? [setting.each, setting.each] : setting.each
     const words = { ...adminEn, ...adminSystemsEn, ...adminBotsEn } as Readonly<Record<string, Word>>
     await page.keyboard.press('Control+k')
-    await page.getByRole('combobox', { name: adminEn['adm.find'] }).fill(String(words[label]))
+    await page.getByRole('combobox', { name: adminEn['admin.search'] }).fill(String(words[label]))
     await page.locator(`#option-${setting.section}_${label}`.replace(/[./]/g, '_')).click()
     const isShown = (text: string) =>
       [...document.querySelectorAll('main *')].some(({ childNodes }) =>

@@ -6,8 +6,8 @@ export const states: Record<string, State> = {
   login: { section: '' },
   'not-yours': { section: '' },
   appearance: { section: 'appearance', act: () => pause(1500) },
-  bubble: { section: 'appearance', act: () => press('look.bubble') },
-  'form-field': { section: 'appearance', act: () => press('do.edit_one', { name: 'Topic' }) },
+  bubble: { section: 'appearance', act: () => press('appearance.bubble') },
+  'form-field': { section: 'appearance', act: () => press('action.edit_named', { name: 'Topic' }) },
   install: { section: 'install' },
   'chat-link': { section: 'link' },
   'set-up': { section: 'install' },
@@ -16,31 +16,31 @@ export const states: Record<string, State> = {
     act: () => void document.dispatchEvent(new KeyboardEvent('keydown', { key: 'k', ctrlKey: true, bubbles: true })),
   },
   channels: { section: 'channels' },
-  'channel-new': { section: 'channels', act: () => press('channels.one') },
-  channel: { section: 'channels', act: () => press('do.edit_one', { name: 'shop' }) },
+  'channel-new': { section: 'channels', act: () => press('channels.new') },
+  channel: { section: 'channels', act: () => press('action.edit_named', { name: 'shop' }) },
   encryption: { section: 'encryption' },
   plugins: { section: 'plugins' },
-  plugin: { section: 'plugins', act: () => press('do.edit_one', { name: 'refunds' }) },
+  plugin: { section: 'plugins', act: () => press('action.edit_named', { name: 'refunds' }) },
   experiments: { section: 'experiments' },
-  experiment: { section: 'experiments', act: () => press('do.edit_one', { name: 'greeting' }) },
+  experiment: { section: 'experiments', act: () => press('action.edit_named', { name: 'greeting' }) },
   people: { section: 'people' },
-  invite: { section: 'people', act: () => press('who.invite') },
+  invite: { section: 'people', act: () => press('teammate.invite') },
   'invite-link': {
     section: 'people',
     async act() {
-      await press('who.invite')
-      await fill('who.login', 'clover')
-      await press('who.make_link')
+      await press('teammate.invite')
+      await fill('teammate.username', 'clover')
+      await press('teammate.create_invite_link')
       await pause(200)
     },
   },
-  person: { section: 'people', act: () => press('do.edit_one', { name: 'Alder' }) },
-  'person-menu': { section: 'people', act: () => press('do.more_of', { name: 'Sorrel' }) },
+  person: { section: 'people', act: () => press('action.edit_named', { name: 'Alder' }) },
+  'person-menu': { section: 'people', act: () => press('action.more_for', { name: 'Sorrel' }) },
   remove: {
     section: 'people',
     async act() {
-      await press('do.more_of', { name: 'Sorrel' })
-      await press('do.remove')
+      await press('action.more_for', { name: 'Sorrel' })
+      await press('action.remove')
     },
   },
   teams: { section: 'teams' },
@@ -58,31 +58,31 @@ export const states: Record<string, State> = {
       await press('api.send')
     },
   },
-  team: { section: 'teams', act: () => press('do.edit_one', { name: 'Returns and repairs' }) },
+  team: { section: 'teams', act: () => press('action.edit_named', { name: 'Returns and repairs' }) },
   routing: { section: 'routing' },
   rule: {
     section: 'routing',
     async act() {
-      await press('do.more_of', { name: translate('route.nth', { n: 2 }) })
-      await press('do.edit')
+      await press('action.more_for', { name: translate('routing.rule_number', { n: 2 }) })
+      await press('action.edit')
     },
   },
-  'dry-run': { section: 'routing', act: () => press('try.go') },
-  hours: { section: 'routing', act: () => press('do.edit') },
+  'dry-run': { section: 'routing', act: () => press('routing_test.submit') },
+  hours: { section: 'routing', act: () => press('action.edit') },
   sla: { section: 'sla' },
   ...botStates,
   triggers: { section: 'triggers' },
-  trigger: { section: 'triggers', act: () => press('do.edit_one', { name: 'Cart' }) },
+  trigger: { section: 'triggers', act: () => press('action.edit_named', { name: 'Cart' }) },
   canned: { section: 'canned' },
-  reply: { section: 'canned', act: () => press('do.edit_one', { name: '/postage' }) },
+  reply: { section: 'canned', act: () => press('action.edit_named', { name: '/postage' }) },
   macros: { section: 'macros' },
-  macro: { section: 'macros', act: () => press('do.edit_one', { name: 'To the workshop' }) },
+  macro: { section: 'macros', act: () => press('action.edit_named', { name: 'To the workshop' }) },
   labels: { section: 'labels' },
-  label: { section: 'labels', act: () => press('do.edit_one', { name: 'refund' }) },
+  label: { section: 'labels', act: () => press('action.edit_named', { name: 'refund' }) },
   attributes: { section: 'attributes' },
   attribute: {
     section: 'attributes',
-    act: () => press('do.edit_one', { name: `Plan (${translate('attr.visitor')})` }),
+    act: () => press('action.edit_named', { name: `Plan (${translate('attribute.visitor')})` }),
   },
   import: {
     section: 'canned',
@@ -98,16 +98,16 @@ export const states: Record<string, State> = {
     async act() {
       await press('csv.import')
       await chooseFile('E-mail,Name,Role\nclover@pinemoss.example,Clover,supervisor\nalder,Alder,\n')
-      await press('csv.go', { n: 2 })
+      await press('csv.submit', { n: 2 })
       await pause(200)
     },
   },
   webhooks: { section: 'webhooks' },
-  webhook: { section: 'webhooks', act: () => press('do.edit_one', { name: 'crm' }) },
-  deliveries: { section: 'webhooks', act: () => press('hook.log') },
-  dead: { section: 'webhooks', act: () => press('hook.dead', { n: 2 }) },
+  webhook: { section: 'webhooks', act: () => press('action.edit_named', { name: 'crm' }) },
+  deliveries: { section: 'webhooks', act: () => press('webhook.log') },
+  dead: { section: 'webhooks', act: () => press('webhook.undelivered_count', { n: 2 }) },
   'api-keys': { section: 'api-keys' },
-  'api-key': { section: 'api-keys', act: () => press('key.one') },
+  'api-key': { section: 'api-keys', act: () => press('api_key.new') },
   identity: { section: 'identity' },
   mail: { section: 'mail' },
   audit: { section: 'audit', act: () => pause(300) },
@@ -115,8 +115,8 @@ export const states: Record<string, State> = {
   visitors: {
     section: 'visitors',
     async act() {
-      await fill('erase.who', 'lin')
-      await press('do.search')
+      await fill('erase.visitor', 'lin')
+      await press('action.search')
       await pause(200)
     },
   },
@@ -126,9 +126,9 @@ export const states: Record<string, State> = {
     section: 'reports',
     async act() {
       await pause(200)
-      await fill('rep.period', '90')
-      await fill('rep.period', 'custom')
-      await press('rep.by_team')
+      await fill('reports.period', '90')
+      await fill('reports.period', 'custom')
+      await press('reports.by_team')
       await pause(300)
     },
   },

@@ -27,17 +27,17 @@ export function AddNode() {
     <>
       <button type="button" class="btn" onClick={create}>
         <Icon path={plus} size={16} />
-        {t('join.go')}
+        {t('add_node.submit')}
       </button>
       <ErrorMessage problem={problem} />
       {token && (
-        <Modal label={t('join.go')} class="question wide" onClose={close}>
-          <h2>{t('join.go')}</h2>
-          <p>{t('join.text')}</p>
+        <Modal label={t('add_node.submit')} class="question wide" onClose={close}>
+          <h2>{t('add_node.submit')}</h2>
+          <p>{t('add_node.description')}</p>
           <code class="command">
             everdesk start --listen HOST:8080 --peer-listen HOST:7080 --join {peer} --token {token}
           </code>
-          <p class="hint">{t('join.secret')}</p>
+          <p class="hint">{t('add_node.token_hint')}</p>
           <p class="form-do">
             <button type="button" class="btn main" data-first onClick={close}>
               {t('close')}

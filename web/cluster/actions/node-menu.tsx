@@ -23,7 +23,7 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
           <>
             {node.state !== 'active' && (
               <MenuItem icon={plus} onPick={() => afterMenuCloses(() => plan({ planner: returnToService(name) }))}>
-                {t('serve.go')}
+                {t('undrain.submit')}
               </MenuItem>
             )}
             {node.state === 'active' && node.up && (
@@ -31,12 +31,12 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
                 icon={pass}
                 onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}
               >
-                {t('drain.go', { node: name })}
+                {t('drain.submit', { node: name })}
               </MenuItem>
             )}
             {node.state !== 'leaving' && (
               <MenuItem icon={close} onPick={() => afterMenuCloses(() => plan({ planner: removeNode(name) }))}>
-                {t('remove.go', { node: name })}
+                {t('remove_node.submit', { node: name })}
               </MenuItem>
             )}
           </>

@@ -38,10 +38,10 @@ function quorumBlocker(node: string, { shards, nodes }: ClusterView, t: ClusterT
   if (lost.length === 0) return null
   const down = nodes.filter(each => !each.up && each.node !== node).map(each => each.node)
   return joinSentences(t, [
-    down.length > 0 ? t('act.is_down', { n: down.length, nodes: joinWithAnd(t, down) }) : '',
+    down.length > 0 ? t('quorum.nodes_down', { n: down.length, nodes: joinWithAnd(t, down) }) : '',
     lost.length === shards.length
-      ? t('act.no_shard', { node })
-      : t('act.no_majority', { n: lost.length, shards: joinWithAnd(t, lost), node }),
+      ? t('quorum.all_would_lose', { node })
+      : t('quorum.would_lose', { n: lost.length, shards: joinWithAnd(t, lost), node }),
   ])
 }
 
@@ -50,26 +50,26 @@ const shardsLedBy = (node: string, view: ClusterView) => view.shards.filter(shar
 export const drainNode =
   (node: string, connections: number | null): Planner =>
   (view, t) => ({
-    title: t('drain.ask', { node }),
+    title: t('drain.confirm', { node }),
     text: joinSentences(t, [
-      t('drain.leads', { n: shardsLedBy(node, view) }),
+      t('drain.moves_leaders', { n: shardsLedBy(node, view) }),
       connections === null
-        ? t('drain.clients')
-        : t('drain.pages', { n: connections, pages: formatNumber(t, connections) }),
-      t('drain.stays'),
+        ? t('drain.moves_connections')
+        : t('drain.moves_connection_count', { n: connections, pages: formatNumber(t, connections) }),
+      t('drain.keeps_replicas'),
     ]),
     refusal: quorumBlocker(node, view, t),
-    confirmLabel: t('drain.go', { node }),
+    confirmLabel: t('drain.submit', { node }),
     ...setState(node, 'draining'),
   })
 
 export const returnToService =
   (node: string): Planner =>
   (_, t) => ({
-    title: t('serve.ask', { node }),
-    text: t('serve.text'),
+    title: t('undrain.confirm', { node }),
+    text: t('undrain.description'),
     refusal: null,
-    confirmLabel: t('serve.go'),
+    confirmLabel: t('undrain.submit'),
     ...setState(node, 'active'),
   })
 
@@ -78,12 +78,15 @@ export const removeNode =
   (view, t) => {
     const left = view.nodes.filter(each => isActive(each) && each.node !== node).length
     const isUp = view.nodes.some(each => each.node === node && each.up)
-    const few = left < ACTIVE_MIN ? t('remove.few', { n: left }) : null
+    const few = left < ACTIVE_MIN ? t('remove_node.too_few_nodes', { n: left }) : null
     return {
-      title: t('remove.ask', { node }),
-      text: joinSentences(t, [t(isUp ? 'remove.text' : 'remove.lost'), t('remove.forever')]),
+      title: t('remove_node.confirm', { node }),
+      text: joinSentences(t, [
+        t(isUp ? 'remove_node.description' : 'remove_node.rebuilds_replicas'),
+        t('remove_node.warning'),
+      ]),
       refusal: few ?? (isUp ? quorumBlocker(node, view, t) : null),
-      confirmLabel: t('remove.go', { node }),
+      confirmLabel: t('remove_node.submit', { node }),
       isDanger: true,
       ...setState(node, 'leaving'),
     }
@@ -95,14 +98,14 @@ export const transferLeader =
   (view, t) => {
     const shard = view.shards.find(each => each.shard === name)
     return {
-      title: t('lead.ask', { node: to, shard: name }),
-      text: t('lead.text'),
+      title: t('transfer_leader.confirm', { node: to, shard: name }),
+      text: t('transfer_leader.description'),
       refusal: leaderBlocker(
         shard,
         view.nodes.find(node => node.node === to),
         t,
       ),
-      confirmLabel: t('lead.go'),
+      confirmLabel: t('transfer_leader.submit'),
       path: `shards/${name}/leader`,
       request: { method: 'POST', body: { to } },
     }
@@ -110,11 +113,11 @@ export const transferLeader =
 
 function leaderBlocker(shard: ShardView | undefined, node: NodeView | undefined, t: ClusterTranslator): string | null {
   const replica = shard?.replicas.find(each => each.node === node?.node)
-  if (!node?.up) return t('lead.down', { node: node?.node ?? '' })
-  if (node.state !== 'active') return t('lead.drained', { node: node.node })
-  if (!shard?.leader) return t('lead.electing')
+  if (!node?.up) return t('transfer_leader.down', { node: node?.node ?? '' })
+  if (node.state !== 'active') return t('transfer_leader.drained', { node: node.node })
+  if (!shard?.leader) return t('transfer_leader.electing')
   if (!replica || replica.voter === false || (replica.lag ?? 0) > LEADER_LAG_MAX) {
-    return t('lead.behind', { node: node.node })
+    return t('transfer_leader.behind', { node: node.node })
   }
   return null
 }
@@ -130,10 +133,10 @@ export const moveReplica =
   (view, t) => {
     const isPossible = moveTargets(shard, view.nodes).includes(to)
     return {
-      title: t('move.ask', { shard: shard.shard }),
-      text: t('move.text', { from: replica.node, to: to || '–' }),
-      refusal: isPossible ? null : t('move.nowhere', { shard: shard.shard }),
-      confirmLabel: t('move.go'),
+      title: t('move_replica.confirm', { shard: shard.shard }),
+      text: t('move_replica.description', { from: replica.node, to: to || '–' }),
+      refusal: isPossible ? null : t('move_replica.no_target', { shard: shard.shard }),
+      confirmLabel: t('move_replica.submit'),
       path: `replicas/${replica.replica}/move`,
       request: { method: 'POST', body: { to } },
     }

@@ -36,11 +36,11 @@ export function ShardMenu({ shard }: { shard: ShardView }) {
           <>
             {others.map(({ node }) => (
               <MenuItem key={node} icon={star} onPick={() => afterMenuCloses(() => show({ leader: node }))}>
-                {t('lead.to', { node })}
+                {t('transfer_leader.menu_item', { node })}
               </MenuItem>
             ))}
             <MenuItem icon={pass} onPick={() => afterMenuCloses(() => show('move'))}>
-              {t('move.one')}
+              {t('move_replica.title')}
             </MenuItem>
           </>
         )}
@@ -63,12 +63,17 @@ function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterV
       {possible.length > 0 && (
         <div class="two">
           <SelectField
-            label={t('move.from')}
+            label={t('move_replica.from')}
             value={from}
             options={shard.replicas.map(each => [each.replica, each.node])}
             onPick={setFrom}
           />
-          <SelectField label={t('move.to')} value={to} options={possible.map(node => [node, node])} onPick={setTo} />
+          <SelectField
+            label={t('move_replica.to')}
+            value={to}
+            options={possible.map(node => [node, node])}
+            onPick={setTo}
+          />
         </div>
       )}
     </PlanDialog>

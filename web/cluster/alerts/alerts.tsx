@@ -18,12 +18,12 @@ export function Alerts() {
   const list = useResource<AdminResponse<'AlertTargets'>>('alerts')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={t('alerts.title')} about={t('alerts.about')}>
+    <Section title={t('alerts.title')} about={t('alerts.description')}>
       {isAdmin && <TargetForm onSaved={list.load} />}
       <AsyncContent from={list}>
         {({ targets }) =>
           targets.length === 0 ? (
-            <p class="about">{t('alerts.none')}</p>
+            <p class="about">{t('alerts.empty')}</p>
           ) : (
             <ul class="reports">
               {targets.map(target => (
@@ -52,8 +52,8 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
     setDelivered(true)
   }
   const remove: Planner = () => ({
-    title: t('alerts.ask', { name: target.name }),
-    text: t('alerts.ask_why'),
+    title: t('alerts.remove_confirm', { name: target.name }),
+    text: t('alerts.remove_warning'),
     refusal: null,
     confirmLabel: t('alerts.remove'),
     isDanger: true,

@@ -29,9 +29,9 @@ export function Backups() {
     await resource.load()
   }
   return (
-    <Section title={t('backup.title')} about={t('backup.about')}>
+    <Section title={t('backup.title')} about={t('backup.description')}>
       <AsyncContent from={resource}>
-        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{t('backup.none')}</p>)}
+        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{t('backup.empty')}</p>)}
       </AsyncContent>
       {isAdmin && (
         <form
@@ -42,8 +42,8 @@ export function Backups() {
           }}
         >
           <TextField
-            label={t('backup.to')}
-            hint={t('backup.to_why')}
+            label={t('backup.destination')}
+            hint={t('backup.destination_hint')}
             value={to}
             onText={setTo}
             placeholder="/backups/desk"
@@ -51,7 +51,7 @@ export function Backups() {
           />
           <TextField
             label={t('backup.rate')}
-            hint={t('backup.rate_why')}
+            hint={t('backup.rate_hint')}
             value={rate}
             onText={setRate}
             type="number"
@@ -60,7 +60,7 @@ export function Backups() {
           />
           <ErrorMessage problem={problem} />
           <button type="submit" class="btn main start" aria-disabled={isBusy || isRunning}>
-            {t('backup.go')}
+            {t('backup.submit')}
           </button>
         </form>
       )}

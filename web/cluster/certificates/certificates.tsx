@@ -12,10 +12,10 @@ type Certificates = AdminResponse<'Certificates'>
 const POLL_MS = 2000
 
 const renew: Planner = (_, t) => ({
-  title: t('cert.ask'),
-  text: t('cert.ask_why'),
+  title: t('certificates.confirm'),
+  text: t('certificates.warning'),
   refusal: null,
-  confirmLabel: t('cert.renew'),
+  confirmLabel: t('certificates.renew'),
   path: 'certificates/renew',
   request: { method: 'POST' },
 })
@@ -28,12 +28,12 @@ export function Certificates() {
   const [isConfirming, setConfirming] = useState(false)
   return (
     <Section
-      title={t('cert.title')}
-      about={t('cert.about')}
+      title={t('certificates.title')}
+      about={t('certificates.description')}
       actions={
         isAdmin && (
           <button type="button" class="btn" onClick={() => setConfirming(true)}>
-            {t('cert.renew')}
+            {t('certificates.renew')}
           </button>
         )
       }
@@ -46,15 +46,15 @@ export function Certificates() {
             <>
               <p class="lead-line" role="status">
                 {authorities.length === 1 && outdated.length === 0
-                  ? t('cert.whole')
-                  : t('cert.under_way', { nodes: outdated.join(', ') || t('cert.soon') })}
+                  ? t('certificates.up_to_date')
+                  : t('certificates.renewing', { nodes: outdated.join(', ') || t('certificates.old_authority') })}
               </p>
               <div>
                 <table class="list">
                   <thead>
                     <tr>
-                      <th>{t('cert.node')}</th>
-                      <th>{t('cert.authority')}</th>
+                      <th>{t('certificates.node')}</th>
+                      <th>{t('certificates.authority')}</th>
                     </tr>
                   </thead>
                   <tbody>

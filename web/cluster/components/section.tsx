@@ -40,7 +40,7 @@ export function AsyncContent<Value>({
       <ErrorMessage problem={from.problem} />
       {from.problem !== null && (
         <button type="button" class="btn start" onClick={() => void from.load()}>
-          {t('again')}
+          {t('retry')}
         </button>
       )}
       {from.value !== null && children(from.value)}

@@ -22,7 +22,7 @@ export function Drills() {
   const resource = useResource<AdminResponse<'Reports'>>('drills')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={t('drill.title')} about={t('drill.about')}>
+    <Section title={t('drill.title')} about={t('drill.description')}>
       {isAdmin && <NewDrill onDone={resource.load} />}
       <AsyncContent from={resource}>
         {({ drills }) => (
@@ -77,7 +77,7 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
       />
       <div class="two">
         {kind === 'leader' && (
-          <SelectField label={t('shard.one')} value={shard} options={toOptions(shards)} onPick={setShard} />
+          <SelectField label={t('shard.title')} value={shard} options={toOptions(shards)} onPick={setShard} />
         )}
         {kind !== 'leader' && (
           <SelectField label={t('drill.node')} value={node} options={toOptions(nodes)} onPick={setNode} />
@@ -107,10 +107,10 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
           required
         />
       </div>
-      <p class="about">{t(`drill.${kind}_why`)}</p>
+      <p class="about">{t(`drill.${kind}_hint`)}</p>
       <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
-        {t(isBusy ? 'drill.running' : 'drill.go')}
+        {t(isBusy ? 'drill.running' : 'drill.submit')}
       </button>
     </form>
   )

@@ -46,7 +46,7 @@ export function LevelForm() {
       <ErrorMessage problem={problem} />
       {value !== saved && (
         <button type="submit" class="btn main start" aria-disabled={isBusy}>
-          {t('set.save')}
+          {t('settings.save')}
         </button>
       )}
     </form>

@@ -16,7 +16,7 @@ export function Load() {
   const t = useWords()
   const load = useResource<AdminResponse<'ClusterLoad'>>('load', REFRESH_MS)
   return (
-    <Section title={t('load.title')} about={t('load.about')}>
+    <Section title={t('load.title')} about={t('load.description')}>
       <LevelForm />
       <AsyncContent from={load}>
         {({ nodes }) => (

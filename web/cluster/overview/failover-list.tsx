@@ -16,7 +16,7 @@ export function FailoverList() {
   return (
     <section class="failovers" aria-labelledby="failovers">
       <h2 id="failovers">{t('failover.title')}</h2>
-      {found.length === 0 && <p class="about">{t(hasHistory ? 'failover.none' : 'failover.unseen')}</p>}
+      {found.length === 0 && <p class="about">{t(hasHistory ? 'failover.empty' : 'failover.no_history')}</p>}
       {found.length > 0 && (
         <ol class="card">
           {shown.map(each => (
@@ -26,7 +26,7 @@ export function FailoverList() {
       )}
       {found.length > shown.length && (
         <button type="button" class="btn" onClick={() => showAll(true)}>
-          {t('failover.more')}
+          {t('failover.show_all')}
         </button>
       )}
     </section>
@@ -45,7 +45,7 @@ function FailoverRow({ failover: { at_ms, from, moves, gap_ms } }: { failover: F
       <time class="num" dateTime={new Date(at_ms).toISOString()}>
         {formatTime(t, at_ms)}
       </time>
-      <span>{t(to === from ? 'failover.again' : 'failover.moved', { shards, from, to })}</span>
+      <span>{t(to === from ? 'failover.reelected' : 'failover.moved', { shards, from, to })}</span>
       <span class="num quiet">{gap_ms !== null && t('failover.gap', { time: formatSpan(t, gap_ms) })}</span>
     </li>
   )

@@ -24,13 +24,13 @@ export function HealthBanner() {
               <b>{summary.title}</b>
               <p>{summary.text}</p>
               {isDisconnected && <FallbackLinks fallbacks={fallbacks} />}
-              {isDisconnected && view && <p>{t('health.old', { time: formatTime(t, seenAt) })}</p>}
+              {isDisconnected && view && <p>{t('health.stale', { time: formatTime(t, seenAt) })}</p>}
             </div>
           </section>
         )}
       </div>
       {view && home && home !== view.node && isHomeDown && !isDisconnected && (
-        <p class="about">{t('health.moved_on', { home, node: view.node })}</p>
+        <p class="about">{t('health.switched_node', { home, node: view.node })}</p>
       )}
       {view && view.health.warnings.length > 0 && (
         <ul class="warnings">
@@ -53,7 +53,7 @@ function FallbackLinks({ fallbacks }: { fallbacks: readonly FallbackNode[] }) {
   const tunnels = fallbacks.flatMap(({ node, tunnel }) => (tunnel ? [{ node, tunnel }] : []))
   return (
     <>
-      {links.length > 0 && <p>{t('health.open')}</p>}
+      {links.length > 0 && <p>{t('health.open_other_node')}</p>}
       <ul class="doors">
         {links.map(({ node, url }) => (
           <li key={node}>

@@ -17,9 +17,10 @@ const META = 'g0'
 
 export function summarizeHealth(state: ClusterState, t: ClusterTranslator): HealthSummary | null {
   const { view, isDisconnected } = state
-  if (!view) return isDisconnected ? { tone: 'warn', title: t('enter.nobody'), text: '' } : null
+  if (!view) return isDisconnected ? { tone: 'warn', title: t('cluster_sign_in.unreachable'), text: '' } : null
   const list = (items: readonly string[]) => joinWithAnd(t, items)
-  if (isDisconnected) return { tone: 'warn', title: t('health.lost', { node: view.node }), text: t('health.lost_why') }
+  if (isDisconnected)
+    return { tone: 'warn', title: t('health.disconnected', { node: view.node }), text: t('health.disconnected_hint') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
   // Only the node can tell that enough nodes are up, but lack their replicas.
@@ -29,21 +30,27 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes) || emptied.includes(shard))
   const names = (shards: typeof stuck) => list(shards.map(shard => shard.shard))
   const chats = stuck.filter(shard => shard.shard !== META)
-  const start = down.length > 0 ? t('health.start', { nodes: joinWithOr(t, down) }) : ''
+  const start = down.length > 0 ? t('health.restart', { nodes: joinWithOr(t, down) }) : ''
   if (chats.length > 0) {
     const isAll = stuck.length === view.shards.length
-    const lost = isAll ? t('health.no_shard') : t('health.majority', { n: stuck.length, shards: names(stuck) })
-    const title = chats.length === view.shards.length - 1 ? t('health.all_stand') : t('health.some_stand')
+    const lost = isAll
+      ? t('health.all_quorum_lost')
+      : t('health.quorum_lost', { n: stuck.length, shards: names(stuck) })
+    const title = chats.length === view.shards.length - 1 ? t('health.all_unavailable') : t('health.some_unavailable')
     return {
       tone: 'bad',
       title,
-      text: joinSentences(t, [lost, t(emptied.length > 0 ? 'health.missing' : 'health.kept'), start]),
+      text: joinSentences(t, [lost, t(emptied.length > 0 ? 'health.replicas_missing' : 'health.messages_safe'), start]),
     }
   }
   if (stuck.length > 0)
-    return { tone: 'bad', title: t('health.meta'), text: joinSentences(t, [t('health.meta_why'), start]) }
+    return {
+      tone: 'bad',
+      title: t('health.meta_unavailable'),
+      text: joinSentences(t, [t('health.meta_unavailable_hint'), start]),
+    }
   if (leaderless.length > 0) {
-    const text = t('health.electing_why')
+    const text = t('health.electing_hint')
     return { tone: 'bad', title: t('health.electing', { n: leaderless.length, shards: names(leaderless) }), text }
   }
   if (down.length > 0) {
@@ -52,9 +59,9 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   }
   const { length } = view.nodes
   if (view.health.warnings.length > 0) {
-    return { tone: 'warn', title: t('health.warned'), text: t('health.up', { n: length }) }
+    return { tone: 'warn', title: t('health.needs_attention'), text: t('health.up', { n: length }) }
   }
-  return { tone: 'good', title: t('health.good'), text: t('health.up', { n: length }) }
+  return { tone: 'good', title: t('health.ok'), text: t('health.up', { n: length }) }
 }
 
 /** Describes how many shards moved off the nodes that are down, and how long that took. */
@@ -63,8 +70,8 @@ function describeFailovers(state: ClusterState, down: readonly string[], t: Clus
   const found = failovers(state.changes).filter(isRelevant)
   const moves = found.flatMap(each => each.moves)
   const gap = Math.max(0, ...found.map(each => each.gap_ms ?? 0))
-  const next = t('health.next', { nodes: joinWithAnd(t, down) })
+  const next = t('health.restart_soon', { nodes: joinWithAnd(t, down) })
   if (moves.length === 0) return next
-  const moved = gap > 0 ? 'health.moved_after' : 'health.moved'
+  const moved = gap > 0 ? 'health.new_leaders_after' : 'health.new_leaders'
   return joinSentences(t, [t(moved, { n: moves.length, time: formatSpan(t, gap) }), next])
 }

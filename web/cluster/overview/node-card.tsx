@@ -29,7 +29,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
       </header>
       <dl class="main-figures">
         <div>
-          <dt>{t('node.sockets')}</dt>
+          <dt>{t('node.connections')}</dt>
           <dd>{last ? formatNumber(t, last.sockets) : '–'}</dd>
         </div>
         <div>
@@ -37,7 +37,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
           <dd>{last ? formatNumber(t, last.acks_per_s) : '–'}</dd>
         </div>
         <div>
-          <dt>{t('node.leads')}</dt>
+          <dt>{t('node.leaders')}</dt>
           <dd>{formatNumber(t, leads)}</dd>
         </div>
       </dl>
@@ -96,7 +96,7 @@ function StateTag({ node }: { node: NodeView }) {
   const t = useWords()
   const { downSince, isDisconnected } = useCluster()
   const { poller } = useClusterSession()
-  if (!node.up && isDisconnected) return <span class="tag warn">{t('node.silent')}</span>
+  if (!node.up && isDisconnected) return <span class="tag warn">{t('node.unresponsive')}</span>
   if (!node.up) {
     const since = downSince[node.node]
     const time = since && formatDuration(poller.client.now() - since)

@@ -49,7 +49,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
       <table>
         <thead>
           <tr>
-            <th>{t('shard.one')}</th>
+            <th>{t('shard.title')}</th>
             {hasColumns && view.nodes.map(node => <th key={node.node}>{node.node}</th>)}
             {!hasColumns && <th>{t('shard.leader')}</th>}
             {!hasColumns && <th>{t('shard.lag')}</th>}
@@ -84,7 +84,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
       </table>
       {folded > 0 && (
         <button type="button" class="btn bare" onClick={() => showAll(true)}>
-          {t('shard.rest', { n: folded })}
+          {t('shard.more_unchanged', { n: folded })}
         </button>
       )}
     </div>
@@ -108,7 +108,7 @@ function Axis({ now }: { now: number }) {
           class="tag danger fell"
           style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}
         >
-          {t('shard.fell', { node })}
+          {t('shard.node_down', { node })}
         </span>
       ))}
     </span>
@@ -142,15 +142,15 @@ function Replica({ shard, node, index, now }: ReplicaProps) {
   if (shard.leader === node.node) {
     const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
-    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.leads')}</span>
+    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.role_leader')}</span>
   }
-  if (!replica) return <EmptyCell label={t('shard.none')} />
+  if (!replica) return <EmptyCell label={t('shard.no_replica')} />
   if (!node.up) return <EmptyCell label={t('shard.down')} />
   if (replica.copy) return <span class="behind num">{copyText(replica.copy, t)}</span>
-  if (replica.voter === false) return <span class="follows">{t('shard.joins')}</span>
+  if (replica.voter === false) return <span class="follows">{t('shard.catching_up')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN) return <span class="behind num">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
-  if (shard.leader && replica.caught_up === false) return <span class="behind">{t('shard.joins')}</span>
-  return <span class="follows">{t('shard.follows')}</span>
+  if (shard.leader && replica.caught_up === false) return <span class="behind">{t('shard.catching_up')}</span>
+  return <span class="follows">{t('shard.role_follower')}</span>
 }
 
 function copyText(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator): string {
@@ -202,7 +202,7 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
         >
           {until - from > NAME_LABEL_SHARE_MIN &&
             (gap_ms && from > 0 && until - from > GAP_LABEL_SHARE_MIN
-              ? t('shard.after', { node, time: formatSpan(t, gap_ms) })
+              ? t('shard.took_over_after', { node, time: formatSpan(t, gap_ms) })
               : node)}
         </span>
       ))}

@@ -14,7 +14,7 @@ export function Reference() {
   const { client } = useClusterSession().poller
   const base = client.base.replace(/\/$/, '')
   return (
-    <Section title={t('api.title')} about={t('api.operators')}>
+    <Section title={t('api.title')} about={t('api.description')}>
       <AsyncContent from={useResource<Document>(PATH)}>
         {document => (
           <ApiReference

@@ -11,24 +11,24 @@ type SettingView = AdminResponse<'SettingView'>
 
 /** The cluster settings that have a translated description. */
 const ABOUT: Record<string, ClusterKey> = {
-  copy_mib_per_s: 'set.copy_mib_per_s',
-  dead_after_s: 'set.dead_after_s',
-  drain_over_s: 'set.drain_over_s',
-  drain_retry_ms: 'set.drain_retry_ms',
-  finalize_after_s: 'set.finalize_after_s',
-  join_token_life_s: 'set.join_token_life_s',
-  log_filter: 'set.log_filter',
-  peer_cipher: 'set.peer_cipher',
-  session_idle_s: 'set.session_idle_s',
-  load_shedding: 'set.load_shedding',
-  batch_delay_ms_max: 'set.batch_delay_ms_max',
-  message_bytes_max: 'set.message_bytes_max',
-  shed_1_latency_ms: 'set.shed_latency_ms',
-  shed_2_latency_ms: 'set.shed_latency_ms',
-  shed_3_latency_ms: 'set.shed_latency_ms',
-  shed_1_memory_percent: 'set.shed_memory_percent',
-  shed_2_memory_percent: 'set.shed_memory_percent',
-  shed_3_memory_percent: 'set.shed_memory_percent',
+  copy_mib_per_s: 'settings.copy_mib_per_s',
+  dead_after_s: 'settings.dead_after_s',
+  drain_over_s: 'settings.drain_over_s',
+  drain_retry_ms: 'settings.drain_retry_ms',
+  finalize_after_s: 'settings.finalize_after_s',
+  join_token_life_s: 'settings.join_token_life_s',
+  log_filter: 'settings.log_filter',
+  peer_cipher: 'settings.peer_cipher',
+  session_idle_s: 'settings.session_idle_s',
+  load_shedding: 'settings.load_shedding',
+  batch_delay_ms_max: 'settings.batch_delay_ms_max',
+  message_bytes_max: 'settings.message_bytes_max',
+  shed_1_latency_ms: 'settings.shed_latency_ms',
+  shed_2_latency_ms: 'settings.shed_latency_ms',
+  shed_3_latency_ms: 'settings.shed_latency_ms',
+  shed_1_memory_percent: 'settings.shed_memory_percent',
+  shed_2_memory_percent: 'settings.shed_memory_percent',
+  shed_3_memory_percent: 'settings.shed_memory_percent',
 }
 
 /** The cluster-wide settings. A change applies to all nodes as soon as it is saved. */
@@ -36,7 +36,7 @@ export function Settings() {
   const t = useWords()
   const resource = useResource<AdminResponse<'Settings'>>('settings')
   return (
-    <Section title={t('set.title')} about={t('set.about')}>
+    <Section title={t('settings.title')} about={t('settings.description')}>
       <AsyncContent from={resource}>
         {({ settings }) => (
           <ul class="settings">
@@ -77,12 +77,12 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
           hint={about ? t(about) : setting.about}
           value={text}
           onText={setText}
-          placeholder={setting.default ?? t('set.flag')}
+          placeholder={setting.default ?? t('settings.set_by_flags')}
           {...(type === 'number' ? bounds : {})}
         />
         {mayWrite && text !== (value ?? '') && (
           <button type="submit" class="btn main" aria-disabled={isBusy}>
-            {t('set.save')}
+            {t('settings.save')}
           </button>
         )}
         <ErrorMessage problem={problem} />

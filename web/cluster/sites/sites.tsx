@@ -21,10 +21,10 @@ const pathOf = (name: string) => `sites/${encodeURIComponent(name)}`
 const openOrClose =
   ({ name, closed }: Site): Planner =>
   (_, t) => ({
-    title: t(closed ? 'site.ask_open' : 'site.ask_close', { name }),
-    text: t(closed ? 'site.open_why' : 'site.close_why'),
+    title: t(closed ? 'site.reopen_confirm' : 'site.close_confirm', { name }),
+    text: t(closed ? 'site.reopen_hint' : 'site.close_warning'),
     refusal: null,
-    confirmLabel: t(closed ? 'site.open' : 'site.close'),
+    confirmLabel: t(closed ? 'site.reopen' : 'site.close'),
     path: `${pathOf(name)}/closed`,
     request: { method: 'PUT', body: { closed: !closed } },
   })
@@ -32,8 +32,8 @@ const openOrClose =
 const erase =
   (name: string): Planner =>
   (_, t) => ({
-    title: t('site.ask_erase', { name }),
-    text: t('site.erase_why'),
+    title: t('site.erase_confirm', { name }),
+    text: t('site.erase_warning'),
     refusal: null,
     confirmLabel: t('site.erase'),
     isDanger: true,
@@ -73,7 +73,7 @@ export function Sites() {
     await resource.load()
   }
   return (
-    <Section title={t('site.title')} about={t('site.about')}>
+    <Section title={t('site.title')} about={t('site.description')}>
       <ErrorMessage problem={problem} />
       <p class="lead-line" role="status">
         {erased?.isComplete && t('site.erased', erased.progress)}
@@ -92,15 +92,15 @@ export function Sites() {
                     <button
                       type="button"
                       class="btn"
-                      aria-label={t(site.closed ? 'site.open_one' : 'site.close_one', { name: site.name })}
+                      aria-label={t(site.closed ? 'site.reopen_named' : 'site.close_named', { name: site.name })}
                       onClick={() => requestAction(site, false)}
                     >
-                      {t(site.closed ? 'site.open' : 'site.close')}
+                      {t(site.closed ? 'site.reopen' : 'site.close')}
                     </button>
                     <button
                       type="button"
                       class="btn danger"
-                      aria-label={t('site.erase_one', { name: site.name })}
+                      aria-label={t('site.erase_named', { name: site.name })}
                       aria-disabled={isBusy}
                       onClick={() => !isBusy && requestAction(site, true)}
                     >
@@ -121,7 +121,7 @@ export function Sites() {
           isReady={!pending.isErasing || typed.trim() === pending.site.name}
         >
           {pending.isErasing && (
-            <TextField label={t('site.type', { name: pending.site.name })} value={typed} onText={setTyped} />
+            <TextField label={t('site.type_to_confirm', { name: pending.site.name })} value={typed} onText={setTyped} />
           )}
         </PlanDialog>
       )}

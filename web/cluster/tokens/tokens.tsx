@@ -18,8 +18,8 @@ const DAY_S = 86_400
 const revoke =
   (name: string): Planner =>
   (_, t) => ({
-    title: t('token.ask', { name }),
-    text: t('token.ask_why'),
+    title: t('token.revoke_confirm', { name }),
+    text: t('token.revoke_warning'),
     refusal: null,
     confirmLabel: t('token.revoke'),
     isDanger: true,
@@ -33,7 +33,7 @@ export function Tokens() {
   const resource = useResource<AdminResponse<'Tokens'>>('api-tokens')
   const [revoking, setRevoking] = useState<string | null>(null)
   return (
-    <Section title={t('token.title')} about={t('token.about')}>
+    <Section title={t('token.title')} about={t('token.description')}>
       <NewToken names={resource.value?.tokens.map(token => token.name) ?? []} onDone={resource.load} />
       <AsyncContent from={resource}>
         {({ tokens }) => (
@@ -44,14 +44,14 @@ export function Tokens() {
                   <b>{name}</b> <span class="tag">{t(`token.${role}`)}</span>
                   <small class="hint">
                     {expires_ms === null
-                      ? t('token.for_ever')
-                      : t(expired ? 'token.expired' : 'token.until', { day: formatDate(t, expires_ms) })}
+                      ? t('token.no_expiration')
+                      : t(expired ? 'token.expired' : 'token.expires_on', { day: formatDate(t, expires_ms) })}
                   </small>
                 </span>
                 <button
                   type="button"
                   class="btn danger"
-                  aria-label={t('token.revoke_one', { name })}
+                  aria-label={t('token.revoke_named', { name })}
                   onClick={() => setRevoking(name)}
                 >
                   {t('token.revoke')}
@@ -115,18 +115,18 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
           type="number"
           min={1}
           max={3650}
-          placeholder={t('token.for_ever')}
+          placeholder={t('token.no_expiration')}
         />
       </div>
-      <p class="about">{t(`token.${role}_why`)}</p>
+      <p class="about">{t(`token.${role}_hint`)}</p>
       <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
-        {t('token.go')}
+        {t('token.submit')}
       </button>
       <div role="status">
         {created && names.includes(created.name) && (
           <>
-            <p>{t('token.once', { name: created.name })}</p>
+            <p>{t('token.shown_once', { name: created.name })}</p>
             <code class="command">{created.token}</code>
           </>
         )}

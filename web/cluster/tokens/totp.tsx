@@ -17,10 +17,10 @@ import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 const disable: Planner = (_, t) => ({
-  title: t('factor.ask'),
-  text: t('factor.ask_why'),
+  title: t('cluster_totp.confirm'),
+  text: t('cluster_totp.warning'),
   refusal: null,
-  confirmLabel: t('factor.turn_off'),
+  confirmLabel: t('cluster_totp.turn_off'),
   isDanger: true,
   path: 'totp',
   request: { method: 'DELETE' },
@@ -38,8 +38,8 @@ export function Totp() {
   }
   return (
     <section class="card report totp">
-      <h2>{t('factor.title')}</h2>
-      <p class="about">{t('factor.about')}</p>
+      <h2>{t('cluster_totp.title')}</h2>
+      <p class="about">{t('cluster_totp.description')}</p>
       {codes.length > 0 ? (
         <NewCodes codes={codes} onSaved={() => showCodes([])} />
       ) : (
@@ -47,9 +47,9 @@ export function Totp() {
           {({ enabled, recovery_codes_left }) =>
             enabled ? (
               <>
-                <p>{t('factor.on', { n: recovery_codes_left })}</p>
+                <p>{t('cluster_totp.enabled', { n: recovery_codes_left })}</p>
                 <button type="button" class="btn danger start" onClick={() => setDisabling(true)}>
-                  {t('factor.turn_off')}
+                  {t('cluster_totp.turn_off')}
                 </button>
               </>
             ) : (
@@ -92,7 +92,7 @@ function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) =
       )}
       <p class="button-row">
         <button type="submit" class="btn" aria-disabled={isBusy}>
-          {prepared ? tSignIn('step.verify') : t('factor.turn_on')}
+          {prepared ? tSignIn('two_factor.verify') : t('cluster_totp.turn_on')}
         </button>
         {prepared && (
           <button type="button" class="btn bare" onClick={() => setPrepared(null)}>

@@ -35,7 +35,7 @@ export function Trace() {
       setFound(await client.request<MessageTrace>(path))
     })
   return (
-    <Section title={t('trace.title')} about={t('trace.about')}>
+    <Section title={t('trace.title')} about={t('trace.description')}>
       <form
         class="form"
         onSubmit={event => {
@@ -45,7 +45,7 @@ export function Trace() {
       >
         <TextField
           label={t('trace.session')}
-          hint={t('trace.session_why')}
+          hint={t('trace.session_hint')}
           value={session}
           onText={choose}
           list="newest-sessions"
@@ -59,7 +59,7 @@ export function Trace() {
         <TextField label={t('trace.seq')} value={seq} onText={setSeq} type="number" min={1} required />
         <ErrorMessage problem={problem} />
         <button type="submit" class="btn main start" aria-disabled={isBusy}>
-          {t('trace.go')}
+          {t('trace.submit')}
         </button>
       </form>
       {found && <TraceSteps trace={found} />}
@@ -78,10 +78,10 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   return (
     <section class="card report" aria-labelledby="way">
       <h2 id="way">
-        {t('trace.one', { seq: `${seq}` })}{' '}
+        {t('trace.message_title', { seq: `${seq}` })}{' '}
         <span class="quiet">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
       </h2>
-      {steps.length === 0 && <p class="about">{t('trace.forgotten')}</p>}
+      {steps.length === 0 && <p class="about">{t('trace.expired')}</p>}
       <ol class="way">
         {steps.map(({ step, node, at_ms, party }, index) => (
           <li key={`${step} ${node} ${party}`} class={colorOf(view?.nodes.findIndex(each => each.node === node) ?? 0)}>

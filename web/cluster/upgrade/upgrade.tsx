@@ -12,10 +12,10 @@ type UpgradeView = AdminResponse<'UpgradeView'>
 const finalize =
   (next: number): Planner =>
   (_, t) => ({
-    title: t('up.ask', { version: `${next}` }),
-    text: t('up.forever'),
+    title: t('upgrade.confirm', { version: `${next}` }),
+    text: t('upgrade.warning'),
     refusal: null,
-    confirmLabel: t('up.go'),
+    confirmLabel: t('upgrade.submit'),
     isDanger: true,
     path: 'upgrade/finalize',
     request: { method: 'POST' },
@@ -30,17 +30,17 @@ export function Upgrade() {
   const isAdmin = useHasRole('admin')
   const isDown = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
-    <Section title={t('up.title')} about={t('up.about')}>
+    <Section title={t('upgrade.title')} about={t('upgrade.description')}>
       <AsyncContent from={resource}>
         {({ version, next, nodes }) => (
           <>
             <p class="lead-line">
-              {t('up.version', { version: `${version ?? '–'}` })}{' '}
-              {next === null ? t('up.no_next') : t('up.next', { version: `${next}` })}
+              {t('upgrade.version', { version: `${version ?? '–'}` })}{' '}
+              {next === null ? t('upgrade.nothing_to_finalize') : t('upgrade.ready', { version: `${next}` })}
             </p>
             {next !== null && isAdmin && (
               <button type="button" class="btn main start" onClick={() => setConfirming(true)}>
-                {t('up.go')}
+                {t('upgrade.submit')}
               </button>
             )}
             {isConfirming && next !== null && (
@@ -53,8 +53,8 @@ export function Upgrade() {
             <table class="list">
               <thead>
                 <tr>
-                  <th>{t('up.node')}</th>
-                  <th>{t('up.speaks')}</th>
+                  <th>{t('upgrade.node')}</th>
+                  <th>{t('upgrade.supported_versions')}</th>
                 </tr>
               </thead>
               <tbody>

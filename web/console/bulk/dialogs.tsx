@@ -21,17 +21,17 @@ const useCount = () => ({ n: useStore(useScreen().selection).sessions.size })
 export function BulkResolve() {
   const t = useWords()
   const screen = useScreen()
-  const title = t('bulk.ask_resolve', useCount())
+  const title = t('bulk.confirm_resolve', useCount())
   return (
     <Modal label={title} class="bulk-confirm">
       <h2>{title}</h2>
-      <p>{t('bulk.no_undo')}</p>
+      <p>{t('bulk.resolve_warning')}</p>
       <footer>
         <button type="button" class="btn" onClick={() => screen.open(null)}>
           {t('bulk.cancel')}
         </button>
         <button type="button" class="btn main" data-first onClick={() => screen.runBulk({ kind: 'resolve' })}>
-          {t('do.resolve')}
+          {t('action.resolve')}
         </button>
       </footer>
     </Modal>
@@ -40,13 +40,13 @@ export function BulkResolve() {
 
 export function BulkAssign() {
   const screen = useScreen()
-  const label = useWords()('bulk.ask_assign', useCount())
+  const label = useWords()('bulk.confirm_assign', useCount())
   return <RecipientPicker label={label} hasMe hasTeams onPick={to => screen.runBulk({ kind: 'transfer', to })} />
 }
 
 export function BulkSnooze() {
   const screen = useScreen()
-  const label = useWords()('bulk.ask_snooze', useCount())
+  const label = useWords()('bulk.confirm_snooze', useCount())
   return <SnoozePicker label={label} onPick={until => screen.runBulk({ kind: 'snooze', until })} />
 }
 
@@ -69,7 +69,7 @@ export function BulkLabel() {
   return (
     <Picker
       isNarrow
-      label={t('bulk.ask_label', useCount())}
+      label={t('bulk.confirm_label', useCount())}
       icon={tag}
       query={query}
       onQuery={setQuery}

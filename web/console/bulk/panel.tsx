@@ -124,7 +124,7 @@ function Failures({ failures }: Pick<BulkJob, 'failures'>) {
                 {visitorName(failure, failure.session, t)}
               </b>
               <span>
-                {t(`bulk.why_${failure.reason}`)} <span lang="en">{failure.detail}</span>
+                {t(`bulk.error_${failure.reason}`)} <span lang="en">{failure.detail}</span>
               </span>
             </button>
           </li>

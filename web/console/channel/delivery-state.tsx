@@ -9,10 +9,10 @@ import { windowState } from './limits.ts'
 import { useChannelWords } from './words.ts'
 
 const STATES = {
-  queued: [clock, 'talk.sending'],
-  sent: [check, 'log.sent'],
-  delivered: [check, 'talk.delivered'],
-  read: [checks, 'talk.read'],
+  queued: [clock, 'chat.sending'],
+  sent: [check, 'chat.sent'],
+  delivered: [check, 'chat.delivered'],
+  read: [checks, 'chat.read'],
 } as const
 const REASONS = ['window_closed', 'quota_used', 'unreachable', 'unsupported', 'account_off', 'expired'] as const
 

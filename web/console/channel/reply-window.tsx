@@ -31,18 +31,22 @@ export function ReplyWindow({
   const isOver = state === 'closed' || state === 'used'
   const n = link.messages_left
   const time = link.reply_until_ms ? formatFutureTime(link.reply_until_ms, t, now) : ''
-  const left = n ? t(time ? 'window.left_until' : 'window.left', { n, time }) : time && t('window.until', { time })
+  const left = n
+    ? t(time ? 'reply_window.messages_left_until' : 'reply_window.messages_left', { n, time })
+    : time && t('reply_window.until', { time })
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
     <div class="reply-window" role="status">
       {conversation.state.view?.channel === 'email' && (
         <Envelope link={link} shown={factOf(conversation.state.view, 'email')} />
       )}
-      {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`window.${state}`) : left}</p>}
+      {(isOver || left) && (
+        <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? t(`reply_window.${state}`) : left}</p>
+      )}
       {state === 'closed' && conversation.state.view?.channel === 'whatsapp' && (
         <TemplateButton conversation={conversation} />
       )}
-      {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
+      {parts > 1 && <p class="is-ending">{t(n && parts > n ? 'reply_window.too_long' : 'reply_window.split')}</p>}
     </div>
   )
 }
@@ -54,10 +58,10 @@ function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; sh
   return (
     <>
       <p dir="auto">
-        {t('window.to', { address })}
-        {subject && ` · ${t('window.subject', { subject: sanitizeName(subject) })}`}
+        {t('reply_window.to', { address })}
+        {subject && ` · ${t('reply_window.subject', { subject: sanitizeName(subject) })}`}
       </p>
-      {isEdited && <p class="is-ending">{t('window.other_address', { address })}</p>}
+      {isEdited && <p class="is-ending">{t('reply_window.other_address', { address })}</p>}
     </>
   )
 }

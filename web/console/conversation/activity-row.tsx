@@ -25,7 +25,7 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
   const { item } = props
   const t = useWords()
   if (item.handoff) return <HandoffCard handoff={item.handoff} at={item.at} attributes={props.attributes} />
-  const comment = item.event.comment ?? (item.event.reason && t('did.reason', { text: item.event.reason }))
+  const comment = item.event.comment ?? (item.event.reason && t('activity.reason', { text: item.event.reason }))
   return (
     <li class="sys">
       <span>
@@ -43,38 +43,47 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
 
 function describeActivity({ item, people, attributes, me }: ActivityRowProps, t: ConsoleTranslator): string {
   const { what, by, agent, before, event } = item
-  const nameOf = (id: string | null) => (id === me ? t('did.you') : personName(people, id))
-  const other = event.bot ? botName(event.bot) : t(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
+  const nameOf = (id: string | null) => (id === me ? t('activity.you') : personName(people, id))
+  const other = event.bot ? botName(event.bot) : t(by === 'visitor' ? 'inbox.visitor_short' : 'conversation.system')
   const name = by === 'agent' || agent ? nameOf(agent) : other
   const clean = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
   switch (what) {
     case 'assigned':
-      if (before === me) return t('did.passed_on', { name })
-      if (before) return t(agent === me ? 'did.passed_you' : 'did.passed', { before: nameOf(before), name })
-      return agent === me ? t('did.assigned_you') : t('did.assigned', { name })
+      if (before === me) return t('activity.took_over', { name })
+      if (before)
+        return t(agent === me ? 'activity.transferred_to_you' : 'activity.transferred', {
+          before: nameOf(before),
+          name,
+        })
+      return agent === me ? t('activity.assigned_to_you') : t('activity.assigned', { name })
     case 'queued':
-      return by === 'agent' ? t('did.queued_by', { name }) : t('did.queued')
+      return by === 'agent' ? t('activity.queued_by', { name }) : t('activity.queued')
     case 'closed':
-      return by === 'agent' ? t('did.closed_by', { name }) : t(by === 'visitor' ? 'did.left' : 'did.closed')
+      return by === 'agent'
+        ? t('activity.closed_by', { name })
+        : t(by === 'visitor' ? 'activity.closed_by_visitor' : 'activity.closed')
     case 'snoozed':
-      return t('did.snoozed', { name, time: formatFutureTime(event.until ?? 0, t, item.at) })
+      return t('activity.snoozed', { name, time: formatFutureTime(event.until ?? 0, t, item.at) })
     case 'reopened':
-      return t(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
+      return t(event.conversation === 0 ? 'activity.started' : 'activity.reopened', { name })
     case 'label':
-      return t(event.on === false ? 'did.unlabel' : 'did.label', { name, label: clean(event.label) })
+      return t(event.on === false ? 'activity.label_removed' : 'activity.label_added', {
+        name,
+        label: clean(event.label),
+      })
     case 'attribute': {
       const fact = clean(attributeTitle(event.name ?? '', attributes, t))
       return event.value === undefined
-        ? t('did.no_attribute', { name, fact })
-        : t('did.attribute', { name, fact, value: clean(event.value) })
+        ? t('activity.attribute_cleared', { name, fact })
+        : t('activity.attribute_set', { name, fact, value: clean(event.value) })
     }
     case 'rated':
-      return t('did.rated', { n: event.score ?? 0 })
+      return t('activity.rated', { n: event.score ?? 0 })
     case 'merged':
-      return t('did.merged')
+      return t('activity.merged')
     case 'handoff':
       return t('bot.handoff')
     case 'declined':
-      return t('did.declined')
+      return t('activity.declined')
   }
 }

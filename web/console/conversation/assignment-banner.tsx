@@ -15,11 +15,11 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
   const { me, people } = useDesk()
   if (!view || view.head === 0 || (view.state === 'open' && view.agent === me.agent)) return null
   const text = {
-    bot: () => t('talk.is_bot', { name: view.bot ? botName(view.bot) : '' }),
-    closed: () => t('talk.is_closed'),
-    waiting: () => t('talk.is_waiting'),
-    snoozed: () => t('talk.is_snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, t) }),
-    open: () => t('talk.is_theirs', { name: personName(people, view.agent) }),
+    bot: () => t('conversation.with_bot', { name: view.bot ? botName(view.bot) : '' }),
+    closed: () => t('conversation.resolved'),
+    waiting: () => t('conversation.unassigned'),
+    snoozed: () => t('conversation.snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, t) }),
+    open: () => t('conversation.assigned_to', { name: personName(people, view.agent) }),
   }[view.state]()
   return (
     <p class={`strip ${view.state === 'open' ? 'watched' : ''}`}>
@@ -29,12 +29,12 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
       <span class="gap" />
       {screen.can('take') && (
         <button type="button" class="btn small on-phone" onClick={() => void screen.take()}>
-          {t('do.take')}
+          {t('action.assign_to_me')}
         </button>
       )}
       {screen.can('takeOver') && (
         <button type="button" class="btn small" onClick={() => screen.takeOver()}>
-          {t('do.take_over')}
+          {t('action.take_over')}
         </button>
       )}
     </p>

@@ -15,5 +15,5 @@ const STEPS = [
 /** A step that this page does not know keeps its API name. */
 export function stepName(step: string, t: ConsoleTranslator): string {
   const known = STEPS.find(each => each === step)
-  return known ? t(`tried.${known}`) : step
+  return known ? t(`bot_step.${known}`) : step
 }

@@ -34,7 +34,7 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
   const [edited, setEdited] = useState<Reply | null>(text ? { shortcut: '', text } : null)
   useEffect(() => void replies.load(0).then(() => setLoaded(true)), [])
   const mine = replies.known.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
-  const title = t(!edited ? 'saved.title' : edited.shortcut ? 'saved.edit' : 'saved.new')
+  const title = t(!edited ? 'personal_reply.title' : edited.shortcut ? 'personal_reply.edit' : 'personal_reply.new')
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: keys in the dialog must not trigger shortcuts
     <div onKeyDown={event => event.stopPropagation()}>
@@ -50,11 +50,11 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
           <CannedForm reply={edited} onDone={text ? onClose : () => setEdited(null)} />
         ) : (
           <div class="form">
-            {mine.length === 0 && isLoaded && <p class="quiet">{t('saved.none')}</p>}
+            {mine.length === 0 && isLoaded && <p class="quiet">{t('personal_reply.empty')}</p>}
             {mine.length > 0 && <CannedList replies={mine} onEdit={setEdited} />}
             <p class="form-do">
               <button type="button" class="btn main" data-first onClick={() => setEdited({ shortcut: '', text: '' })}>
-                {t('saved.new')}
+                {t('personal_reply.new')}
               </button>
             </p>
           </div>
@@ -72,7 +72,7 @@ function CannedList({ replies, onEdit }: { replies: readonly Reply[]; onEdit: (r
         <li key={reply.shortcut}>
           <button
             type="button"
-            aria-label={t('saved.edit_one', { name: reply.shortcut })}
+            aria-label={t('personal_reply.edit_named', { name: reply.shortcut })}
             onClick={() => onEdit(reply)}
           >
             <code class="cut">/{reply.shortcut}</code>
@@ -94,7 +94,9 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
   const [isDeleting, setDeleting] = useState(false)
   const finish = (request: Promise<void>) =>
     request.then(onDone, error =>
-      setProblem(error instanceof ApiError && !error.isTemporary ? 'saved.refused' : 'in.nobody'),
+      setProblem(
+        error instanceof ApiError && !error.isTemporary ? 'personal_reply.save_failed' : 'sign_in.unreachable',
+      ),
     )
   const save = async (form: HTMLFormElement) => {
     const data = new FormData(form)
@@ -105,10 +107,11 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
     // The server treats shortcuts that differ only in case or accents as one.
     const isSame = (other: string) => matchesQuery(other, shortcut) && matchesQuery(shortcut, other)
     const { canned } = await replies.load()
-    if (!SHORTCUT.test(shortcut) || byteLength(shortcut) > SHORTCUT_BYTES_MAX) return setProblem('saved.bad_shortcut')
+    if (!SHORTCUT.test(shortcut) || byteLength(shortcut) > SHORTCUT_BYTES_MAX)
+      return setProblem('personal_reply.invalid_shortcut')
     if (!isSame(reply.shortcut) && canned.some(each => each.mine && isSame(each.shortcut)))
-      return setProblem('saved.taken')
-    if (!text || byteLength(text) > TEXT_BYTES_MAX) return setProblem('saved.bad_text')
+      return setProblem('personal_reply.shortcut_taken')
+    if (!text || byteLength(text) > TEXT_BYTES_MAX) return setProblem('personal_reply.invalid_text')
     await finish(replies.save(shortcut, text, reply.shortcut))
   }
   return (
@@ -120,7 +123,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
       }}
     >
       <label class="field">
-        <span>{t('saved.shortcut')}</span>
+        <span>{t('personal_reply.shortcut')}</span>
         <input
           class="in"
           name="shortcut"
@@ -130,11 +133,11 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
           autocapitalize="none"
           dir="auto"
           defaultValue={reply.shortcut}
-          aria-invalid={problem === 'saved.bad_shortcut' || problem === 'saved.taken'}
+          aria-invalid={problem === 'personal_reply.invalid_shortcut' || problem === 'personal_reply.shortcut_taken'}
         />
       </label>
       <label class="field">
-        <span>{t('saved.text')}</span>
+        <span>{t('personal_reply.text')}</span>
         <textarea
           class="in"
           name="text"
@@ -142,13 +145,16 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
           required
           dir="auto"
           defaultValue={reply.text}
-          aria-invalid={problem === 'saved.bad_text'}
+          aria-invalid={problem === 'personal_reply.invalid_text'}
           aria-describedby="canned-hint"
           onKeyDown={event => handleFormatKey(event) && event.preventDefault()}
         />
       </label>
       <p class="hint" id="canned-hint">
-        {t('saved.hint', { visitor: `{{visitor.name|${t('saved.fallback')}}}`, agent: '{{agent.name}}' })}
+        {t('personal_reply.hint', {
+          visitor: `{{visitor.name|${t('personal_reply.name_fallback')}}}`,
+          agent: '{{agent.name}}',
+        })}
       </p>
       {problem && (
         <p class="hint bad" role="alert">
@@ -162,7 +168,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
             class="btn danger"
             onClick={() => (isDeleting ? void finish(replies.remove(reply.shortcut)) : setDeleting(true))}
           >
-            {t(isDeleting ? 'saved.confirm_delete' : 'saved.delete')}
+            {t(isDeleting ? 'personal_reply.confirm_delete' : 'personal_reply.delete')}
           </button>
         )}
         <span class="gap" />
@@ -170,7 +176,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
           {t('cancel')}
         </button>
         <button type="submit" class="btn main">
-          {t('write.save')}
+          {t('composer.save')}
         </button>
       </p>
     </form>

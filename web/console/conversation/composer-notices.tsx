@@ -14,7 +14,7 @@ export function TargetBar({ composer: { target, selectTarget }, name }: { compos
   return (
     <p class="target">
       <span class="cut">
-        {target.kind === 'edit' ? t('act.editing') : t('act.replying', { name })}
+        {target.kind === 'edit' ? t('message.editing') : t('message.replying', { name })}
         {target.kind === 'answer' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
       </span>
       <button type="button" class="ib small" aria-label={t('cancel')} onClick={() => selectTarget(null)}>
@@ -35,7 +35,7 @@ export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: Compos
   const t = useWords()
   const problems = [
     hasTooManyFiles && t('file.many', { n: FILES_MAX }),
-    unfilled && t('write.unfilled', { variable: unfilled }),
+    unfilled && t('composer.missing_variable', { variable: unfilled }),
     composer.problem && t(composer.problem),
   ]
   return (
@@ -43,9 +43,9 @@ export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: Compos
       {composer.lostFiles.length > 0 && (
         <p class="target" role="alert">
           <span class="hint bad">
-            {t('write.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
+            {t('composer.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
           </span>
-          <button type="button" class="ib small" aria-label={t('write.dismiss')} onClick={composer.dismissLostFiles}>
+          <button type="button" class="ib small" aria-label={t('composer.dismiss')} onClick={composer.dismissLostFiles}>
             <Icon path={close} size={14} />
           </button>
         </p>
@@ -66,10 +66,10 @@ export function BlockedReply({ composer, canSend }: { composer: ComposerState; c
   const canReopen = composer.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
   return (
     <p class="hint blocked" role="alert">
-      <span>{t(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
+      <span>{t(canReopen ? 'composer.not_open' : 'composer.not_assigned')}</span>
       {canReopen && (
         <button type="button" class="btn small" disabled={!canSend} onClick={() => void composer.reopenAndSend()}>
-          {t('write.reopen_send')}
+          {t('composer.reopen_and_send')}
         </button>
       )}
     </p>

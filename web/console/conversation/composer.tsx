@@ -70,7 +70,9 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const canSearch = isOwnReply && state.isEncrypted === false
   const replies = useSuggestedReplies(state, text, canSearch && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
-  const label = isNote ? t('write.for_team') : t(canInvite ? 'write.first' : 'write.to', { name })
+  const label = isNote
+    ? t('composer.note_placeholder')
+    : t(canInvite ? 'composer.start_placeholder' : 'composer.reply_placeholder', { name })
   const files = useComposerFiles(conversation, composer, field)
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
@@ -115,7 +117,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     insertText(person ? `@${person.name} ` : macro ? '' : text, suggestions.from, suggestions.to)
     if (!macro) return
     const isDone = await screen.desk.replies.runMacro(conversation.session, macro)
-    composer.setProblem(isDone ? null : 'write.no_macro')
+    composer.setProblem(isDone ? null : 'composer.macro_failed')
     await conversation.refresh()
   }
   const insertReply = ({ entry, answer }: SuggestedReply) => {
@@ -186,13 +188,13 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       <div class="modes">
         {(composer.canReply || composer.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
-            {t('write.reply')}
+            {t('composer.reply')}
           </button>
         )}
         <button type="button" aria-pressed={isNote} onClick={() => screen.write('note')}>
-          {t('write.note')}
+          {t('composer.note')}
         </button>
-        {isNote && <span class="only-team cut">{t('write.private')}</span>}
+        {isNote && <span class="only-team cut">{t('composer.team_only')}</span>}
         <FormatBar
           onFormat={format => field.current && applyFormat(field.current, format)}
           hasPreview={hasPreview}
@@ -237,8 +239,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       )}
       {isNote && <MentionHint text={suggestions ? text.slice(0, suggestions.from) : text} people={people} />}
       <p class="sr" role="status">
-        {listed && t('write.how_many', { n: listed.choices.length })}
-        {replies && ` ${t('write.tab_inserts')}`}
+        {listed && t('composer.suggestion_count', { n: listed.choices.length })}
+        {replies && ` ${t('composer.tab_hint')}`}
       </p>
       <ReplacementBar replacement={replacement} onUndo={withFocus(replacement.undo)} />
       <div class="tools">
@@ -255,7 +257,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         <button
           type="button"
           class="ib small"
-          aria-label={t('talk.emoji')}
+          aria-label={t('chat.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
         >
@@ -265,7 +267,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           <button
             type="button"
             class={`ib small ${suggestions?.kind === 'canned' ? 'on' : ''}`}
-            aria-label={t('write.canned')}
+            aria-label={t('composer.canned')}
             onClick={() => {
               const isInWord = caret > 0 && !/\s/.test(text[caret - 1] ?? '')
               insertText(isInWord ? ' /' : '/', caret, caret)
@@ -275,14 +277,14 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           </button>
         )}
         {!isNote && (
-          <MenuButton icon={more} label={t('saved.menu')} buttonClass="ib small">
+          <MenuButton icon={more} label={t('personal_reply.menu')} buttonClass="ib small">
             {() => (
               <>
                 <MenuItem icon={plus} isDisabled={!text.trim()} onPick={() => onCanned(text.trim())}>
-                  {t('saved.save_as')}
+                  {t('personal_reply.save_as')}
                 </MenuItem>
                 <MenuItem icon={pen} onPick={() => onCanned()}>
-                  {t('saved.title')}
+                  {t('personal_reply.title')}
                 </MenuItem>
               </>
             )}
@@ -292,15 +294,15 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         <span class="gap room-left" role="status">
           {bytes > COUNTER_FROM_BYTES &&
             (bytes > TEXT_BYTES_MAX
-              ? t('talk.over', { n: bytes - TEXT_BYTES_MAX })
-              : t('talk.left', { n: TEXT_BYTES_MAX - bytes }))}
+              ? t('chat.chars_over', { n: bytes - TEXT_BYTES_MAX })
+              : t('chat.chars_left', { n: TEXT_BYTES_MAX - bytes }))}
         </span>
         <button
           type="submit"
           class={`btn small ${isNote ? 'add' : 'main'}`}
           aria-disabled={isBlocked || (!canSend && !isUploading)}
         >
-          {t(isEditing ? 'write.save' : isNote ? 'write.add' : 'write.send')} <KeyHint of="↵" />
+          {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')} <KeyHint of="↵" />
         </button>
       </div>
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
@@ -310,7 +312,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     <>
       {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} />}
       {form}
-      {files.isOver && <p class="drop">{t(isNote ? 'note.drop' : 'file.drop')}</p>}
+      {files.isOver && <p class="drop">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>
   )
 }

@@ -22,10 +22,10 @@ import { downloadTranscript } from './transcript.ts'
 import type { MessageTarget } from './use-found-message.ts'
 
 const REFUSED: Record<string, ConsoleKey> = {
-  gone: 'do.gone',
-  full: 'do.full',
-  failed: 'do.failed',
-  no_bot: 'do.no_bot',
+  gone: 'action.reassigned',
+  full: 'action.at_capacity',
+  failed: 'action.failed',
+  no_bot: 'action.not_with_bot',
 }
 
 /** Shows one conversation: its header, its log and the composer. */
@@ -67,7 +67,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (
-    <main class="talk" aria-label={t('talk.with', { name })}>
+    <main class="talk" aria-label={t('conversation.label', { name })}>
       <header class="bar">
         <button type="button" class="ib on-phone" aria-label={t('back')} onClick={() => screen.select(null)}>
           <Icon path={back} flips />
@@ -86,18 +86,18 @@ export function ConversationPane({ session, target = null }: { session: string; 
       </div>
       {refused && (
         <p class="strip warn" role="alert">
-          {t(REFUSED[refused] ?? 'do.failed')}
+          {t(REFUSED[refused] ?? 'action.failed')}
         </p>
       )}
       <AssignmentBanner state={state} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
       {state.isEncrypted === false && device.status !== 'none' && <p class="strip">{t('e2e.plain')}</p>}
       {state.isGone ? (
-        <p class="empty">{t('empty.gone')}</p>
+        <p class="empty">{t('empty.not_found')}</p>
       ) : (
         <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
       )}
-      {isViewer && <p class="strip reading">{t('talk.reading')}</p>}
+      {isViewer && <p class="strip reading">{t('conversation.read_only')}</p>}
       {!isViewer && isKnown && !isLocked && !state.isGone && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
@@ -138,8 +138,8 @@ function ConversationActions({ state }: { state: ConversationState }) {
         <button
           type="button"
           class="ib on-wide"
-          aria-label={t('do.transfer')}
-          title={`${t('do.transfer')} (T)`}
+          aria-label={t('action.transfer')}
+          title={`${t('action.transfer')} (T)`}
           onClick={() => screen.open('transfer')}
         >
           <Icon path={pass} flips />
@@ -149,41 +149,41 @@ function ConversationActions({ state }: { state: ConversationState }) {
         <button
           type="button"
           class="ib on-wide"
-          aria-label={t('do.snooze')}
-          title={`${t('do.snooze')} (S)`}
+          aria-label={t('action.snooze')}
+          title={`${t('action.snooze')} (S)`}
           onClick={() => screen.open('snooze')}
         >
           <Icon path={moon} />
         </button>
       )}
-      <MenuButton icon={more} label={t('do.more')}>
+      <MenuButton icon={more} label={t('action.more')}>
         {() => (
           <>
             {isPhone() && can('transfer') && (
               <MenuItem icon={pass} onPick={() => screen.open('transfer')}>
-                {t(isMine ? 'do.transfer' : 'pane.assign')}
+                {t(isMine ? 'action.transfer' : 'conversation_header.assign')}
               </MenuItem>
             )}
             {isPhone() && can('snooze') && (
               <MenuItem icon={moon} onPick={() => screen.open('snooze')}>
-                {t('do.snooze')}
+                {t('action.snooze')}
               </MenuItem>
             )}
             {can('note') && (
               <MenuItem icon={tag} onPick={() => screen.open('labels')}>
-                {t('do.label')}
+                {t('action.label')}
               </MenuItem>
             )}
             <MenuItem icon={person} onPick={() => screen.toggleVisitor()}>
-              {t('keys.panel')}
+              {t('shortcuts.visitor_details')}
             </MenuItem>
             {can('takeOver') && (
               <MenuItem icon={eye} onPick={() => screen.takeOver()}>
-                {t('do.take_over')}
+                {t('action.take_over')}
               </MenuItem>
             )}
             <MenuItem icon={save} onPick={() => void downloadTranscript(screen.desk, state.session, t)}>
-              {t('do.transcript')}
+              {t('action.transcript')}
             </MenuItem>
           </>
         )}
@@ -191,31 +191,31 @@ function ConversationActions({ state }: { state: ConversationState }) {
       {can('transfer') && !isMine && (
         <button type="button" class="btn on-wide" title="T" onClick={() => screen.open('transfer')}>
           <Icon path={pass} size={16} flips />
-          {t('pane.assign')}
+          {t('conversation_header.assign')}
         </button>
       )}
       {can('resolve') && (
         <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
           <Icon path={check} size={16} />
-          <span class="word">{t('do.resolve')}</span>
+          <span class="word">{t('action.resolve')}</span>
         </button>
       )}
       {can('take') && (
         <button type="button" class="btn" onClick={() => void screen.take()}>
           <Icon path={inbox} size={16} />
-          <span class="word">{t('do.take')}</span>
+          <span class="word">{t('action.assign_to_me')}</span>
         </button>
       )}
       {can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.startConversation()}>
           <Icon path={pen} size={16} />
-          <span class="word">{t('do.write')}</span>
+          <span class="word">{t('action.start_conversation')}</span>
         </button>
       )}
       {can('reopen') && !can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.reopen()}>
           <Icon path={undo} size={16} />
-          <span class="word">{t('do.reopen')}</span>
+          <span class="word">{t('action.reopen')}</span>
         </button>
       )}
     </>
@@ -230,8 +230,8 @@ export function NoConversation() {
     <main class="talk no-talk">
       <div class="empty">
         <Icon path={deskIcon} />
-        <h2>{t('empty.choose')}</h2>
-        <p>{t('empty.choose_why', { down: 'J', up: 'K' })}</p>
+        <h2>{t('empty.no_selection')}</h2>
+        <p>{t('empty.no_selection_hint', { down: 'J', up: 'K' })}</p>
       </div>
     </main>
   )

@@ -33,7 +33,7 @@ export function HandoffCard({
         <p>
           <b dir="auto">{botName(bot)}</b>{' '}
           <small>
-            {t('bot.handoff')} · {t('talk.only_team')} · {timeFormats(t.locale).clock(at)}
+            {t('bot.handoff')} · {t('conversation.team_only')} · {timeFormats(t.locale).clock(at)}
           </small>
         </p>
         <dl>
@@ -44,7 +44,7 @@ export function HandoffCard({
             <Fact name={t('bot.entities')}>
               {entities.map(({ name, value }) => (
                 <p key={name}>
-                  {t('con.they_said', { name: attributeTitle(name, attributes, t), text: sanitizeName(value) })}
+                  {t('inbox.preview_other', { name: attributeTitle(name, attributes, t), text: sanitizeName(value) })}
                 </p>
               ))}
             </Fact>
@@ -55,7 +55,7 @@ export function HandoffCard({
             </Fact>
           )}
           {record.steps.length > 0 && (
-            <Fact name={t('bot.tried')}>{record.steps.map(step => stepName(step, t)).join(' · ')}</Fact>
+            <Fact name={t('bot.steps_tried')}>{record.steps.map(step => stepName(step, t)).join(' · ')}</Fact>
           )}
         </dl>
       </div>

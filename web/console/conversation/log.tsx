@@ -50,10 +50,10 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoading}
-      status={visitorDraft !== null && t('talk.hides')}
-      jumpLabel={t('talk.to_end')}
+      status={visitorDraft !== null && t('conversation.visitor_typing')}
+      jumpLabel={t('conversation.new_messages')}
     >
-      {state.view && items.length === 0 && <li class="sys">{t('talk.unwritten')}</li>}
+      {state.view && items.length === 0 && <li class="sys">{t('conversation.empty')}</li>}
       {rows.map(row =>
         row.kind === 'day' ? (
           <li key={row.key} class="day">
@@ -90,7 +90,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
       {botDraft && (
         <li class="said me is-draft" aria-hidden="true" inert>
           <div class="m">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>
-          <p class="meta">{t('talk.wrote', { name: botName(botDraft.bot) })}</p>
+          <p class="meta">{t('conversation.typing_named', { name: botName(botDraft.bot) })}</p>
         </li>
       )}
       {visitorDraft !== null && (
@@ -99,7 +99,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             {visitorDraft ? <RichText text={visitorDraft} /> : '…'}
             <i class="caret" />
           </div>
-          <p class="meta">{t('talk.wrote', { name: shortName(name) })}</p>
+          <p class="meta">{t('conversation.typing_named', { name: shortName(name) })}</p>
         </li>
       )}
     </MessageLog>

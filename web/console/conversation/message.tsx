@@ -107,14 +107,14 @@ export const Message = memo((props: MessageProps) => {
 
 function authorName({ item, people, me, visitor }: MessageProps, t: ConsoleTranslator): string {
   if (item.from === 'visitor') return visitor
-  if (item.bot) return `${botName(item.bot)} (${t('talk.bot')})`
-  if (item.from === 'system') return sanitizeName(item.name ?? '') || t('talk.system')
-  return item.agent === me ? t('did.you') : personName(people, item.agent)
+  if (item.bot) return `${botName(item.bot)} (${t('chat.bot')})`
+  if (item.from === 'system') return sanitizeName(item.name ?? '') || t('conversation.system')
+  return item.agent === me ? t('activity.you') : personName(people, item.agent)
 }
 
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
   const t = useWords()
-  if (item.isRecalled) return <p class="m is-recalled">{t('talk.recalled')}</p>
+  if (item.isRecalled) return <p class="m is-recalled">{t('chat.recalled')}</p>
   if (item.encryption === 'unreadable') return <p class="m is-recalled">{t('e2e.unreadable')}</p>
   return (
     <>
@@ -137,7 +137,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
           ) : (
             <RichText text={item.text} />
           )}
-          {item.isEdited && <small class="edited"> {t('talk.edited')}</small>}
+          {item.isEdited && <small class="edited"> {t('chat.edited')}</small>}
         </div>
       )}
       {item.choices.length > 0 && (
@@ -169,7 +169,7 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
   if (seq === null) return null
   const isOn = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.byAgent)
   return (
-    <MenuButton label={t('act.more')} icon={more} class="message-menu">
+    <MenuButton label={t('message.actions')} icon={more} class="message-menu">
       {() => (
         <>
           {!isMine && !isLinked && (
@@ -180,7 +180,7 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
                   key={emoji}
                   role="menuitemcheckbox"
                   aria-checked={isOn(emoji)}
-                  aria-label={t('act.react', { emoji })}
+                  aria-label={t('message.react', { emoji })}
                   tabIndex={-1}
                   onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !isOn(emoji) } })}
                 >
@@ -190,7 +190,7 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
             </div>
           )}
           <MenuItem icon={reply} onPick={() => screen.composer?.answer(item)}>
-            {t('act.reply')}
+            {t('message.reply')}
           </MenuItem>
           {item.from === 'visitor' && item.text && !item.encryption && screen.desk.assist.availability.isOn && (
             <MenuItem icon={globe} onPick={onTranslate}>
@@ -199,17 +199,17 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
           )}
           {item.from === 'agent' && item.text && (
             <MenuItem icon={bolt} onPick={() => onCanned(item.text)}>
-              {t('saved.save_as')}
+              {t('personal_reply.save_as')}
             </MenuItem>
           )}
           {isMine && !isLinked && item.text && !conversation.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => screen.composer?.edit(item)}>
-              {t('act.edit')}
+              {t('message.edit')}
             </MenuItem>
           )}
           {isMine && !isLinked && canRecall(item) && (
             <MenuItem icon={undo} onPick={() => conversation.sendAction({ recall: { of: seq } })}>
-              {t('act.recall')}
+              {t('message.recall')}
             </MenuItem>
           )}
         </>
@@ -238,7 +238,7 @@ function Reactions({
           key={emoji}
           disabled={!canWrite}
           aria-pressed={byAgent}
-          aria-label={t('act.react', { emoji })}
+          aria-label={t('message.react', { emoji })}
           onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
         >
           {emoji}
@@ -257,18 +257,19 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
     return (
       <p class="meta comes-late">
         <Icon path={clock} size={14} />
-        {t('talk.sending')}
+        {t('chat.sending')}
       </p>
     )
   }
   if (item.bot) return <BotFooter bot={item.bot} record={item.record} at={at} />
   if (item.outbound || (!isLast && !hasState)) return null
-  const about = item.kind === 'prompt' ? ` · ${t(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
+  const about =
+    item.kind === 'prompt' ? ` · ${t(item.agent ? 'conversation.invitation' : 'conversation.sent_by_trigger')}` : ''
   if (hasState) {
     return (
       <p class="meta">
         <Icon path={item.delivery === 'read' ? checks : check} size={14} />
-        {t(item.delivery === 'read' ? 'talk.read' : item.isReceived ? 'talk.delivered' : 'log.sent')} · {at}
+        {t(item.delivery === 'read' ? 'chat.read' : item.isReceived ? 'chat.delivered' : 'chat.sent')} · {at}
       </p>
     )
   }

@@ -33,10 +33,12 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
     const text = field.current?.value.trim() ?? ''
     if (isEdit && text === item.text) return onDone()
     if (isEdit && !text) return setProblem('note.empty')
-    if (byteLength(text) > TEXT_BYTES_MAX) return setProblem('talk.too_long')
+    if (byteLength(text) > TEXT_BYTES_MAX) return setProblem('chat.too_long')
     conversation
       .changeNote(isEdit ? { edit: { of, text } } : { recall: { of } })
-      .then(onDone, error => setProblem(error instanceof ApiError && !error.isTemporary ? 'note.refused' : 'in.nobody'))
+      .then(onDone, error =>
+        setProblem(error instanceof ApiError && !error.isTemporary ? 'note.not_editable' : 'sign_in.unreachable'),
+      )
   }
   const onKeyDown = (event: KeyboardEvent) => {
     event.stopPropagation()
@@ -67,13 +69,13 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
         />
       )}
       <span class={`gap hint ${problem ? 'bad' : ''}`} role="alert">
-        {problem ? t(problem) : !isEdit && t('note.confirm')}
+        {problem ? t(problem) : !isEdit && t('note.delete_confirm')}
       </span>
       <button ref={cancel} type="button" class="btn small" onClick={onDone}>
         {t('cancel')}
       </button>
       <button type="submit" class={`btn small ${isEdit ? '' : 'danger'}`}>
-        {t(isEdit ? 'write.save' : 'saved.delete')}
+        {t(isEdit ? 'composer.save' : 'personal_reply.delete')}
       </button>
     </form>
   )

@@ -34,13 +34,13 @@ export function NoteText({ text, people, mentions }: NoteTextProps) {
 export function MentionHint({ text, people }: Omit<NoteTextProps, 'mentions'>) {
   const t = useWords()
   const mentions = findMentions(text, people)
-  const list = (names: string[]) => truncate([...new Set(names)].join(t('write.comma')), 200)
+  const list = (names: string[]) => truncate([...new Set(names)].join(t('composer.list_separator')), 200)
   const known = list(mentions.flatMap(({ person }) => person?.name ?? []))
   const unknown = list(mentions.flatMap(({ from, to, person }) => (person ? [] : text.slice(from, to))))
   return (
     <p class="hint mention-hint" role="status">
-      {known && <span>{t('write.notifies', { names: known })}</span>}
-      {unknown && <b>{t('write.no_teammate', { names: unknown })}</b>}
+      {known && <span>{t('composer.notifies', { names: known })}</span>}
+      {unknown && <b>{t('composer.no_teammate', { names: unknown })}</b>}
     </p>
   )
 }

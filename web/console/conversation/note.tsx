@@ -43,9 +43,9 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         <p>
           <b dir="auto">{author}</b>{' '}
           <small>
-            {t('talk.a_note')} · {t('talk.only_team')} · {time}
+            {t('conversation.private_note')} · {t('conversation.team_only')} · {time}
             {isPlain && ` · ${t('e2e.plain')}`}
-            {item.isEdited && !item.isRecalled && ` · ${t('talk.edited')}`}
+            {item.isEdited && !item.isRecalled && ` · ${t('chat.edited')}`}
           </small>
         </p>
         {item.isRecalled && <small>{t('note.deleted')}</small>}
@@ -63,7 +63,7 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         {action && canChange && (
           <NoteForm item={item} conversation={conversation} isEdit={action === 'edit'} onDone={done} />
         )}
-        {item.delivery === 'sending' && <small class="comes-late">{t('talk.sending')}</small>}
+        {item.delivery === 'sending' && <small class="comes-late">{t('chat.sending')}</small>}
         {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}
       </div>
       {canChange && !action && (
@@ -72,11 +72,11 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
             <>
               {!item.encryption && !isPlain && (
                 <MenuItem icon={pen} onPick={() => setAction('edit')}>
-                  {t('act.edit')}
+                  {t('message.edit')}
                 </MenuItem>
               )}
               <MenuItem icon={close} onPick={() => setAction('delete')}>
-                {t('saved.delete')}
+                {t('personal_reply.delete')}
               </MenuItem>
             </>
           )}

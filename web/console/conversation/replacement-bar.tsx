@@ -12,13 +12,13 @@ export function ReplacementBar({ replacement, onUndo }: { replacement: Replaceme
   return (
     <p class="replacement">
       <span class="gap" role="status">
-        {current.sources.length > 0 ? `${t('write.sources')} ` : t('write.replaced')}
+        {current.sources.length > 0 ? `${t('composer.sources')} ` : t('composer.replaced')}
         <EntryLinks entries={current.sources} />
       </span>
       {canUndo && (
         <button type="button" class="btn bare small" onClick={onUndo}>
           <Icon path={undo} size={14} />
-          {t('do.undo')}
+          {t('action.undo')}
         </button>
       )}
     </p>

@@ -41,10 +41,10 @@ function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_m
   return (
     <span
       class={`tag sla-tag ${isBreached ? 'danger' : now >= sla.warn_ms ? 'warn' : ''}`}
-      title={t(`pane.${sla.target}`, { time: formatFutureTime(sla.due_ms, t) })}
+      title={t(`conversation_header.${sla.target}`, { time: formatFutureTime(sla.due_ms, t) })}
     >
       <Icon path={clock} size={14} />
-      <span class="cut">{t(isBreached ? 'pane.overdue' : 'pane.due', { time })}</span>
+      <span class="cut">{t(isBreached ? 'conversation_header.overdue' : 'conversation_header.due', { time })}</span>
     </span>
   )
 }

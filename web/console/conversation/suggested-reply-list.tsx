@@ -18,15 +18,15 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
   return (
     <div class="suggested-replies">
       <p class="suggested-title">
-        <span class="gap">{t('write.suggested')}</span>
+        <span class="gap">{t('composer.suggested')}</span>
         <span class="suggested-key" aria-hidden="true">
-          <kbd>Tab</kbd> {t('write.insert')}
+          <kbd>Tab</kbd> {t('composer.key_insert')}
         </span>
-        <button type="button" class="ib small" aria-label={t('write.hide_suggested')} onClick={onHide}>
+        <button type="button" class="ib small" aria-label={t('composer.hide_suggested')} onClick={onHide}>
           <Icon path={close} size={14} />
         </button>
       </p>
-      <div role="listbox" id="suggestions" aria-label={t('write.suggested')}>
+      <div role="listbox" id="suggestions" aria-label={t('composer.suggested')}>
         {replies.choices.map((reply, at) => (
           // biome-ignore lint/a11y/useKeyWithClickEvents: the text field handles the keys
           // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus

@@ -11,7 +11,7 @@ import type { Suggestion } from './suggest.ts'
 import type { Suggestions } from './use-suggestions.ts'
 import { findUnfilled } from './variables.ts'
 
-const TITLES = { canned: 'write.canned', macro: 'write.macros', colleague: 'write.colleagues' } as const
+const TITLES = { canned: 'composer.canned', macro: 'composer.macros', colleague: 'composer.teammates' } as const
 const STEPS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
 
 /** The popup above the composer. The text field keeps the focus, and announces the selected option. */
@@ -29,12 +29,12 @@ export function SuggestionList({
   }, [suggestions.at])
   const tagOf = ({ canned }: Suggestion) => {
     if (!canned) return null
-    if (canned.mine) return t('write.mine')
-    return site?.teams.find(({ team }) => team === canned.team)?.name ?? t('write.all')
+    if (canned.mine) return t('composer.personal')
+    return site?.teams.find(({ team }) => team === canned.team)?.name ?? t('composer.shared')
   }
   return (
     <div class="suggestions">
-      {suggestions.choices.length === 0 && <p class="none">{t('write.none')}</p>}
+      {suggestions.choices.length === 0 && <p class="none">{t('composer.no_matches')}</p>}
       {suggestions.choices.length > 0 && (
         <div role="listbox" id="suggestions" aria-label={t(TITLES[suggestions.kind])}>
           {suggestions.choices.map((choice, at) => (
@@ -69,14 +69,14 @@ export function SuggestionList({
           ))}
         </div>
       )}
-      <KeyboardHints enter={suggestions.kind === 'macro' ? 'write.run' : 'write.insert'}>
+      <KeyboardHints enter={suggestions.kind === 'macro' ? 'composer.key_run' : 'composer.key_insert'}>
         <span>
           <kbd>Esc</kbd>
-          {t('write.close')}
+          {t('composer.key_close')}
         </span>
         <span class="gap" />
         {suggestions.kind === 'canned' && suggestions.canRunMacros && (
-          <span>{t('write.macros_with', { key: '\\' })}</span>
+          <span>{t('composer.macros_hint', { key: '\\' })}</span>
         )}
       </KeyboardHints>
     </div>
@@ -103,12 +103,12 @@ function MacroSteps({ macro }: { macro: MacroView }) {
   const describe = ([kind, value]: [string, unknown]) => {
     const step = STEPS.find(each => each === kind)
     if (!step) return kind
-    if (step === 'snooze') return t('step.snooze', { n: Math.round(Number(value) / 60) })
-    if (step !== 'transfer') return t(`step.${step}`, { text: String(value).slice(0, 200) })
+    if (step === 'snooze') return t('macro_step.snooze', { n: Math.round(Number(value) / 60) })
+    if (step !== 'transfer') return t(`macro_step.${step}`, { text: String(value).slice(0, 200) })
     const { agent, team } = value as { agent?: string; team?: string }
     const teamName = site?.teams.find(each => each.team === team)?.name ?? team
     const name = agent ? personName(people, agent) || agent : teamName
-    return name ? t('give.named', { name }) : t('give.queue')
+    return name ? t('transfer.to_named', { name }) : t('transfer.return_to_queue')
   }
   return (
     <span class="macro-steps">

@@ -21,8 +21,12 @@ async function localTranscript(desk: Desk, session: string, t: ConsoleTranslator
   const name = visitorName(conversation.row, session, t)
   const lines = conversation.state.items.flatMap(item => {
     if (item.kind !== 'message' || item.seq === null) return []
-    const authors = { visitor: name, agent: personName(desk.state.people, item.agent), system: t('talk.system') }
+    const authors = {
+      visitor: name,
+      agent: personName(desk.state.people, item.agent),
+      system: t('conversation.system'),
+    }
     return { ...item, author: authors[item.from] }
   })
-  return (await import('../../ui/transcript.ts')).buildTranscript(t('talk.with', { name }), lines, t)
+  return (await import('../../ui/transcript.ts')).buildTranscript(t('conversation.label', { name }), lines, t)
 }

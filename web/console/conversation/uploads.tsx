@@ -42,7 +42,7 @@ export function Uploads(props: {
               </span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
               {upload.state === 'waiting' && (
-                <small>{t(upload.isLimited ? 'file.limited' : isOffline() ? 'file.waiting' : 'net.unsent')}</small>
+                <small>{t(upload.isLimited ? 'file.limited' : isOffline() ? 'file.waiting' : 'status.unsent')}</small>
               )}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, t.locale)}</small>}
               {upload.failure && (

@@ -69,7 +69,7 @@ export function useComposerState(conversation: Conversation) {
     if (!text) return
     drafts.setText(session, 'reply', '')
     if (await desk.invite(session, text)) return
-    setProblem('write.not_invited')
+    setProblem('composer.cannot_invite')
     drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
   }
   const sendReply = () => {
@@ -111,7 +111,7 @@ export function useComposerState(conversation: Conversation) {
     },
     /** Returns whether files can be attached now, and shows the reason if not. */
     acceptFiles(): boolean {
-      setProblem(canAttach ? null : 'write.no_files')
+      setProblem(canAttach ? null : 'composer.files_not_allowed')
       return canAttach
     },
     send() {

@@ -10,11 +10,11 @@ export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => 
   const { api } = useScreen().desk
   const add = async (data: FormData) => {
     const body = Object.fromEntries(CONTACT_FIELDS.map(name => [name, normalizeContact(name, String(data.get(name)))]))
-    if (!body.email && !body.phone) throw new InputError('contact.needed')
+    if (!body.email && !body.phone) throw new InputError('contact.required')
     onAdded((await api.write<Customer>('POST', 'customers', body)).session)
   }
   return (
-    <FormDialog title={t('cust.add')} action={t('cust.add')} onSubmit={add} onClose={onClose}>
+    <FormDialog title={t('customers.add')} action={t('customers.add')} onSubmit={add} onClose={onClose}>
       {CONTACT_FIELDS.map(field => (
         <label key={field} class="field">
           <span>{t(`contact.${field}`)}</span>
@@ -29,7 +29,7 @@ export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => 
           />
         </label>
       ))}
-      <p class="hint">{t('cust.add_why')}</p>
+      <p class="hint">{t('customers.add_hint')}</p>
     </FormDialog>
   )
 }

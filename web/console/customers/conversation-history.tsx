@@ -60,7 +60,7 @@ export function ConversationHistory({ session, title, empty }: Props) {
                 <span class="cut" dir="auto">
                   {sanitizeName(text.slice(0, PREVIEW_CHARS_MAX))}
                 </span>
-                {score !== null && <span class="tag">{t('con.rated', { n: score })}</span>}
+                {score !== null && <span class="tag">{t('inbox.rated', { n: score })}</span>}
                 <span class={state === 'closed' ? 'tag' : 'tag ok'}>{stateName(state, t)}</span>
                 <span class="hint num">{date.format(at)}</span>
               </a>
@@ -70,7 +70,7 @@ export function ConversationHistory({ session, title, empty }: Props) {
       </ul>
       {hasEarlier && (
         <button type="button" class="btn small" onClick={() => void conversation.loadEarlier()}>
-          {t('who.earlier')}
+          {t('visitor.show_more')}
         </button>
       )}
     </>

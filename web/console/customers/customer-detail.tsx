@@ -38,20 +38,20 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   return (
     <div class="customers">
       <header class="bar">
-        <button type="button" class="ib" aria-label={t('cust.back')} onClick={() => onSelect(null)}>
+        <button type="button" class="ib" aria-label={t('customers.back')} onClick={() => onSelect(null)}>
           <Icon path={back} flips />
         </button>
         <h1 class="cut" dir="auto">
-          {view ? visitorName({ session, name: nameOf(view) }, session, t) : t('con.customers')}
+          {view ? visitorName({ session, name: nameOf(view) }, session, t) : t('inbox.customers')}
         </h1>
         <span class="gap" />
         {view && (
           <button type="button" class="btn" onClick={() => onOpenConversation(session)}>
-            {t('cust.open')}
+            {t('customers.open')}
           </button>
         )}
       </header>
-      {state.isGone && <p class="empty">{t('cust.gone')}</p>}
+      {state.isGone && <p class="empty">{t('customers.not_found')}</p>}
       {view && (
         <div class="customer">
           <div class="who">
@@ -61,18 +61,21 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
               actions={
                 isSupervisor && (
                   <button type="button" class="btn small" onClick={() => setMerging(true)}>
-                    {t('merge.go')}
+                    {t('merge.submit')}
                   </button>
                 )
               }
             />
             <Details view={view} online={online} conversation={conversation} />
           </div>
-          <section class="customer-history" aria-label={t('con.list')}>
-            <h2>{t('con.list')}</h2>
-            <ConversationHistory session={session} empty={view.merged?.length ? null : t('cust.no_conversations')} />
+          <section class="customer-history" aria-label={t('inbox.list')}>
+            <h2>{t('inbox.list')}</h2>
+            <ConversationHistory
+              session={session}
+              empty={view.merged?.length ? null : t('customers.no_conversations')}
+            />
             {view.merged?.map(merged => (
-              <ConversationHistory key={merged} session={merged} title={t('cust.merged')} />
+              <ConversationHistory key={merged} session={merged} title={t('customers.merged')} />
             ))}
           </section>
         </div>

@@ -49,14 +49,14 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
   return (
     <div class="customers" hidden={isHidden}>
       <header class="bar">
-        <h1>{t('con.customers')}</h1>
+        <h1>{t('inbox.customers')}</h1>
       </header>
       <div class="customer-tools">
         <input
           class="in"
           type="search"
-          aria-label={t('cust.find')}
-          placeholder={t('cust.find')}
+          aria-label={t('customers.search')}
+          placeholder={t('customers.search')}
           dir="auto"
           value={query}
           onInput={event => {
@@ -64,12 +64,12 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
             goTo([])
           }}
         />
-        {isSupervisor && dialogButton('import', t('import.go'))}
-        {isSupervisor && dialogButton('export', t('export.go'))}
+        {isSupervisor && dialogButton('import', t('import.button'))}
+        {isSupervisor && dialogButton('export', t('export.submit'))}
         {mailboxes.length > 0 && dialogButton('email', t('email.new'))}
-        {canAdd && dialogButton('add', t('cust.add'))}
+        {canAdd && dialogButton('add', t('customers.add'))}
       </div>
-      <div role="status">{results.isPartial && <p class="strip warn">{t('cust.partial')}</p>}</div>
+      <div role="status">{results.isPartial && <p class="strip warn">{t('customers.partial')}</p>}</div>
       <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
         {results.customers.length > 0 ? (
           <CustomerTable customers={results.customers} />
@@ -105,7 +105,15 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
     <table class="customer-table">
       <thead>
         <tr>
-          {(['contact.name', 'contact.email', 'contact.phone', 'cust.count', 'filter.when'] as const).map(key => (
+          {(
+            [
+              'contact.name',
+              'contact.email',
+              'contact.phone',
+              'customers.conversation_count',
+              'filter.last_activity',
+            ] as const
+          ).map(key => (
             <th key={key}>{t(key)}</th>
           ))}
         </tr>
@@ -119,7 +127,7 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
                 <span class="cut" dir="auto">
                   {customerName(customer, t)}
                 </span>
-                {customer.identified && <span class="tag ok">{t('who.proved')}</span>}
+                {customer.identified && <span class="tag ok">{t('visitor.verified')}</span>}
                 <BlockedTag until={customer.blocked_until_ms} />
               </a>
             </td>
@@ -145,11 +153,11 @@ function Empty({ status, isFiltered, onRetry }: { status: Results['status']; isF
   return (
     <div class="empty">
       <Icon path={person} />
-      <h2>{t(isFailed ? 'empty.failed' : isFiltered ? 'empty.found' : 'cust.none')}</h2>
-      {!isFailed && !isFiltered && <p>{t('cust.none_why')}</p>}
+      <h2>{t(isFailed ? 'empty.load_failed' : isFiltered ? 'empty.no_results' : 'customers.empty')}</h2>
+      {!isFailed && !isFiltered && <p>{t('customers.empty_description')}</p>}
       {isFailed && (
         <button type="button" class="btn" onClick={onRetry}>
-          {t('again')}
+          {t('retry')}
         </button>
       )}
     </div>
@@ -177,11 +185,11 @@ function Pager(props: { results: Results; cursors: readonly string[]; onChange(c
   return (
     <div class="customer-pager">
       <p class="gap quiet num" role="status">
-        {isLoading && <span class="comes-late">{t('cust.searching')}</span>}
-        {!isLoading && length > 0 && t('cust.range', { from: skipped + 1, to: skipped + length })}
+        {isLoading && <span class="comes-late">{t('customers.searching')}</span>}
+        {!isLoading && length > 0 && t('customers.range', { from: skipped + 1, to: skipped + length })}
       </p>
-      {button(t('cust.previous'), previous)}
-      {button(t('cust.next'), next)}
+      {button(t('customers.previous'), previous)}
+      {button(t('customers.next'), next)}
     </div>
   )
 }

@@ -56,7 +56,7 @@ export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onCl
           ))}
         </select>
       </label>
-      <p class="hint">{t('email.why')}</p>
+      <p class="hint">{t('email.hint')}</p>
     </FormDialog>
   )
 }

@@ -27,7 +27,7 @@ export function ExportDialog({ query, onClose }: { query: string; onClose: () =>
   return (
     <Dialog title={t('export.title')} onClose={onClose}>
       <div class="form">
-        {query && <p>{t('export.only', { text: query })}</p>}
+        {query && <p>{t('export.filtered_hint', { text: query })}</p>}
         {isRunning && (
           <label class="transfer-progress num">
             {t('export.progress', { n: count })}

@@ -51,18 +51,18 @@ export function customersCsv(
     [t('contact.name'), ({ name }) => name],
     [t('contact.email'), ({ email }) => email],
     [t('contact.phone'), ({ phone }) => phone],
-    [t('contact.user'), ({ user }) => user],
+    [t('contact.user_id'), ({ user }) => user],
     ...attributes.map(({ name, title, type }): (typeof columns)[number] => [
       title || name,
       // As text, a negative number would get the apostrophe that guards against formulas.
       ({ attributes: { [name]: value } }) =>
         type === 'number' && String(Number(value)) === value ? Number(value) : value,
     ]),
-    [t('who.proved'), ({ identified }) => t(identified ? 'who.yes' : 'who.no')],
-    [t('block.is'), ({ blocked_until_ms }) => t((blocked_until_ms ?? 0) > now ? 'who.yes' : 'who.no')],
-    [t('cust.count'), ({ conversations }) => conversations],
-    [t('filter.when'), ({ at_ms }) => localTime(at_ms)],
-    [t('cust.session'), ({ session }) => session],
+    [t('visitor.verified'), ({ identified }) => t(identified ? 'visitor.yes' : 'visitor.no')],
+    [t('block.blocked'), ({ blocked_until_ms }) => t((blocked_until_ms ?? 0) > now ? 'visitor.yes' : 'visitor.no')],
+    [t('customers.conversation_count'), ({ conversations }) => conversations],
+    [t('filter.last_activity'), ({ at_ms }) => localTime(at_ms)],
+    [t('customers.session_id'), ({ session }) => session],
   ]
   return writeCsv(
     columns.map(([title]) => title),

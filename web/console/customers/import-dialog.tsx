@@ -42,8 +42,8 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
       <div class="form import-form">
         {status === 'ready' && (
           <>
-            <p>{t('import.why')}</p>
-            <FileDrop label={t('csv.choose')} accept={TABLE_FILE_TYPES} onFile={choose} />
+            <p>{t('import.description')}</p>
+            <FileDrop label={t('csv.choose_file')} accept={TABLE_FILE_TYPES} onFile={choose} />
             {encoding && <EncodingField value={encoding} onChange={setEncoding} />}
             {file && <ImportPreview file={file} />}
           </>
@@ -117,7 +117,7 @@ function EncodingField({ value, onChange }: { value: Encoding; onChange: (encodi
   const t = useCustomerWords()
   return (
     <label class="import-encoding">
-      <span class="label">{t('csv.letters')}</span>
+      <span class="label">{t('csv.encoding')}</span>
       <select class="in" value={value} onChange={event => onChange(event.currentTarget.value as Encoding)}>
         {ENCODINGS.map(encoding => (
           <option key={encoding} value={encoding}>
@@ -125,7 +125,7 @@ function EncodingField({ value, onChange }: { value: Encoding; onChange: (encodi
           </option>
         ))}
       </select>
-      <span class="hint">{t('csv.letters_why')}</span>
+      <span class="hint">{t('csv.encoding_hint')}</span>
     </label>
   )
 }

@@ -54,17 +54,17 @@ export function RejectedRows({ file, refused }: { file: ImportFile; refused: rea
   if (first.row === null) {
     return (
       <p class="alarm" role="alert">
-        {t(first.text, first.places)}
+        {t(first.text, first.placeholders)}
       </p>
     )
   }
   const download = async () => {
     const header = [...file.headers.values(), t('import.row'), t('import.reason')]
     const keys = [...file.headers.keys()]
-    const cellsOf = ({ row, cells, text, places }: Rejection) => [
+    const cellsOf = ({ row, cells, text, placeholders }: Rejection) => [
       ...keys.map(key => cells?.[key]),
       row,
-      t(text, places),
+      t(text, placeholders),
     ]
     saveFile('rejected-customers.csv', await writeCsv(header, all, cellsOf))
   }
@@ -77,9 +77,9 @@ export function RejectedRows({ file, refused }: { file: ImportFile; refused: rea
       </button>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
       <ul class="faults" aria-label={title} tabIndex={0}>
-        {all.slice(0, REJECTED_SHOWN_MAX).map(({ row, text, places }) => (
+        {all.slice(0, REJECTED_SHOWN_MAX).map(({ row, text, placeholders }) => (
           <li key={row}>
-            <b>{t('csv.row', { n: row ?? 0 })}</b> {t(text, places)}
+            <b>{t('csv.row', { n: row ?? 0 })}</b> {t(text, placeholders)}
           </li>
         ))}
       </ul>

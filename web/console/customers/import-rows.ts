@@ -14,8 +14,8 @@ const TITLES = {
   name: 'contact.name',
   email: 'contact.email',
   phone: 'contact.phone',
-  user: 'contact.user',
-  session: 'cust.session',
+  user: 'contact.user_id',
+  session: 'customers.session_id',
 } as const
 
 /** The header names of each field, best first. */
@@ -105,7 +105,7 @@ export async function readCustomers(
   return { rows, rejected, headers, ignored, preview }
 }
 
-type Fault = Pick<Rejection, 'text' | 'places'>
+type Fault = Pick<Rejection, 'text' | 'placeholders'>
 
 interface Layout {
   headers: ReadonlyMap<string, string>
@@ -121,7 +121,7 @@ const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder
 function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Layout): NewCustomer | Fault {
   const fault = (text: CustomerKey, key: string): Fault => ({
     text,
-    places: { name: shorten(headers.get(key) ?? key), value: shorten(cells[key] ?? ''), n: VALUE_BYTES_MAX },
+    placeholders: { name: shorten(headers.get(key) ?? key), value: shorten(cells[key] ?? ''), n: VALUE_BYTES_MAX },
   })
   const customer: NewCustomer = {}
   for (const field of FIELDS) {
@@ -129,8 +129,8 @@ function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Lay
     if (!value) continue
     if (isTooLong(value)) return fault('import.too_long', field)
     if (ROUNDED.test(value)) return fault('import.rounded', field)
-    if (field === 'email' && !EMAIL.test(value)) return fault('import.bad_email', field)
-    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return fault('import.bad_phone', field)
+    if (field === 'email' && !EMAIL.test(value)) return fault('import.invalid_email', field)
+    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return fault('import.invalid_phone', field)
     // Programs that take a phone number for a decimal number append ".0".
     customer[field] = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
   }
@@ -140,7 +140,7 @@ function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Lay
     if (!cell) continue
     if (isTooLong(cell)) return fault('import.too_long', key)
     const value = parseAttribute(attribute, cell, delimiter)
-    if (value === null) return fault(`import.bad_${attribute.type}` as CustomerKey, key)
+    if (value === null) return fault(`import.invalid_${attribute.type}` as CustomerKey, key)
     customer.attributes = { ...customer.attributes, [attribute.name]: value }
   }
   return customer
@@ -160,7 +160,7 @@ function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, num
   const value = customer[field] ?? ''
   const key = `${field} ${field === 'email' ? value.toLowerCase() : field === 'phone' ? value.replace(/\D/g, '') : value}`
   const earlier = seen.get(key)
-  if (earlier) return { text: 'import.duplicate', places: { value: shorten(value), n: earlier } }
+  if (earlier) return { text: 'import.duplicate', placeholders: { value: shorten(value), n: earlier } }
   seen.set(key, row)
   return null
 }

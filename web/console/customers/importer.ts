@@ -88,7 +88,7 @@ export class Importer extends Observable<ImportState> {
       const { row, cells, customer } = batch[index] as ImportRow
       const { session, ...details } = customer
       if (!session || !UNKNOWN_SESSION.test(detail)) {
-        rejected.push({ row, cells, text: 'import.refused', places: { value: detail } })
+        rejected.push({ row, cells, text: 'import.server_rejected', placeholders: { value: detail } })
       } else if (details.user || details.email || details.phone) foreign.push({ row, cells, customer: details })
       else rejected.push({ row, cells, text: 'import.no_session' })
     }

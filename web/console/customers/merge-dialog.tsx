@@ -58,10 +58,12 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       hint: sanitizeName(customer.email ?? customer.phone ?? ''),
       pick: () => void run(() => pick(customer)),
     }))
-  const empty = ({ loading: 'cust.searching', done: 'empty.found', failed: 'empty.failed' } as const)[status]
+  const empty = ({ loading: 'customers.searching', done: 'empty.no_results', failed: 'empty.load_failed' } as const)[
+    status
+  ]
   return (
     <Picker
-      label={t('merge.find')}
+      label={t('merge.search')}
       icon={search}
       groups={[{ options }]}
       query={query}
@@ -70,7 +72,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       onClose={onClose}
     >
       {options.length === 0 && !isPartial && <p class="empty">{t(empty)}</p>}
-      <div role="status">{isPartial && <p class="strip warn">{t('cust.partial')}</p>}</div>
+      <div role="status">{isPartial && <p class="strip warn">{t('customers.partial')}</p>}</div>
       <ProblemAlert problem={problem} />
     </Picker>
   )
@@ -96,12 +98,17 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
     ...CONTACT_FIELDS.map(field =>
       row(t(`contact.${field}`), customer => customer[field], kept.stored[field] ?? removed.stored[field]),
     ),
-    row(t('contact.user'), ({ user }) => user),
+    row(t('contact.user_id'), ({ user }) => user),
     ...Object.keys({ ...kept.attributes, ...removed.attributes }).map(name =>
       row(attributeTitle(name, attributes, t), customer => customer.attributes[name]),
     ),
-    row(t('block.is'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? t('who.yes') : null)),
-    [t('cust.count'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
+    row(t('block.blocked'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? t('visitor.yes') : null)),
+    [
+      t('customers.conversation_count'),
+      removed.conversations,
+      kept.conversations,
+      removed.conversations + kept.conversations,
+    ],
   ].filter(([, , , result]) => result !== '')
   return (
     <FormDialog
@@ -137,7 +144,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
         </button>
       </p>
       <p class={obstacle ? 'alarm' : ''} role="status">
-        {obstacle ? t(obstacle, { name: customerName(removed, t) }) : t('merge.why')}
+        {obstacle ? t(obstacle, { name: customerName(removed, t) }) : t('merge.warning')}
       </p>
     </FormDialog>
   )

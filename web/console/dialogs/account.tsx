@@ -34,9 +34,9 @@ export function AccountDialog() {
   const loadMethods = () => screen.desk.api.get<SignInMethods>('me/sign-in').then(setMethods, () => {})
   useEffect(() => void loadMethods(), [])
   return (
-    <Modal label={t('you.title')} class="sheet small-sheet">
+    <Modal label={t('profile.title')} class="sheet small-sheet">
       <header class="bar">
-        <h2>{t('you.title')}</h2>
+        <h2>{t('profile.title')}</h2>
         <span class="gap" />
         <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
@@ -79,22 +79,22 @@ function Profile() {
   const change = async (path: string, body: object, refused: ConsoleKey) => {
     try {
       setProfile(await desk.changeProfile(path, body))
-      setResult({ is: 'done', text: 'you.saved' })
+      setResult({ is: 'done', text: 'profile.saved' })
     } catch {
       setResult({ is: 'bad', text: refused })
     }
   }
-  const setPicture = (picture: Blob) => change('me/picture', picture, 'you.no_picture')
+  const setPicture = (picture: Blob) => change('me/picture', picture, 'profile.invalid_photo')
   return (
     <section>
       <div class="you-picture">
         <AgentAvatar agent={me.agent} size={44} />
         <button type="button" class="btn small" onClick={() => file.current?.click()}>
-          {t('you.picture')}
+          {t('profile.upload_photo')}
         </button>
         {profile?.picture && (
           <button type="button" class="btn bare small" onClick={() => void setPicture(new Blob())}>
-            {t('you.remove')}
+            {t('profile.remove_photo')}
           </button>
         )}
         <input
@@ -114,11 +114,11 @@ function Profile() {
         onSubmit={event => {
           event.preventDefault()
           const name = String(new FormData(event.currentTarget).get('name')).trim()
-          void change('me/profile', { name: name || null }, 'you.no_name')
+          void change('me/profile', { name: name || null }, 'profile.name_failed')
         }}
       >
         <label class="field">
-          <span>{t('you.name')}</span>
+          <span>{t('profile.display_name')}</span>
           <input
             class="in"
             name="name"
@@ -132,7 +132,7 @@ function Profile() {
           />
         </label>
         <button type="submit" class="btn">
-          {t('who.save')}
+          {t('visitor.save')}
         </button>
       </form>
       <Outcome result={result} />
@@ -140,7 +140,7 @@ function Profile() {
   )
 }
 
-const NOT_ALLOWED = { on: null, off: null, blocked: 'notice.blocked', none: 'notice.failed' } as const
+const NOT_ALLOWED = { on: null, off: null, blocked: 'notifications.blocked', none: 'notifications.failed' } as const
 
 /** Turns push notifications on or off. A browser that does not support them gets no button. */
 function BrowserNotifications() {
@@ -158,30 +158,34 @@ function BrowserNotifications() {
       setStatus(next)
       setResult(text && { is: 'bad', text })
     } catch {
-      setResult({ is: 'bad', text: 'notice.failed' })
+      setResult({ is: 'bad', text: 'notifications.failed' })
     }
   }
   if (status === 'none') {
     return needsInstall() ? (
       <section>
-        <h3>{t('notice.title')}</h3>
-        <p class="hint">{t('notice.install')}</p>
+        <h3>{t('notifications.title')}</h3>
+        <p class="hint">{t('notifications.install')}</p>
       </section>
     ) : null
   }
   return (
     <section>
-      <h3>{t('notice.title')}</h3>
-      <p class="hint">{t('notice.why')}</p>
+      <h3>{t('notifications.title')}</h3>
+      <p class="hint">{t('notifications.description')}</p>
       <button type="button" class="btn" onClick={() => void change()}>
-        {t(status === 'on' ? 'notice.off' : 'notice.on')}
+        {t(status === 'on' ? 'notifications.disable' : 'notifications.enable')}
       </button>
       <Outcome result={result} />
     </section>
   )
 }
 
-const PASSWORD_ERRORS: Record<number, ConsoleKey> = { 403: 'in.sso_required', 422: 'you.wrong', 429: 'in.many' }
+const PASSWORD_ERRORS: Record<number, ConsoleKey> = {
+  403: 'sign_in.sso_required',
+  422: 'profile.wrong_password',
+  429: 'sign_in.rate_limited',
+}
 
 function Password() {
   const t = useWords()
@@ -194,14 +198,14 @@ function Password() {
       form.reset()
       // The push subscription belonged to the login that the password change has ended.
       renewSubscription(desk.api, t).catch(() => {})
-      setResult({ is: 'done', text: 'you.changed' })
+      setResult({ is: 'done', text: 'profile.password_changed' })
     } catch (error) {
       setResult({
         is: 'bad',
         text:
           (await passwordProblem(error)) ??
           PASSWORD_ERRORS[error instanceof ApiError ? error.status : 0] ??
-          'in.nobody',
+          'sign_in.unreachable',
       })
     }
   }
@@ -212,20 +216,20 @@ function Password() {
         void change(event.currentTarget)
       }}
     >
-      <h3>{t('in.password')}</h3>
+      <h3>{t('sign_in.password')}</h3>
       <input type="text" name="name" autocomplete="username" defaultValue={desk.account.name} hidden />
       <label class="field">
-        <span>{t('you.old')}</span>
+        <span>{t('profile.current_password')}</span>
         <input class="in" type="password" name="old" autocomplete="current-password" required />
       </label>
       <label class="field">
-        <span>{t('you.new')}</span>
+        <span>{t('profile.new_password')}</span>
         <input class="in" type="password" name="next" autocomplete="new-password" minLength={8} required />
       </label>
-      <p class="hint">{t('you.new_why')}</p>
+      <p class="hint">{t('profile.new_password_hint')}</p>
       <Outcome result={result} />
       <button type="submit" class="btn">
-        {t('you.change')}
+        {t('profile.change_password')}
       </button>
     </form>
   )
@@ -248,24 +252,24 @@ function Logins() {
   const others = logins.filter(({ current }) => !current)
   return (
     <section>
-      <h3>{t('you.logins')}</h3>
+      <h3>{t('profile.devices')}</h3>
       <ul class="logins">
         {[...logins].reverse().map(each => (
           <Login key={each.login} login={each}>
             <button
               type="button"
               class="btn bare small"
-              aria-label={t('you.end_one', { name: deviceName(each.device) })}
+              aria-label={t('profile.sign_out_named', { name: deviceName(each.device) })}
               onClick={() => void end([each])}
             >
-              {t('you.end')}
+              {t('profile.sign_out')}
             </button>
           </Login>
         ))}
       </ul>
       {others.length > 1 && (
         <button type="button" class="btn" onClick={() => void end(others)}>
-          {t('you.end_others')}
+          {t('profile.sign_out_others')}
         </button>
       )}
     </section>
@@ -278,9 +282,11 @@ function Login({ login, children }: { login: LoginView; children: ComponentChild
   return (
     <li>
       <span class="cut" dir="auto">
-        {deviceName(login.device) || t('you.unknown')}
+        {deviceName(login.device) || t('profile.unknown_device')}
       </span>
-      <span class="quiet">{login.current ? t('you.here') : at && timeFormats(t.locale).ago(at, t('now'))}</span>
+      <span class="quiet">
+        {login.current ? t('profile.this_device') : at && timeFormats(t.locale).ago(at, t('now'))}
+      </span>
       {!login.current && children}
     </li>
   )

@@ -52,7 +52,7 @@ export function Filter() {
       text,
       ...more,
       ...(isOn && { icon: check, avatar: undefined }),
-      hint: isOn ? t('filter.is_on') : undefined,
+      hint: isOn ? t('filter.selected') : undefined,
       staysOpen: true,
       pick: () => {
         screen.applyFilters(
@@ -76,17 +76,17 @@ export function Filter() {
       STATES.map(state => option(stateName(state, t), { state }, state === 'waiting' ? ['state', 'agent'] : ['state'])),
     ),
     group(
-      'con.ratings',
+      'inbox.ratings',
       RATINGS.map(([low, high]) =>
         option(ratingRange(low, high, t), { rating_min: low, rating_max: high }, ['rating_min', 'rating_max']),
       ),
     ),
     group(
-      'filter.when',
+      'filter.last_activity',
       DAYS.map(([days, word]) => option(t(word), { from: midnight(days) }, ['from'])),
     ),
     group(
-      'give.people',
+      'transfer.teammates',
       people.map(({ agent, name }) =>
         option(sanitizeName(name), { agent }, ['agent'], {
           avatar: <AgentAvatar agent={agent} size={20} />,
@@ -94,7 +94,7 @@ export function Filter() {
       ),
     ),
     group(
-      'give.teams',
+      'transfer.teams',
       (site?.teams ?? []).map(({ team, name }) => option(sanitizeName(name), { team }, ['team'])),
     ),
     group(
@@ -102,7 +102,7 @@ export function Filter() {
       screen.lists.labels.map(label => option(sanitizeName(label), { label }, ['label'])),
     ),
     group(
-      'who.channel',
+      'visitor.channel',
       CHANNELS.map(channel => option(channelName(channel, t), { channel }, ['channel'])),
     ),
   ]

@@ -44,7 +44,7 @@ export function CommandPalette() {
   })
   const can = (group: Command['group']) =>
     COMMANDS.filter(
-      command => command.group === group && command.name !== 'con.find' && (!command.can || command.can(screen)),
+      command => command.group === group && command.name !== 'inbox.search' && (!command.can || command.can(screen)),
     ).map(optionOf)
   const views: Option[] = [
     ...(site?.teams ?? []).map(({ team, name }) => ({
@@ -61,18 +61,20 @@ export function CommandPalette() {
     })),
   ]
   // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
-  const verb = t('do.transfer').toLowerCase()
+  const verb = t('action.transfer').toLowerCase()
   const recipient = searchText.toLowerCase().startsWith(verb) ? searchText.slice(verb.length).trim() : ''
   const transfers: Option[] =
     !recipient || !screen.can('transfer')
       ? []
       : people
           .filter(({ agent, suspended }) => agent !== me.agent && !suspended)
-          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(t('give.named', { name }), searchText))
+          .filter(
+            ({ name }) => matchesQuery(name, recipient) || matchesQuery(t('transfer.to_named', { name }), searchText),
+          )
           .slice(0, OTHERS_MAX)
           .map(({ agent, name }) => ({
             key: `person ${agent}`,
-            text: t('give.named', { name }),
+            text: t('transfer.to_named', { name }),
             avatar: <AgentAvatar agent={agent} size={20} />,
             pick: () => screen.transfer({ agent, ...(isSupervisor(me.role) && { force: true }) }),
           }))
@@ -94,7 +96,7 @@ export function CommandPalette() {
   if (searchText) {
     found.push({
       key: 'all',
-      text: t('find.all', { text: searchText }),
+      text: t('palette.all_results', { text: searchText }),
       icon: search,
       pick: () => screen.openView(filterView({ q: searchText })),
     })
@@ -111,22 +113,22 @@ export function CommandPalette() {
   const matching = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
-    { title: t('find.this'), options: [...commands, ...transfers] },
-    { title: t('find.go'), options: matching([...can('go'), ...views], 12) },
-    { title: t('con.customers'), options: customers },
-    { title: t('find.said'), options: found },
+    { title: t('palette.this_conversation'), options: [...commands, ...transfers] },
+    { title: t('palette.go_to'), options: matching([...can('go'), ...views], 12) },
+    { title: t('inbox.customers'), options: customers },
+    { title: t('palette.messages'), options: found },
     {
-      title: t('find.you'),
+      title: t('palette.general'),
       options: matching([...can('other'), ...can('list').filter(({ key }) => isSelectionCommand(key))], 8),
     },
   ]
   return (
-    <Picker label={t('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
+    <Picker label={t('inbox.search')} icon={search} groups={groups} query={query} onQuery={setQuery}>
       <SearchNotice status={status} onRetry={retry} />
       <KeyboardHints>
         <span>
           <kbd>?</kbd>
-          {t('find.keys')}
+          {t('palette.key_shortcuts')}
         </span>
       </KeyboardHints>
     </Picker>

@@ -59,25 +59,25 @@ export function SaveView() {
         </label>
         {me.role !== 'agent' && (
           <fieldset class="either">
-            <legend class="sr">{t('view.whose')}</legend>
+            <legend class="sr">{t('view.visibility')}</legend>
             <label>
               <input type="radio" name="whose" value="mine" defaultChecked />
-              {t('view.mine')}
+              {t('view.only_me')}
             </label>
             <label>
               <input type="radio" name="whose" value="all" />
-              {t('view.all')}
+              {t('view.everyone')}
             </label>
           </fieldset>
         )}
         {isRefused && (
           <p class="hint bad" role="alert">
-            {t('view.refused')}
+            {t('view.save_failed')}
           </p>
         )}
         <p class="form-do">
           <button type="submit" class="btn main">
-            {t('view.go')}
+            {t('view.submit')}
           </button>
         </p>
       </form>

@@ -10,14 +10,14 @@ import { hasSingleKeyShortcuts, setSingleKeyShortcuts } from '../use-shortcuts.t
 import { Modal } from './picker.tsx'
 
 const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
-  ['keys.send', ['Enter']],
-  ['keys.line', ['Shift', 'Enter']],
-  ['write.canned', ['/']],
-  ['write.macros', ['\\']],
-  ['write.colleagues', ['@']],
-  ['keys.next', ['Alt', '↓', '↑']],
-  ['keys.edit_last', ['↑']],
-  ['keys.leave', ['Esc']],
+  ['shortcuts.send', ['Enter']],
+  ['shortcuts.new_line', ['Shift', 'Enter']],
+  ['composer.canned', ['/']],
+  ['composer.macros', ['\\']],
+  ['composer.teammates', ['@']],
+  ['shortcuts.next', ['Alt', '↓', '↑']],
+  ['shortcuts.edit_last', ['↑']],
+  ['shortcuts.close', ['Esc']],
 ]
 
 /** Lists the keyboard shortcuts, and lets the agent turn off those with a single key. */
@@ -28,9 +28,9 @@ export function ShortcutsDialog() {
   const rowsOf = (...groups: Command['group'][]) =>
     COMMANDS.flatMap(({ group, name, key }) => (key && groups.includes(group) ? [[name, keyLabels(key)] as const] : []))
   return (
-    <Modal label={t('keys.title')} class="sheet">
+    <Modal label={t('shortcuts.title')} class="sheet">
       <header class="bar">
-        <h2>{t('keys.title')}</h2>
+        <h2>{t('shortcuts.title')}</h2>
         <span class="gap" />
         <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
@@ -39,13 +39,17 @@ export function ShortcutsDialog() {
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard */}
       <div class="sheet-groups" tabIndex={0}>
         <ShortcutGroup
-          title={t('keys.list')}
-          rows={[['keys.next', ['J', 'K', '↓', '↑']], ['bulk.extend', ['Shift', '↓', '↑']], ...rowsOf('list', 'other')]}
+          title={t('shortcuts.inbox')}
+          rows={[
+            ['shortcuts.next', ['J', 'K', '↓', '↑']],
+            ['bulk.select_range', ['Shift', '↓', '↑']],
+            ...rowsOf('list', 'other'),
+          ]}
         />
-        <ShortcutGroup title={t('keys.talk')} rows={rowsOf('talk')} />
-        <ShortcutGroup title={t('keys.go')} rows={rowsOf('go')} />
+        <ShortcutGroup title={t('shortcuts.conversation')} rows={rowsOf('talk')} />
+        <ShortcutGroup title={t('shortcuts.go_to')} rows={rowsOf('go')} />
         <ShortcutGroup
-          title={t('keys.write')}
+          title={t('shortcuts.composer')}
           rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keyLabels(keys)] as const)]}
         />
       </div>
@@ -59,8 +63,8 @@ export function ShortcutsDialog() {
           }}
         />
         <span>
-          <b>{t('keys.single')}</b>
-          <small>{t('keys.single_why')}</small>
+          <b>{t('shortcuts.single_key')}</b>
+          <small>{t('shortcuts.single_key_hint')}</small>
         </span>
       </label>
     </Modal>

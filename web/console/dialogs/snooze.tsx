@@ -13,7 +13,7 @@ const MORNING = 9
 /** Snoozes the conversation until a chosen time, or until the visitor writes. */
 export function Snooze() {
   const screen = useScreen()
-  return <SnoozePicker label={useWords()('later.title')} onPick={until => screen.snooze(until)} />
+  return <SnoozePicker label={useWords()('snooze.title')} onPick={until => screen.snooze(until)} />
 }
 
 export function SnoozePicker({ label, onPick }: { label: string; onPick(until: number): void }) {
@@ -29,10 +29,10 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
     pick: () => onPick(at),
   })
   const options = [
-    option('hour', t('later.hour'), now + HOUR_MS),
-    option('hours', t('later.hours', { n: 3 }), now + 3 * HOUR_MS),
-    option('tomorrow', t('later.tomorrow'), morningIn(1, now)),
-    option('monday', t('later.monday'), morningIn(daysToMonday(now), now)),
+    option('hour', t('snooze.in_one_hour'), now + HOUR_MS),
+    option('hours', t('snooze.in_hours', { n: 3 }), now + 3 * HOUR_MS),
+    option('tomorrow', t('snooze.tomorrow'), morningIn(1, now)),
+    option('monday', t('snooze.monday'), morningIn(daysToMonday(now), now)),
   ]
   return (
     <Picker
@@ -55,11 +55,11 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
         }}
       >
         <label>
-          <span>{t('later.own')}</span>
+          <span>{t('snooze.custom')}</span>
           <input class="in" type="datetime-local" name="at" required min={localTime(now)} />
         </label>
         <button type="submit" class="btn">
-          {t('later.go')}
+          {t('snooze.submit')}
         </button>
       </form>
     </Picker>

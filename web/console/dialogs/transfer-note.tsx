@@ -28,8 +28,8 @@ export function TransferNote({ session, note, canSummarize, onChange }: Transfer
         class="in"
         rows={hasAssist ? 4 : 2}
         dir="auto"
-        aria-label={t('give.note')}
-        placeholder={(call?.status === 'running' && call.text) || t('give.note')}
+        aria-label={t('transfer.note')}
+        placeholder={(call?.status === 'running' && call.text) || t('transfer.note')}
         value={note}
         onInput={event => {
           hasTyped.current = true

@@ -32,7 +32,7 @@ function TransferPicker({ session }: { session: string }) {
   const [note, setNote] = useState('')
   return (
     <RecipientPicker
-      label={t(conversation.isMine ? 'give.to' : 'give.assign')}
+      label={t(conversation.isMine ? 'transfer.title' : 'transfer.assign_title')}
       hasMe={!conversation.isMine}
       hasTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
@@ -80,8 +80,8 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       hint: describeCapacity(seat, t),
       isDisabled: canForce ? isOffline(seat) : !isFree(seat),
     }))
-  if (hasMe) colleagues.unshift(person(me.agent, t('do.take')))
-  const queue: Option = { key: 'queue', text: t('give.queue'), icon: clock, pick: () => onPick({}) }
+  if (hasMe) colleagues.unshift(person(me.agent, t('action.assign_to_me')))
+  const queue: Option = { key: 'queue', text: t('transfer.return_to_queue'), icon: clock, pick: () => onPick({}) }
   const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
     <Picker
@@ -91,8 +91,8 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: t('give.teams'), options: hasTeams ? matching(teams) : [] },
-        { title: t('give.people'), options: matching(colleagues) },
+        { title: t('transfer.teams'), options: hasTeams ? matching(teams) : [] },
+        { title: t('transfer.teammates'), options: matching(colleagues) },
         { options: hasTeams ? matching([queue]) : [] },
       ]}
     >
@@ -107,7 +107,7 @@ const isFree = (seat: SeatView) => isPresent(seat) && seat.open < seat.capacity
 
 function describeCapacity(seat: SeatView, t: ConsoleTranslator): string {
   const { open, capacity } = seat
-  if (!isPresent(seat)) return t(isOffline(seat) ? 'give.offline' : 'give.away')
-  if (open >= capacity) return t('give.full')
-  return t(capacity === CAPACITY_MAX ? 'seat.count' : 'give.room', { n: open, all: capacity })
+  if (!isPresent(seat)) return t(isOffline(seat) ? 'transfer.offline' : 'transfer.away')
+  if (open >= capacity) return t('transfer.at_capacity')
+  return t(capacity === CAPACITY_MAX ? 'seat.count' : 'transfer.capacity', { n: open, all: capacity })
 }

@@ -18,7 +18,7 @@ const TEXT_CHARS_MAX = 40
 const STATES: Record<string, ConsoleKey> = {
   open: 'state.open',
   waiting: 'state.waiting',
-  bot: 'con.bot',
+  bot: 'inbox.bot',
   snoozed: 'state.snoozed',
   closed: 'state.closed',
 }
@@ -35,7 +35,9 @@ export const channelName = (channel: string, t: ConsoleTranslator) =>
 export function ratingRange(low: number, high: number, t: ConsoleTranslator): string {
   if (low === 1 && high === 5) return t('filter.rated')
   const list = new Intl.ListFormat(t.locale, { type: 'disjunction' })
-  return t('filter.rated_so', { list: list.format(Array.from({ length: high - low + 1 }, (_, at) => `${low + at}`)) })
+  return t('filter.rated_values', {
+    list: list.format(Array.from({ length: high - low + 1 }, (_, at) => `${low + at}`)),
+  })
 }
 
 export function chipsOf(
@@ -59,7 +61,7 @@ export function chipsOf(
   if (low ?? high) add(ratingRange(low ?? 1, high ?? 5, t), 'rating_min', 'rating_max')
   add(agent && personName(people, agent), 'agent')
   add(team && (teams.find(each => each.team === team)?.name ?? team), 'team')
-  add(filters.sla && t('con.risk'), 'sla')
+  add(filters.sla && t('inbox.risk'), 'sla')
   add(label, 'label')
   add(channel && channelName(channel, t), 'channel')
   add(from ? t('filter.since', { day: day(from) }) : undefined, 'from')

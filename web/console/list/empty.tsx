@@ -18,7 +18,7 @@ export function EmptyState() {
       <Card title={t('empty.mine')}>
         {t('empty.mine_away')}
         <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>
-          {t('seat.back')}
+          {t('seat.go_online')}
         </button>
       </Card>
     )
@@ -26,20 +26,20 @@ export function EmptyState() {
   if (view === 'mine' && waiting > 0 && seat) {
     return (
       <Card title={t('empty.mine')}>
-        {t('empty.waiting_for', { n: waiting })}
+        {t('empty.queue_count', { n: waiting })}
         <button type="button" class="btn small" onClick={() => void screen.takeNext()}>
-          {t('empty.next')}
+          {t('empty.take_next')}
         </button>
       </Card>
     )
   }
-  if (view === 'mine') return <Card title={t('empty.mine')}>{t('empty.mine_why')}</Card>
+  if (view === 'mine') return <Card title={t('empty.mine')}>{t('empty.mine_hint')}</Card>
   if (view === 'mentions') {
-    return <Card title={t('empty.mentions')}>{t('empty.mentions_why', { name: me.name })}</Card>
+    return <Card title={t('empty.mentions')}>{t('empty.mentions_hint', { name: me.name })}</Card>
   }
   if (view === 'risk') return <Card title={t('empty.risk')} />
   const isKnown = view === 'waiting' || view === 'bot' || view === 'snoozed' || view === 'all' || view === 'visitors'
-  return <Card title={t(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.found')} />
+  return <Card title={t(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.no_results')} />
 }
 
 function Card({ title, children }: { title: string; children?: ComponentChildren }) {

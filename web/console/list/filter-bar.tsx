@@ -23,7 +23,7 @@ export function FilterBar() {
           type="button"
           key={names.join()}
           class="tag"
-          aria-label={t('filter.drop', { name: text })}
+          aria-label={t('filter.remove', { name: text })}
           onClick={() => screen.applyFilters(withoutFilters(filters, names))}
         >
           <span class="cut" dir="auto">

@@ -21,7 +21,7 @@ const DeviceNotice = lazy(() => import('../encryption/device-notice.tsx').then(f
 
 const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkPanel))
 
-const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.last_first' }
+const ORDERS: Record<Order, ConsoleKey> = { wait: 'inbox.sort_longest_wait', last: 'inbox.sort_newest' }
 
 /** The list column: its header, notices, the current offer and the conversations of the view. */
 export function ConversationList() {
@@ -39,7 +39,12 @@ export function ConversationList() {
   return (
     <section class="list" role={isPhone() && !chosen ? 'main' : undefined} aria-label={title}>
       <header class="bar">
-        <button type="button" class="ib to-side" aria-label={t('con.side')} onClick={() => screen.showCover('side')}>
+        <button
+          type="button"
+          class="ib to-side"
+          aria-label={t('inbox.show_views')}
+          onClick={() => screen.showCover('side')}
+        >
           <Icon path={menu} />
         </button>
         <h1 class="cut" dir="auto">
@@ -50,7 +55,7 @@ export function ConversationList() {
           <MenuRoot
             class="list-order"
             buttonClass="btn bare small"
-            label={t('con.order', { order: t(ORDERS[order]) })}
+            label={t('inbox.sort', { order: t(ORDERS[order]) })}
             button={
               <>
                 <span class="cut">{t(ORDERS[order])}</span>
@@ -76,7 +81,7 @@ export function ConversationList() {
         >
           <Icon path={filter} />
         </button>
-        <button type="button" class="ib on-phone" aria-label={t('con.find')} onClick={() => screen.open('palette')}>
+        <button type="button" class="ib on-phone" aria-label={t('inbox.search')} onClick={() => screen.open('palette')}>
           <Icon path={search} />
         </button>
       </header>
@@ -90,14 +95,14 @@ export function ConversationList() {
         <p class="strip warn" role="status">
           <span class="gap">{t('seat.missed')}</span>
           <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>
-            {t('seat.back')}
+            {t('seat.go_online')}
           </button>
         </p>
       )}
       {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} moreCount={offers.length - 1} />}
       <Rows key={view} title={title} />
       {/* Below the rows, so that they do not move under the pointer. */}
-      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{t('seat.full')}</p>}
+      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{t('seat.at_capacity')}</p>}
       <SlaWarning />
       <BulkPanel />
     </section>
@@ -107,7 +112,7 @@ export function ConversationList() {
 export function titleOf(view: ViewId, t: ConsoleTranslator, teams: readonly { team: string; name: string }[]): string {
   const [, kind, name = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
-  if (kind === 'filter') return t('con.filtered')
+  if (kind === 'filter') return t('inbox.filtered')
   if (kind === 'saved') return name
-  return t(`con.${view as Exclude<ViewId, `${string}:${string}`>}`)
+  return t(`inbox.${view as Exclude<ViewId, `${string}:${string}`>}`)
 }

@@ -24,12 +24,12 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
   const { row: line } = conversation
   const name = visitorName(line, offer.session, t)
   return (
-    <section class="offer" aria-label={t('offer.for', { name })}>
+    <section class="offer" aria-label={t('offer.title', { name })}>
       <p class="sr" role="alert">
-        {line && t('offer.told', { name })}
+        {line && t('offer.announcement', { name })}
       </p>
       <p class="sr" role="status">
-        {left <= LAST_SECONDS && left > 0 && t('offer.left', { n: LAST_SECONDS })}
+        {left <= LAST_SECONDS && left > 0 && t('offer.seconds_left', { n: LAST_SECONDS })}
       </p>
       <div class="offer-top">
         <span class="ring" aria-hidden="true">
@@ -47,13 +47,13 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
         </span>
         <div class="offer-who">
           <h2 class="cut" dir="auto">
-            {t('offer.for', { name })}
+            {t('offer.title', { name })}
           </h2>
           <p class="cut">
             {[
               screen.lists.teamOf(offer.session),
-              line?.waitsSince && t('con.waits', { time: formatWait(line.waitsSince, now, t) }),
-              moreCount > 0 && t('offer.more', { n: moreCount }),
+              line?.waitsSince && t('inbox.waiting_for', { time: formatWait(line.waitsSince, now, t) }),
+              moreCount > 0 && t('offer.more_queued', { n: moreCount }),
             ]
               .filter(Boolean)
               .join(' · ')}
@@ -70,7 +70,7 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
           {t('offer.accept')} <KeyHint of="A" />
         </button>
         <button type="button" class="btn" onClick={() => screen.decline()}>
-          {t('offer.pass')}
+          {t('offer.decline')}
         </button>
       </div>
     </section>

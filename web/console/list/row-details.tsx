@@ -13,7 +13,7 @@ export function RowDetails({ line }: { line: InboxRow }) {
   const { people, site } = useDesk()
   const { state, labels } = line
   const agent =
-    state === 'waiting' ? t('con.unassigned') : state === 'bot' ? t('con.bot') : personName(people, line.agent)
+    state === 'waiting' ? t('inbox.unassigned') : state === 'bot' ? t('inbox.bot') : personName(people, line.agent)
   const team = site?.teams.find(({ team }) => team === line.team)?.name
   const owner = [state === 'closed' && t('state.closed'), agent, team].filter(Boolean).join(' · ')
   return (

@@ -69,7 +69,7 @@ export const Row = memo((props: RowProps) => {
     >
       <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={props.isOnline} />
       {isCheckable && (
-        <span class="check" title={t('bulk.check')} aria-hidden="true">
+        <span class="check" title={t('bulk.select')} aria-hidden="true">
           <span>{isChecked && <Icon path={check} size={14} />}</span>
         </span>
       )}
@@ -94,17 +94,19 @@ export const Row = memo((props: RowProps) => {
         )}
       </span>
       <span class="end">
-        {props.isOnline && <span class="sr">{t('who.here')}</span>}
+        {props.isOnline && <span class="sr">{t('visitor.online')}</span>}
         {line && <ChannelBadge channel={line.channel} />}
-        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && <span class="tag">{t('con.left')}</span>}
-        {hasDraft && <span class="draft-mark">{t('con.draft')}</span>}
+        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && (
+          <span class="tag">{t('inbox.visitor_left')}</span>
+        )}
+        {hasDraft && <span class="draft-mark">{t('inbox.draft')}</span>}
         {isNew && line && (
           <span class="count">
             <span aria-hidden="true">{line.unread}</span>
-            <span class="sr">{t('con.unread', { n: line.unread })}</span>
+            <span class="sr">{t('inbox.unread', { n: line.unread })}</span>
           </span>
         )}
-        {(isDone || isRating) && line?.score && <span class="quiet">{t('con.rated', { n: line.score })}</span>}
+        {(isDone || isRating) && line?.score && <span class="quiet">{t('inbox.rated', { n: line.score })}</span>}
       </span>
       {hasDetails && line && <RowDetails line={line} />}
     </div>
@@ -142,7 +144,7 @@ function previewText(
 ): string {
   const note = mention?.note
   if (note?.from?.kind === 'agent') {
-    return t('con.they_said', {
+    return t('inbox.preview_other', {
       name: personName(people, note.from.id),
       text: toPlainText((note.text ?? '').slice(0, PREVIEW_CHARS_MAX), true),
     })
@@ -153,13 +155,13 @@ function previewText(
   if (line.by === 'system') return toPlainText(closeOpenMarks(text))
   if (line.by !== 'agent') return text
   const plain = toPlainText(text, true)
-  if (line.author === me) return t('con.you_said', { text: plain })
-  return t('con.they_said', { name: personName(people, line.author), text: plain })
+  if (line.author === me) return t('inbox.preview_own', { text: plain })
+  return t('inbox.preview_other', { name: personName(people, line.author), text: plain })
 }
 
 /** Returns the rated agent's name and the visitor's comment. */
 function commentOf({ line }: ListEntry, people: readonly Person[], t: ConsoleTranslator): string {
-  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : t('con.no_comment')
+  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : t('inbox.no_comment')
   return [personName(people, line?.agent ?? null), comment].filter(Boolean).join(' · ')
 }
 
@@ -175,12 +177,12 @@ export function UndoRow({ undo }: { undo: Undo }) {
   return (
     <div class="undo">
       <span class="cut" role="status">
-        {t(`do.${undo.what}`)}
+        {t(`action.${undo.what}`)}
         {undo.name && <span class="quiet"> · {undo.name}</span>}
       </span>
       <button type="button" class="btn small" onClick={() => screen.undo()}>
         <Icon path={undoIcon} size={14} />
-        {t('do.undo')}
+        {t('action.undo')}
         <kbd>Z</kbd>
       </button>
     </div>

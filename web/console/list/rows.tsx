@@ -114,7 +114,7 @@ export function Rows({ title }: { title: string }) {
       {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
         <p class="strip" role="status">
-          {t('empty.failed')}
+          {t('empty.load_failed')}
         </p>
       )}
       <div
@@ -162,7 +162,7 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'shape' && <RowSkeleton />}
                   {row.kind === 'title' && (
                     <p class="day" role="presentation">
-                      {t('con.done')}
+                      {t('inbox.resolved_today')}
                     </p>
                   )}
                 </div>

@@ -38,9 +38,9 @@ type PushView = SiteResponse<'PushView'>
 function workerUrl(address: string, t: ConsoleTranslator): string {
   const url = new URL('notices.js', address)
   url.search = new URLSearchParams({
-    visitor: t('con.visitor', { id: '{id}' }),
-    offer: t('offer.for', { name: '{name}' }),
-    mention: t('notice.mention', { name: '{name}' }),
+    visitor: t('inbox.visitor', { id: '{id}' }),
+    offer: t('offer.title', { name: '{name}' }),
+    mention: t('notifications.mention', { name: '{name}' }),
   }).toString()
   return url.href
 }

@@ -16,7 +16,7 @@ export function SearchNotice({ status, onRetry }: { status: QuickSearchStatus; o
         <p class="strip warn">
           <span class="gap">{t(status === 'failed' ? 'outage.search_failed' : 'outage.results')}</span>
           <button type="button" class="btn small" onClick={retry}>
-            {t('again')}
+            {t('retry')}
           </button>
         </p>
       )}

@@ -44,7 +44,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       }}
     >
       <h4>{change.title}</h4>
-      {change.kind === 'recovery' && <p class="hint">{t('recovery.renew_why')}</p>}
+      {change.kind === 'recovery' && <p class="hint">{t('recovery.renew_warning')}</p>}
       {setup && <TotpSetup {...setup.totp} />}
       {setup && <CodeField />}
       {change.kind === 'passkey' && (
@@ -62,7 +62,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       )}
       {methods.has_password && !setup && (
         <label class="field">
-          <span>{t('own.password')}</span>
+          <span>{t('security.password')}</span>
           <input class="in" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
@@ -71,7 +71,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       </p>
       <p class="button-row">
         <button type="submit" class="btn main" aria-disabled={isBusy}>
-          {t(setup ? 'step.verify' : change.kind === 'remove' ? 'own.confirm' : 'own.continue')}
+          {t(setup ? 'two_factor.verify' : change.kind === 'remove' ? 'security.confirm' : 'security.continue')}
         </button>
         <button type="button" class="btn" onClick={onCancel}>
           {t('cancel')}

@@ -13,19 +13,19 @@ export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick
       {text}
     </button>
   )
-  const remove = (method: string, title: string, text = t('you.remove')) =>
+  const remove = (method: string, title: string, text = t('profile.remove_photo')) =>
     button(text, { kind: 'remove', method, title })
   return (
     <ul>
-      <Row name={t('totp.title')} state={t(totp ? 'own.on' : 'own.off')}>
-        {button(t(totp ? 'own.replace' : 'own.add'), {
+      <Row name={t('totp.title')} state={t(totp ? 'security.on' : 'security.off')}>
+        {button(t(totp ? 'security.replace' : 'security.add'), {
           kind: 'totp',
           title: t(totp ? 'totp.replace' : 'totp.add'),
         })}
         {totp && remove('totp', t('totp.remove'))}
       </Row>
-      <Row name={t('passkey.title')} state={t(canUsePasskeys() ? 'passkey.why' : 'passkey.unavailable')}>
-        {canUsePasskeys() && button(t('own.add'), { kind: 'passkey', title: t('passkey.add') })}
+      <Row name={t('passkey.title')} state={t(canUsePasskeys() ? 'passkey.description' : 'passkey.unavailable')}>
+        {canUsePasskeys() && button(t('security.add'), { kind: 'passkey', title: t('passkey.add') })}
       </Row>
       {passkeys.map(({ id, name, origin, created_ms, used_ms }) => (
         <Row
@@ -34,20 +34,20 @@ export function MethodList({ methods, onPick }: { methods: SignInMethods; onPick
           isNested
           state={
             origin === location.origin
-              ? t(used_ms ? 'passkey.used' : 'passkey.added', { day: day.format(used_ms ?? created_ms) })
-              : t('passkey.elsewhere', { origin })
+              ? t(used_ms ? 'passkey.last_used' : 'passkey.added', { day: day.format(used_ms ?? created_ms) })
+              : t('passkey.other_origin', { origin })
           }
         >
           {remove(id, t('passkey.remove', { name }))}
         </Row>
       ))}
       {(totp || passkeys.length > 0) && (
-        <Row name={t('recovery.title')} state={t('recovery.left', { n: methods.recovery_codes_left })}>
-          {button(t('own.replace'), { kind: 'recovery', title: t('recovery.renew') })}
+        <Row name={t('recovery.title')} state={t('recovery.codes_left', { n: methods.recovery_codes_left })}>
+          {button(t('security.replace'), { kind: 'recovery', title: t('recovery.renew') })}
         </Row>
       )}
       {sso_label && (
-        <Row name={t('sso.title')} state={t(sso_linked ? 'sso.on' : 'sso.off', { name: sso_label })}>
+        <Row name={t('sso.title')} state={t(sso_linked ? 'sso.linked_to' : 'sso.not_linked_to', { name: sso_label })}>
           {sso_linked
             ? remove('sso', t('sso.unlink_from', { name: sso_label }), t('sso.unlink'))
             : button(t('sso.link'), { kind: 'sso', title: t('sso.link_to', { name: sso_label }) })}

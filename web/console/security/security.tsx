@@ -21,7 +21,7 @@ export function Security({ methods, onChanged }: { methods: SignInMethods; onCha
   return (
     <section class="security">
       <h3 ref={heading} tabIndex={-1}>
-        {t('own.title')}
+        {t('security.title')}
       </h3>
       {change ? (
         <ChangeForm
@@ -40,7 +40,7 @@ export function Security({ methods, onChanged }: { methods: SignInMethods; onCha
         </>
       ) : (
         <>
-          <p class="hint">{t(methods.second_factor_required ? 'own.required' : 'own.why')}</p>
+          <p class="hint">{t(methods.second_factor_required ? 'security.required' : 'security.description')}</p>
           <MethodList methods={methods} onPick={setChange} />
         </>
       )}

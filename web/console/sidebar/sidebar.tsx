@@ -29,50 +29,50 @@ export function Sidebar() {
       return found && found.open + found.waiting
     })
   return (
-    <nav class="side" aria-label={t('con.views')}>
+    <nav class="side" aria-label={t('inbox.views')}>
       <StatusMenu />
       <button type="button" class="find" onClick={() => screen.open('palette')}>
         <Icon path={search} size={16} />
-        <span>{t('con.find')}</span>
+        <span>{t('inbox.search')}</span>
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
       </button>
       {!isViewer && (
         <NavItem view="mine" icon={inbox} count={{ value: mine.length, accuracy: 'exact' }}>
-          {t('con.mine')}
+          {t('inbox.mine')}
         </NavItem>
       )}
       <NavItem view="waiting" icon={clock} count={siteCount(viewCounts, ({ waiting }) => waiting, site?.queued)} isHot>
-        {t('con.waiting')}
+        {t('inbox.waiting')}
       </NavItem>
       {hasSla && (
         <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isHot>
-          {t('con.risk')}
+          {t('inbox.risk')}
         </NavItem>
       )}
       <NavItem view="bot" icon={robot} count={siteCount(viewCounts, ({ bot }) => bot)}>
-        {t('con.bot')}
+        {t('inbox.bot')}
       </NavItem>
       {!isViewer && (
         <NavItem view="mentions" icon={note} count={{ value: mentions.length, accuracy: 'exact' }} isNew>
-          {t('con.mentions')}
+          {t('inbox.mentions')}
         </NavItem>
       )}
       <NavItem view="snoozed" icon={moon} count={siteCount(viewCounts, ({ snoozed }) => snoozed, site?.aside)}>
-        {t('con.snoozed')}
+        {t('inbox.snoozed')}
       </NavItem>
       <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
-        {t('con.all')}
+        {t('inbox.all')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
-        {t('con.ratings')}
+        {t('inbox.ratings')}
       </NavItem>
-      {site && site.teams.length > 0 && <h3>{t('con.teams')}</h3>}
+      {site && site.teams.length > 0 && <h3>{t('inbox.teams')}</h3>}
       {site?.teams.map(({ team, name }) => (
         <NavItem key={team} view={`team:${team}`} icon={users} count={countOf(team)}>
           {name}
         </NavItem>
       ))}
-      {saved.length > 0 && <h3>{t('con.saved')}</h3>}
+      {saved.length > 0 && <h3>{t('inbox.saved')}</h3>}
       {saved.map(({ name }) => (
         <NavItem key={name} view={`saved:${name}`} icon={search} count={viewCounts.saved[name] ?? null}>
           {name}
@@ -81,14 +81,14 @@ export function Sidebar() {
       <span class="gap" />
       {isSupervisor(me.role) && (
         <NavItem view="team" icon={eye} count={null}>
-          {t('con.team')}
+          {t('inbox.team')}
         </NavItem>
       )}
       <NavItem view="customers" icon={person} count={null}>
-        {t('con.customers')}
+        {t('inbox.customers')}
       </NavItem>
       <NavItem view="visitors" icon={globe} count={viewCounts.onSite}>
-        {t('con.visitors')}
+        {t('inbox.visitors')}
       </NavItem>
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
     </nav>
@@ -130,7 +130,7 @@ function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
   const t = useWords()
   return (
     <div class="room">
-      <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.room', { n: open, all: capacity })}</span>
+      <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.capacity', { n: open, all: capacity })}</span>
       {capacity <= MARKS_MAX && (
         <span class="marks" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (

@@ -55,7 +55,7 @@ export function StatusMenu() {
                 <span class={`dot ${each}`} />
                 <span class="two-lines">
                   {t(`seat.${each}`)}
-                  <small>{t(`seat.${each}_why`)}</small>
+                  <small>{t(`seat.${each}_hint`)}</small>
                 </span>
                 {each === seat && <Icon path={check} size={16} />}
               </button>
@@ -63,14 +63,14 @@ export function StatusMenu() {
           {!isViewer && <hr />}
           {!isViewer && (
             <MenuItem icon={bell} onPick={() => setSound(!hasSound())}>
-              {t(hasSound() ? 'seat.quiet' : 'seat.loud')}
+              {t(hasSound() ? 'seat.mute' : 'seat.unmute')}
             </MenuItem>
           )}
           <MenuItem icon={person} onPick={() => screen.open('you')}>
-            {t('you.title')}
+            {t('profile.title')}
           </MenuItem>
           <MenuItem icon={theme} onPick={toggleTheme}>
-            {t(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+            {t(currentTheme() === 'dark' ? 'action.light_mode' : 'action.dark_mode')}
           </MenuItem>
           {LANGUAGES.filter(([language]) => language !== t.language).map(([language, name]) => (
             <MenuItem key={language} icon={globe} onPick={() => switchLanguage(language)}>
@@ -78,15 +78,15 @@ export function StatusMenu() {
             </MenuItem>
           ))}
           <MenuItem icon={keys} onPick={() => screen.open('keys')}>
-            {t('keys.all')}
+            {t('shortcuts.show_all')}
           </MenuItem>
           {isSupervisor(me.role) && (
             <MenuItem icon={shield} onPick={() => location.assign(`../admin/${location.search}`)}>
-              {t(me.role === 'supervisor' ? 'do.reports' : 'do.admin')}
+              {t(me.role === 'supervisor' ? 'action.reports' : 'action.admin')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void screen.desk.logout()}>
-            {t('in.out')}
+            {t('sign_in.sign_out')}
           </MenuItem>
         </>
       )}

@@ -9,9 +9,9 @@ import { CountBadge } from '../outage/count-badge.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 const TABS = [
-  ['mine', 'con.mine', inbox],
-  ['waiting', 'con.waiting', clock],
-  ['visitors', 'con.visitors', globe],
+  ['mine', 'inbox.mine', inbox],
+  ['waiting', 'inbox.waiting', clock],
+  ['visitors', 'inbox.visitors', globe],
 ] as const satisfies readonly (readonly [ViewId, string, string])[]
 
 /** The tab bar at the bottom of a phone's screen. */
@@ -27,7 +27,7 @@ export function Tabs() {
     waiting: siteCount(viewCounts, ({ waiting }) => waiting, site?.queued),
   }
   return (
-    <nav class="tabs" aria-label={t('con.list')}>
+    <nav class="tabs" aria-label={t('inbox.list')}>
       {TABS.map(([place, name, icon]) => (
         <button
           type="button"

@@ -17,14 +17,14 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
   const toggle = useCallback((agent: string) => setExpanded(before => (before === agent ? null : agent)), [])
   const shown = agents.filter(({ name }) => matchesQuery(name, query))
   return (
-    <section class="live-card" aria-label={t('live.agents')}>
+    <section class="live-card" aria-label={t('team_overview.agents')}>
       <div class="live-head">
-        <h2>{t('live.agents')}</h2>
+        <h2>{t('team_overview.agents')}</h2>
         <input
           class="in"
           type="search"
-          aria-label={t('live.find')}
-          placeholder={t('live.find')}
+          aria-label={t('team_overview.search')}
+          placeholder={t('team_overview.search')}
           value={query}
           onInput={event => setQuery(event.currentTarget.value)}
         />
@@ -35,7 +35,7 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
           return count > 0 && <StatusLabel key={status} status={status} count={count} />
         })}
       </p>
-      {shown.length === 0 && <p class="live-empty quiet">{t('live.no_agents')}</p>}
+      {shown.length === 0 && <p class="live-empty quiet">{t('team_overview.no_agents')}</p>}
       <ul>
         {shown.map(agent => (
           <li key={agent.agent}>
@@ -53,7 +53,7 @@ function StatusLabel({ status, count }: { status: Status; count?: number }) {
   return (
     <span class={`live-status is-${status}`}>
       <span class={`dot ${status}`} />
-      {t(status === 'offline' || status === 'unreachable' ? `live.${status}` : `seat.${status}`)} {count}
+      {t(status === 'offline' || status === 'unreachable' ? `team_overview.${status}` : `seat.${status}`)} {count}
     </span>
   )
 }
@@ -71,7 +71,7 @@ const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: s
       <span class={`live-load ${open >= capacity ? 'is-full' : ''}`}>
         <span style={{ width: `${Math.min(100, (100 * open) / Math.max(1, capacity))}%` }} />
       </span>
-      <span class="num">{t('give.room', { n: open, all: capacity })}</span>
+      <span class="num">{t('transfer.capacity', { n: open, all: capacity })}</span>
       <Icon path={down} size={14} />
     </button>
   )
@@ -82,8 +82,8 @@ function AgentConversations({ agent, status, revision }: Agent & { revision: num
   const list = useLiveList({ state: 'open', agent }, revision)
   return (
     <div class="live-nested">
-      {status === 'unreachable' && <p class="strip warn">{t('live.unreachable_why')}</p>}
-      <ConversationRows list={list} empty={t('live.no_open')} />
+      {status === 'unreachable' && <p class="strip warn">{t('team_overview.unreachable_hint')}</p>}
+      <ConversationRows list={list} empty={t('team_overview.no_open')} />
     </div>
   )
 }

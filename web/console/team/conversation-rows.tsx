@@ -26,7 +26,7 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
   const now = useServerNow()
   const { lines, total, query, isStale } = list
   if (!lines) return null
-  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? t('empty.failed') : empty}</p>
+  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? t('empty.load_failed') : empty}</p>
   return (
     <>
       <ul>
@@ -36,7 +36,7 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
       </ul>
       {total > lines.length && (
         <a class="live-more" href={`#${encodeURIComponent(`filter:${query}`)}`}>
-          {t('live.view_all', { n: total })}
+          {t('team_overview.view_all', { n: total })}
         </a>
       )}
     </>
@@ -50,10 +50,10 @@ function Row({ line, now }: { line: Line; now: number }) {
   const { session, waits_since_ms: since, sla } = line
   const name = visitorName({ session, name: line.name ?? line.email }, session, t)
   const facts = [
-    line.state === 'waiting' ? t('live.unassigned') : personName(people, line.agent),
+    line.state === 'waiting' ? t('team_overview.unassigned') : personName(people, line.agent),
     site?.teams.find(({ team }) => team === line.team)?.name,
     line.state === 'snoozed' && t('state.snoozed'),
-    since !== null && t('con.waits', { time: formatWait(since, now, t) }),
+    since !== null && t('inbox.waiting_for', { time: formatWait(since, now, t) }),
   ]
   return (
     <li class="live-row">
@@ -62,12 +62,12 @@ function Row({ line, now }: { line: Line; now: number }) {
           <b class="cut" dir="auto">
             {name}
           </b>
-          {line.left_ms && <span class="tag">{t('live.left')}</span>}
+          {line.left_ms && <span class="tag">{t('team_overview.visitor_left')}</span>}
           {sla && now > sla.due_ms && (
-            <span class="tag danger">{t('live.overdue', { time: formatWait(sla.due_ms, now, t) })}</span>
+            <span class="tag danger">{t('team_overview.overdue', { time: formatWait(sla.due_ms, now, t) })}</span>
           )}
           {sla && now >= sla.warn_ms && now <= sla.due_ms && (
-            <span class="tag warn">{t('live.due', { time: formatWait(now, sla.due_ms, t) })}</span>
+            <span class="tag warn">{t('team_overview.due', { time: formatWait(now, sla.due_ms, t) })}</span>
           )}
         </span>
         <span class="cut" dir="auto">
@@ -78,18 +78,18 @@ function Row({ line, now }: { line: Line; now: number }) {
       <button
         type="button"
         class="btn small"
-        aria-label={t('live.assign_one', { name })}
+        aria-label={t('team_overview.assign_named', { name })}
         onClick={() => actions?.assign(session)}
       >
-        {t('live.assign')}
+        {t('team_overview.assign')}
       </button>
       <button
         type="button"
         class="btn small"
-        aria-label={t('live.resolve_one', { name })}
+        aria-label={t('team_overview.resolve_named', { name })}
         onClick={() => actions?.resolve(session, name)}
       >
-        {t('do.resolve')}
+        {t('action.resolve')}
       </button>
     </li>
   )

@@ -44,19 +44,19 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   return (
     <RowActionsContext.Provider value={actions}>
       <header class="bar">
-        <h1>{t('con.team')}</h1>
+        <h1>{t('inbox.team')}</h1>
         <span class="gap" />
         {teams.length > 0 && (
           <select
             class="in live-filter"
-            aria-label={t('live.filter')}
+            aria-label={t('team_overview.filter')}
             value={team}
             onChange={event => {
               lastTeam = event.currentTarget.value
               setTeam(lastTeam)
             }}
           >
-            <option value="">{t('live.all_teams')}</option>
+            <option value="">{t('team_overview.all_teams')}</option>
             {teams.map(each => (
               <option key={each.team} value={each.team}>
                 {each.name}
@@ -65,23 +65,23 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
           </select>
         )}
       </header>
-      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{t('live.stale')}</p>}</div>
+      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{t('team_overview.stale')}</p>}</div>
       <div class="live">
         <Summary agents={agents} queue={queue} risk={risk} />
         <div class="live-lists">
-          <ListCard title={t('live.risk')} list={risk} empty={t('live.no_risk')} />
-          <ListCard title={t('con.waiting')} list={queue} empty={t('empty.waiting')} />
+          <ListCard title={t('team_overview.at_risk')} list={risk} empty={t('team_overview.no_risk')} />
+          <ListCard title={t('inbox.waiting')} list={queue} empty={t('empty.waiting')} />
         </div>
         {site && <AgentList agents={agents} revision={revision} />}
       </div>
       {resolving && (
         <FormDialog
-          title={t('live.resolve_ask', { name: resolving.name })}
-          action={t('do.resolve')}
+          title={t('team_overview.resolve_confirm', { name: resolving.name })}
+          action={t('action.resolve')}
           onSubmit={() => resolve(resolving.session)}
           onClose={() => setResolving(null)}
         >
-          <p>{t('live.resolve_why')}</p>
+          <p>{t('team_overview.resolve_hint')}</p>
         </FormDialog>
       )}
     </RowActionsContext.Provider>
@@ -110,11 +110,11 @@ function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: Liv
   const since = queue.lines?.[0]?.waits_since_ms
   const count = ({ lines, total }: LiveList) => (lines ? total.toLocaleString(t.locale) : '–')
   const metrics = [
-    [t('live.online'), agents.filter(({ status }) => status === 'online').length],
-    [t('live.load'), t('give.room', { n: open, all: capacity })],
+    [t('team_overview.online'), agents.filter(({ status }) => status === 'online').length],
+    [t('team_overview.capacity_used'), t('transfer.capacity', { n: open, all: capacity })],
     [t('state.waiting'), count(queue)],
-    [t('live.longest'), since ? formatWait(since, now, t) : '–'],
-    [t('live.risk'), count(risk)],
+    [t('team_overview.longest_wait'), since ? formatWait(since, now, t) : '–'],
+    [t('team_overview.at_risk'), count(risk)],
   ] as const
   return (
     <dl class="live-figures">

@@ -20,7 +20,7 @@ export function BlockedTag({ until }: { until: BlockEnd }) {
   const isPermanent = until > Date.now() + DURATION_MS_MAX
   return (
     <span class="tag danger">
-      {isPermanent ? t('block.is') : t('block.until', { time: formatFutureTime(until, t) })}
+      {isPermanent ? t('block.blocked') : t('block.until', { time: formatFutureTime(until, t) })}
     </span>
   )
 }
@@ -42,20 +42,20 @@ export function BlockButton({ session, name, until }: { session: string; name: s
         class="btn small"
         onClick={() => (isBlocked(until) ? void run(() => write('DELETE')) : setAsking(true))}
       >
-        {t(isBlocked(until) ? 'block.undo' : 'block.go')}
+        {t(isBlocked(until) ? 'block.unblock' : 'block.submit')}
       </button>
       <ProblemAlert problem={problem} />
       {isAsking && (
         <FormDialog
-          title={t('block.ask', { name })}
-          action={t('block.go')}
+          title={t('block.confirm', { name })}
+          action={t('block.submit')}
           isDanger
           onSubmit={data => write('PUT', { for_s: Number(data.get('days')) * DAY_S || null })}
           onClose={() => setAsking(false)}
         >
-          <p>{t('block.why')}</p>
+          <p>{t('block.warning')}</p>
           <label class="field">
-            <span>{t('block.for')}</span>
+            <span>{t('block.duration')}</span>
             <select class="in" name="days" data-first>
               <option value="">{t('block.forever')}</option>
               {DAYS.map(days => (

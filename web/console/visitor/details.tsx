@@ -12,8 +12,8 @@ import { useVisitorWords, type VisitorKey } from './words.ts'
 /** These fields are shown separately in the panel. */
 const KNOWN = new Set(['name', 'email', 'phone', 'user', 'language', 'country', 'channel'])
 const FACT_TITLES = new Map<string, VisitorKey>([
-  ['company', 'pre.company'],
-  ['timezone', 'contact.zone'],
+  ['company', 'form.company'],
+  ['timezone', 'contact.time_zone'],
 ])
 
 /** Shows the details of the visitor and the conversation. Attributes can be edited in place. */
@@ -29,10 +29,10 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
   return (
     <section>
       <h3>
-        {t('who.details')}
+        {t('visitor.details')}
         {canEdit && !isEditing && (
           <button type="button" class="quiet" onClick={() => setEditing(true)}>
-            {t('who.edit')}
+            {t('visitor.edit')}
           </button>
         )}
       </h3>
@@ -55,7 +55,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
           ))}
         </dl>
       ) : (
-        <p class="quiet">{t('who.nothing')}</p>
+        <p class="quiet">{t('visitor.no_details')}</p>
       )}
     </section>
   )
@@ -80,7 +80,8 @@ function rowsOf(
       .filter(([name]) => !KNOWN.has(name))
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
-        const shown = known?.type === 'boolean' ? t(value === 'true' ? 'who.yes' : 'who.no') : sanitizeName(value)
+        const shown =
+          known?.type === 'boolean' ? t(value === 'true' ? 'visitor.yes' : 'visitor.no') : sanitizeName(value)
         return [known ? titleOf(known) : attributeTitle(name, [], t), shown] as const
       }),
   )
@@ -95,11 +96,11 @@ function rowsOf(
       return [sanitizeName(title), shown.split('\n').map(sanitizeName).join('\n')] as const
     })
   const rows = [
-    [t('contact.user'), sanitizeName(view.attributes.visitor.user ?? '')],
-    [t('who.place'), place],
-    [t('who.device'), device],
-    [t('who.language'), language ? languageName('language', language, t) : ''],
-    [t('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, t)],
+    [t('contact.user_id'), sanitizeName(view.attributes.visitor.user ?? '')],
+    [t('visitor.location'), place],
+    [t('visitor.device'), device],
+    [t('visitor.language'), language ? languageName('language', language, t) : ''],
+    [t('visitor.channel'), view.channel === 'web' ? '' : channelName(view.channel, t)],
     ...own,
     ...reported,
   ] as const
@@ -168,7 +169,7 @@ function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
         ))}
       {isRefused && (
         <p class="hint bad" role="alert">
-          {t('who.refused')}
+          {t('visitor.invalid_value')}
         </p>
       )}
       <p class="do">
@@ -176,7 +177,7 @@ function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
           {t('cancel')}
         </button>
         <button type="submit" class="btn small">
-          {t('who.save')}
+          {t('visitor.save')}
         </button>
       </p>
     </form>
@@ -197,8 +198,8 @@ function Value({ attribute: { whose, name, type, options }, value }: { attribute
       type === 'choice'
         ? options.map(each => [each, each])
         : [
-            ['true', t('who.yes')],
-            ['false', t('who.no')],
+            ['true', t('visitor.yes')],
+            ['false', t('visitor.no')],
           ]
     return (
       <select class="in" name={field} defaultValue={value}>

@@ -60,10 +60,10 @@ export function Profile({ view, isOnline, corner, tags, actions }: Props) {
         {view.identified ? (
           <span class="tag ok">
             <Icon path={shield} size={14} />
-            {t('who.proved')}
+            {t('visitor.verified')}
           </span>
         ) : (
-          <span class="tag">{t('who.unproved')}</span>
+          <span class="tag">{t('visitor.unverified')}</span>
         )}
         <BlockedTag until={view.blocked_until_ms} />
         {tags}

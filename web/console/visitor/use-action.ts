@@ -18,22 +18,22 @@ export class InputError extends Error {
 }
 
 const INVALID = new Map<string, VisitorKey>([
-  ['name', 'contact.bad_name'],
-  ['email', 'pre.bad_email'],
-  ['to', 'pre.bad_email'],
-  ['phone', 'contact.bad_phone'],
+  ['name', 'contact.invalid_name'],
+  ['email', 'form.invalid_email'],
+  ['to', 'form.invalid_email'],
+  ['phone', 'contact.invalid_phone'],
 ])
 
 /** The message for a failed request. A node starts its `detail` with the field that is at fault. */
 export async function toProblem(error: unknown): Promise<Problem> {
   if (error instanceof InputError) return { text: error.text }
-  if (!(error instanceof ApiError)) return { text: 'do.failed' }
+  if (!(error instanceof ApiError)) return { text: 'action.failed' }
   const { detail = '' } = await error.problem()
   const [field = ''] = detail.split(':')
   if (error.status === 403) return { text: field === 'email' ? 'contact.verified_email' : 'contact.forbidden' }
   const invalid = INVALID.get(field)
   if (invalid) return { text: invalid }
-  return detail ? { text: 'contact.failed', detail } : { text: 'in.nobody' }
+  return detail ? { text: 'contact.failed', detail } : { text: 'sign_in.unreachable' }
 }
 
 /** Runs one request at a time, and keeps the reason if it fails. `run` returns whether it succeeded. */

@@ -28,7 +28,7 @@ export function VisitorPane({ session }: { session: string }) {
   const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
-    <aside class="who" aria-label={t('who.panel')}>
+    <aside class="who" aria-label={t('visitor.title')}>
       <Profile
         view={view}
         isOnline={Boolean(online)}
@@ -46,7 +46,7 @@ export function VisitorPane({ session }: { session: string }) {
               </span>
             ))}
             {canLabel && (
-              <button type="button" class="tag" aria-label={t('do.label')} onClick={() => screen.open('labels')}>
+              <button type="button" class="tag" aria-label={t('action.label')} onClick={() => screen.open('labels')}>
                 <Icon path={plus} size={14} />
               </button>
             )}
@@ -54,7 +54,7 @@ export function VisitorPane({ session }: { session: string }) {
         }
         actions={
           <a class="btn small" href={`#customers/${session}`}>
-            {t('contact.page')}
+            {t('contact.view_customer')}
           </a>
         }
       />
@@ -62,7 +62,7 @@ export function VisitorPane({ session }: { session: string }) {
       <Details view={view} online={online ?? null} conversation={conversation} />
       {(past.length > 0 || state.hasEarlier) && (
         <section>
-          <h3>{t('who.before')}</h3>
+          <h3>{t('visitor.previous_conversations')}</h3>
           <ul class="past">
             {past.map(({ seq, at, text, score }) => (
               <li key={seq}>
@@ -71,7 +71,7 @@ export function VisitorPane({ session }: { session: string }) {
                     {text.slice(0, 200)}
                   </span>
                   <span class="quiet num">
-                    {score !== null && `${t('con.rated', { n: score })} · `}
+                    {score !== null && `${t('inbox.rated', { n: score })} · `}
                     {timeFormats(t.locale).ago(at, t('now'))}
                   </span>
                 </button>
@@ -80,7 +80,7 @@ export function VisitorPane({ session }: { session: string }) {
           </ul>
           {state.hasEarlier && (
             <button type="button" class="btn bare small" onClick={() => void conversation.loadEarlier()}>
-              {t('who.earlier')}
+              {t('visitor.show_more')}
             </button>
           )}
         </section>
@@ -100,7 +100,7 @@ function Pages({ online }: { online: OnlineView | null }) {
   if (!online) {
     return (
       <section>
-        <h3 class="quiet">{t('who.not_here')}</h3>
+        <h3 class="quiet">{t('visitor.offline')}</h3>
       </section>
     )
   }
@@ -109,8 +109,8 @@ function Pages({ online }: { online: OnlineView | null }) {
   return (
     <section>
       <h3>
-        {t('who.here')}
-        {visits && <span class="quiet">{t('who.visit', { n: visits })}</span>}
+        {t('visitor.online')}
+        {visits && <span class="quiet">{t('visitor.visit_number', { n: visits })}</span>}
       </h3>
       <ol class="trail">
         {trail
@@ -126,7 +126,7 @@ function Pages({ online }: { online: OnlineView | null }) {
           ))}
         {from && (
           <li>
-            <span class="cut">{t('who.from', { place: from })}</span>
+            <span class="cut">{t('visitor.referrer', { place: from })}</span>
           </li>
         )}
       </ol>

@@ -34,16 +34,16 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
         <input
           class="in"
           type="search"
-          aria-label={t('api.find')}
-          placeholder={t('api.find')}
+          aria-label={t('api.search')}
+          placeholder={t('api.search')}
           value={query}
           onInput={event => setQuery(event.currentTarget.value)}
         />
         <a href={source} target="_blank" rel="noopener">
-          {t('api.raw')}
+          {t('api.specification')}
         </a>
       </div>
-      {shown.length === 0 && <p role="status">{t('api.none')}</p>}
+      {shown.length === 0 && <p role="status">{t('api.no_matches')}</p>}
       {groups.map(group => (
         <section key={group} aria-label={group} lang="en">
           <h2>{group}</h2>
@@ -81,7 +81,7 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
           <p>{route.description}</p>
           {fields.length > 0 && <Fields title={t('api.body')} fields={fields} />}
           <TryRequest route={route} schemas={schemas} base={base} send={send} />
-          <h3 lang={t.language}>{t('api.answers')}</h3>
+          <h3 lang={t.language}>{t('api.responses')}</h3>
           <dl class="api-answers">
             {route.responses.map(([status, meaning]) => (
               <div key={status}>

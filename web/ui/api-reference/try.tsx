@@ -31,13 +31,13 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
   const submit = async () => {
     setProblem(null)
     const syntaxError = body === null ? null : jsonError(body)
-    if (syntaxError) return setProblem(t('api.bad_json', { why: syntaxError }))
+    if (syntaxError) return setProblem(t('api.invalid_json', { why: syntaxError }))
     setSending(true)
     const headers: Record<string, string> = body === null ? {} : { 'Content-Type': 'application/json' }
     const init: RequestInit = { method: route.method, headers, ...(body !== null && { body }) }
     await send(url, init).then(
       async result => setResponse({ status: result.status, text: pretty(await result.text()) }),
-      () => setProblem(t('api.no_answer')),
+      () => setProblem(t('api.unreachable')),
     )
     setSending(false)
   }
@@ -77,13 +77,13 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
       )}
       <Alert text={problem} />
       {route.takesFile ? (
-        <p lang={t.language}>{t('api.file')}</p>
+        <p lang={t.language}>{t('api.file_body_hint')}</p>
       ) : (
         <p class="api-send" lang={t.language}>
           <button type="submit" class="btn main" aria-disabled={isSending}>
             {t('api.send')}
           </button>
-          {route.method !== 'GET' && <span class="quiet">{t('api.real')}</span>}
+          {route.method !== 'GET' && <span class="quiet">{t('api.live_warning')}</span>}
         </p>
       )}
       <output>

@@ -12,7 +12,7 @@ const WORKBOOK_SIGNATURES = [
 export const TABLE_FILE_TYPES = '.csv,.tsv,.txt,.xlsx,.xls,text/csv,text/plain'
 
 export async function readTableFile(file: Blob): Promise<Uint8Array | TableError> {
-  if (file.size > FILE_MIB_MAX * 2 ** 20) return { row: null, text: 'csv.too_large', places: { n: FILE_MIB_MAX } }
+  if (file.size > FILE_MIB_MAX * 2 ** 20) return { row: null, text: 'csv.too_large', placeholders: { n: FILE_MIB_MAX } }
   const bytes = new Uint8Array(await file.arrayBuffer())
   const isWorkbook = WORKBOOK_SIGNATURES.some(signature => signature.every((byte, at) => bytes[at] === byte))
   return isWorkbook ? { row: null, text: 'csv.workbook' } : bytes

@@ -20,7 +20,7 @@ export interface TableError<Text extends string = keyof typeof importEn> {
   /** Null if the error concerns the whole file. */
   row: number | null
   text: Text
-  places?: Readonly<Record<string, string | number>>
+  placeholders?: Readonly<Record<string, string | number>>
 }
 
 export interface Table<Key extends string = string> {
@@ -73,11 +73,11 @@ export async function readTable<Key extends string>(
   const header = DELIMITERS.map(delimiter => ({
     delimiter,
     ...findHeader(split(delimiter, HEADER_ROW_MAX).data, columns),
-  })).reduce((a, b) => (b.places.size > a.places.size ? b : a))
-  const usedColumns = new Set(header.places.values())
+  })).reduce((a, b) => (b.positions.size > a.positions.size ? b : a))
+  const usedColumns = new Set(header.positions.values())
   const layout = {
     delimiter: header.delimiter,
-    headers: new Map(Array.from(header.places, ([key, place]) => [key, header.cells[place]?.trim() ?? ''])),
+    headers: new Map(Array.from(header.positions, ([key, place]) => [key, header.cells[place]?.trim() ?? ''])),
     ignored: header.cells.map(cell => cell.trim()).filter((cell, place) => cell && !usedColumns.has(place)),
   }
   if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
@@ -91,12 +91,12 @@ export async function readTable<Key extends string>(
   for (const [at, cells] of data.entries()) {
     const row = at + 1
     if (row % 256 === 0) await pause()
-    if (badQuotes.has(at)) faults.push({ row, text: 'csv.quote' })
+    if (badQuotes.has(at)) faults.push({ row, text: 'csv.invalid_quote' })
     else if (at <= header.at || !cells.some(cell => cell.trim())) continue
     else if (cells.slice(width).some(cell => cell.trim()))
-      faults.push({ row, text: 'csv.extra_cells', places: { name: header.delimiter.replace('\t', 'Tab') } })
+      faults.push({ row, text: 'csv.extra_cells', placeholders: { name: header.delimiter.replace('\t', 'Tab') } })
     else {
-      const cellOf = (key: Key) => cells[header.places.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '') ?? ''
+      const cellOf = (key: Key) => cells[header.positions.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '') ?? ''
       rows.push({ row, cells: Object.fromEntries(columns.map(({ key }) => [key, cellOf(key)])) as Record<Key, string> })
     }
   }
@@ -104,7 +104,7 @@ export async function readTable<Key extends string>(
   const [label, ...sums] = (data[(last?.row ?? 0) - 1] ?? []).map(cell => cell.trim()).filter(Boolean)
   if (last && label && TOTALS.has(normalizeHeader(label)) && sums.every(sum => /^[\d.,]+$/.test(toHalfWidth(sum)))) {
     rows.pop()
-    faults.push({ row: last.row, text: 'csv.total', places: { name: label } })
+    faults.push({ row: last.row, text: 'csv.totals_row', placeholders: { name: label } })
   }
   if (rows.length === 0 && faults.length === 0) faults.push({ row: null, text: 'csv.empty' })
   return { rows, faults, ...layout }
@@ -112,18 +112,18 @@ export async function readTable<Key extends string>(
 
 /** Finds the first row that names the most columns, including all required ones, and their positions. */
 function findHeader<Key extends string>(rows: readonly (readonly string[])[], columns: readonly Column<Key>[]) {
-  let best = { at: -1, cells: [] as readonly string[], places: new Map<Key, number>() }
+  let best = { at: -1, cells: [] as readonly string[], positions: new Map<Key, number>() }
   for (const [at, cells] of rows.entries()) {
     const names = cells.map(normalizeHeader)
-    const places = new Map<Key, number>()
+    const positions = new Map<Key, number>()
     for (const { key, names: known } of columns) {
-      const usedColumns = [...places.values()]
+      const usedColumns = [...positions.values()]
       const found = known.map(name => names.findIndex((each, place) => each === name && !usedColumns.includes(place)))
       const place = found.find(each => each >= 0)
-      if (place !== undefined) places.set(key, place)
+      if (place !== undefined) positions.set(key, place)
     }
-    const isComplete = columns.every(({ key, isRequired }) => !isRequired || places.has(key))
-    if (isComplete && places.size > best.places.size) best = { at, cells, places }
+    const isComplete = columns.every(({ key, isRequired }) => !isRequired || positions.has(key))
+    if (isComplete && positions.size > best.positions.size) best = { at, cells, positions }
   }
   return best
 }

@@ -13,7 +13,7 @@ export function RecoveryCodes({ codes }: { codes: readonly string[] }) {
   const text = `${codes.join('\n')}\n`
   return (
     <div class="recovery-codes" ref={root} tabIndex={-1}>
-      <p>{t('recovery.why')}</p>
+      <p>{t('recovery.description')}</p>
       <ul aria-label={t('recovery.title')}>
         {codes.map(code => (
           <li key={code}>{code}</li>

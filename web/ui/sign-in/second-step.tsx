@@ -29,7 +29,8 @@ export function SecondStep({ nodes, ticket, onLogin, onBack }: SecondStepProps) 
     fetchOptions(nodes, ticket).then(setOptions, async error => setFailure(await explain(t, error)))
   }, [ticket])
   const enter = async ({ token }: { token: string }) => onLogin(await saveLogin(nodes, token))
-  if (failure) return <Notice title={t('failed.title')} text={failure} button={t('reset.back')} onClick={onBack} />
+  if (failure)
+    return <Notice title={t('sign_in_error.title')} text={failure} button={t('password_reset.back')} onClick={onBack} />
   if (!options) return null
   if (enrolled) {
     return (
@@ -46,13 +47,13 @@ export function SecondStep({ nodes, ticket, onLogin, onBack }: SecondStepProps) 
     )
   }
   const { setup, totp, passkeys } = options
-  const label = t(setup ? 'totp.code' : totp ? 'step.code' : 'step.recovery_code')
+  const label = t(setup ? 'totp.code' : totp ? 'two_factor.code' : 'two_factor.recovery_code')
   const sendPasskey = () => signInWithPasskey(nodes, { ticket, ids: passkeys }).then(enter)
   return (
     <LoginForm
-      title={t(setup ? 'step.setup' : 'step.title')}
+      title={t(setup ? 'two_factor.setup' : 'two_factor.title')}
       fields={[{ name: 'code', label, autocomplete: 'one-time-code', hasFocus: true }]}
-      submitLabel={t('step.verify')}
+      submitLabel={t('two_factor.verify')}
       onSubmit={async ({ code = '' }) => {
         const accepted = await sendCode(nodes, ticket, code)
         if (accepted.recovery_codes.length > 0) setEnrolled(accepted)
@@ -62,9 +63,9 @@ export function SecondStep({ nodes, ticket, onLogin, onBack }: SecondStepProps) 
       alternatives={
         passkeys.length > 0 && canUsePasskeys() && <SignInButton label={t('passkey.use')} onClick={sendPasskey} />
       }
-      link={{ label: t('reset.back'), onClick: onBack }}
+      link={{ label: t('password_reset.back'), onClick: onBack }}
     >
-      <p>{t(setup ? 'step.setup_why' : totp ? 'step.code_why' : 'step.passkey_why')}</p>
+      <p>{t(setup ? 'two_factor.setup_hint' : totp ? 'two_factor.code_hint' : 'two_factor.passkey_hint')}</p>
       {setup && <TotpSetup {...setup} />}
     </LoginForm>
   )

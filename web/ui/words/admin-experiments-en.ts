@@ -1,30 +1,30 @@
 export const adminExperimentsEn = {
-  'experiment.on': 'Running',
-  'experiment.off': 'Stopped',
-  'experiment.on_why': 'While the experiment is stopped, everyone gets the control and nobody is counted.',
-  'experiment.name_why': 'Use letters, numbers, hyphens, underscores, or periods.',
+  'experiment.running': 'Running',
+  'experiment.stopped': 'Stopped',
+  'experiment.running_hint': 'While the experiment is stopped, everyone gets the control and nobody is counted.',
+  'experiment.name_hint': 'Use letters, numbers, hyphens, underscores, or periods.',
   'experiment.goal': 'Conversion goal',
-  'experiment.goal_why':
+  'experiment.goal_hint':
     'The goal that your website reports, such as “purchase”. Leave it empty to count every conversion.',
-  'experiment.when_why': 'Without conditions, all visitors take part.',
+  'experiment.conditions_hint': 'Without conditions, all visitors take part.',
   'experiment.control': 'Control',
   'experiment.variant': 'Variant {n}',
   'experiment.add': 'Add variant',
   'experiment.percent': 'Share of visitors (%)',
-  'experiment.rest': 'The control gets the remaining visitors.',
-  'experiment.too_many': 'The shares add up to more than 100%.',
-  'experiment.usual': 'As usual',
+  'experiment.control_share_hint': 'The control gets the remaining visitors.',
+  'experiment.shares_over_limit': 'The shares add up to more than 100%.',
+  'experiment.default': 'As usual',
   'experiment.no_bot': 'No bot',
   'experiment.language': 'Language of the greetings',
-  'experiment.language_why': 'A variant replaces your usual greeting only in the languages that you fill in.',
+  'experiment.language_hint': 'A variant replaces your usual greeting only in the languages that you fill in.',
   'experiment.report': 'View report',
   'experiment.report_title': 'Report for {name}',
   'experiment.no_clear_difference': 'No clear difference yet',
-  'experiment.no_clear_difference_why':
+  'experiment.no_clear_difference_hint':
     'Any differences could be due to chance. More visitors make the results more precise.',
   'experiment.difference': 'There is a clear difference',
-  'experiment.difference_why': 'Results that clearly differ from the control are marked below.',
-  'experiment.greeting_why':
+  'experiment.difference_hint': 'Results that clearly differ from the control are marked below.',
+  'experiment.greeting_hint':
     'Conversions on later pages count only for visitors who wrote or signed in. If most visitors are anonymous, compare greetings by how many start a conversation.',
   'experiment.legend':
     'The dot is the measured value. The bar is its 95% confidence interval: the range in which the true value probably lies. The control’s interval is shaded.',

@@ -2,33 +2,33 @@
 import type { Word } from '../words.ts'
 
 export const adminSignInEn = {
-  'who.has_factor': '2FA',
-  'who.has_sso': 'SSO',
-  'who.reset_factors': 'Reset second factors',
-  'who.reset_factors_ask': 'Reset the second factors of {name}?',
-  'who.reset_factors_why':
+  'teammate.has_factor': '2FA',
+  'teammate.has_sso': 'SSO',
+  'teammate.reset_factors': 'Reset second factors',
+  'teammate.reset_factors_confirm': 'Reset the second factors of {name}?',
+  'teammate.reset_factors_warning':
     "Their authenticator app, passkeys, and recovery codes will be removed, and they'll be signed out on all devices.",
 
   'auth.only_owners': 'Only owners can change these settings.',
-  'auth.require_why':
+  'auth.require_hint':
     "Applies from each teammate's next sign-in. Teammates without a second factor then set up an authenticator app.",
-  'auth.sso_why': 'Let teammates sign in with your OpenID Connect provider.',
+  'auth.sso_hint': 'Let teammates sign in with your OpenID Connect provider.',
   'auth.public_url': 'Everdesk URL',
-  'auth.public_url_why': 'The address at which teammates open Everdesk, without /console/.',
+  'auth.public_url_hint': 'The address at which teammates open Everdesk, without /console/.',
   'auth.redirect': 'Redirect URI',
-  'auth.redirect_why': 'Register a web application with this URI at your provider.',
+  'auth.redirect_hint': 'Register a web application with this URI at your provider.',
   'auth.label': 'Provider name',
-  'auth.label_why': 'Shown on the sign-in button.',
+  'auth.label_hint': 'Shown on the sign-in button.',
   'auth.issuer': 'Issuer URL',
   'auth.client_id': 'Client ID',
   'auth.secret': 'Client secret',
-  'auth.secret_kept': 'Leave blank to keep the saved secret.',
+  'auth.secret_saved': 'Leave blank to keep the saved secret.',
   'auth.secret_missing':
     "Single sign-on doesn't work until an owner enters the client secret again. Backups don't include it.",
   'auth.create_agents_for': 'Create agents for this email domain',
-  'auth.create_agents_why':
+  'auth.create_agents_hint':
     'Optional. Anyone at your provider with an address at this domain becomes an agent when they first sign in.',
   'auth.required': 'Require single sign-on',
-  'auth.required_why':
+  'auth.required_hint':
     "Only owners can still use a password. Teammates who haven't linked their account will need a new password link.",
 } satisfies Record<string, Word>

@@ -113,9 +113,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <p class="target">
           <span class="cut">
             {target.kind === 'edit'
-              ? t('act.editing')
-              : t('act.replying', {
-                  name: target.item.from === 'visitor' ? t('talk.you') : agentName(target.item.agent, state.site, t),
+              ? t('message.editing')
+              : t('message.replying', {
+                  name: target.item.from === 'visitor' ? t('chat.you') : agentName(target.item.agent, state.site, t),
                 })}
             {target.kind === 'reply' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
           </span>
@@ -133,8 +133,8 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         rows={1}
         dir="auto"
         enterkeyhint="send"
-        aria-label={t('talk.write')}
-        placeholder={t('talk.write')}
+        aria-label={t('chat.placeholder')}
+        placeholder={t('chat.placeholder')}
         value={text}
         onInput={event => setText(event.currentTarget.value)}
         onPaste={files.paste}
@@ -154,7 +154,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <button
           type="button"
           class={`ib ${hasEmoji ? 'on' : ''}`}
-          aria-label={t('talk.emoji')}
+          aria-label={t('chat.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
         >
@@ -166,12 +166,12 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         <span class="gap" role="status">
           {remaining !== null && (
             <span class={`hint ${remaining < 0 ? 'bad' : ''}`}>
-              {t(remaining < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(remaining) })}
+              {t(remaining < 0 ? 'chat.chars_over' : 'chat.chars_left', { n: Math.abs(remaining) })}
             </span>
           )}
-          {isHeld && <span class="hint">{t('talk.sending')}</span>}
+          {isHeld && <span class="hint">{t('chat.sending')}</span>}
         </span>
-        <button type="submit" class="ib send" aria-label={t('talk.send')} aria-disabled={!canSend || isHeld}>
+        <button type="submit" class="ib send" aria-label={t('chat.send')} aria-disabled={!canSend || isHeld}>
           <Icon path={sendIcon} />
         </button>
       </div>

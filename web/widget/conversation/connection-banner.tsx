@@ -22,7 +22,7 @@ export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 
       {shown && (
         <p class={`network ${shown === 'back' ? 'is-back' : ''}`}>
           <Icon path={shown === 'back' ? check : retry} size={14} />
-          {t(shown === 'back' ? 'net.back' : isUnavailable ? 'net.unavailable' : 'net.wait')}
+          {t(shown === 'back' ? 'status.online' : isUnavailable ? 'status.unavailable' : 'status.reconnecting')}
         </p>
       )}
     </div>

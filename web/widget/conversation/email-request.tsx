@@ -27,7 +27,7 @@ export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
     >
       <FormField
         id="away-email"
-        label={t(isAutomatic ? 'shut.ask' : 'shut.ask_contact')}
+        label={t(isAutomatic ? 'away.email' : 'away.contact')}
         error={isSubmitted ? error : null}
       >
         {common => (
@@ -37,12 +37,12 @@ export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
               type="email"
               autocomplete="email"
               maxLength={VALUE_MAX}
-              placeholder={t('pre.email')}
+              placeholder={t('form.email')}
               value={email}
               onInput={event => setEmail(event.currentTarget.value)}
             />
             <button type="submit" class="btn main">
-              {t('shut.save')}
+              {t('away.save')}
             </button>
           </div>
         )}

@@ -25,7 +25,7 @@ export function ConversationMenu(props: {
       {() => (
         <>
           <MenuItem icon={save} onPick={() => transcript.save(fileName(t))}>
-            {t('end.copy')}
+            {t('end.transcript')}
           </MenuItem>
           {transcript.mail && (
             <MenuItem icon={mail} onPick={transcript.mail}>
@@ -33,10 +33,10 @@ export function ConversationMenu(props: {
             </MenuItem>
           )}
           <MenuItem icon={BELL} onPick={() => setPreference('muted', preference('muted') ? '' : '1', props.page)}>
-            {t(preference('muted') ? 'talk.unmute' : 'talk.mute')}
+            {t(preference('muted') ? 'chat.unmute' : 'chat.mute')}
           </MenuItem>
           <MenuItem icon={clock} onPick={onEarlier}>
-            {t('home.earlier')}
+            {t('home.history')}
           </MenuItem>
           {!isOver && (
             <MenuItem icon={stop} onPick={() => chat.endConversation()}>
@@ -56,7 +56,7 @@ export function EndedActions({ transcript, onNew }: { transcript: Transcript; on
     <footer class="ended-actions">
       <button type="button" class="btn" onClick={() => transcript.save(fileName(t))}>
         <Icon path={save} size={16} />
-        {t('end.copy')}
+        {t('end.transcript')}
       </button>
       <button type="button" class="btn" onClick={onNew}>
         <Icon path={bubble} size={16} />

@@ -20,8 +20,8 @@ export function Greeting({ site }: { site: SiteInfo }) {
         </span>
       )}
       {isAway(site) && <strong>{describeOpening(site.opens, t)}</strong>}
-      <p>{t(isAway(site) ? awayPromise(site) : 'talk.hello')}</p>
-      {minutes ? <p class="quiet">{t('home.pace', { n: minutes })}</p> : null}
+      <p>{t(isAway(site) ? awayPromise(site) : 'chat.empty')}</p>
+      {minutes ? <p class="quiet">{t('home.reply_time', { n: minutes })}</p> : null}
     </li>
   )
 }

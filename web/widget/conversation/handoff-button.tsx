@@ -22,7 +22,7 @@ export function HandoffButton({ onHandOff }: { onHandOff: () => void }) {
   return (
     <button type="button" class="handoff" aria-disabled={isPending} onClick={ask}>
       <Icon path={desk} size={16} />
-      {t(isPending ? 'queue.asking' : 'talk.person')}
+      {t(isPending ? 'queue.connecting' : 'chat.handoff')}
     </button>
   )
 }

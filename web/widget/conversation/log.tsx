@@ -62,7 +62,7 @@ export function Log(props: LogProps) {
     chat.about({ email })
     ;(props.field ?? scroll.log).current?.focus()
   }
-  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== t('talk.person')
+  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
@@ -74,10 +74,10 @@ export function Log(props: LogProps) {
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoadingEarlier}
-      status={typist && t('talk.typing', { name: typist })}
-      jumpLabel={t('talk.new')}
+      status={typist && t('chat.typing', { name: typist })}
+      jumpLabel={t('chat.new')}
     >
-      {!isComplete && state.isLoadingEarlier && <li class="between">{t('talk.earlier')}</li>}
+      {!isComplete && state.isLoadingEarlier && <li class="between">{t('chat.loading')}</li>}
       {rows.length === 0 && <Greeting site={state.site} />}
       {rows.map(row => {
         if (row.kind === 'day') {
@@ -90,7 +90,7 @@ export function Log(props: LogProps) {
         if (row.kind === 'new') {
           return (
             <li key={row.key} class="new-line">
-              {t('talk.new')}
+              {t('chat.new')}
             </li>
           )
         }
@@ -150,8 +150,8 @@ function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): st
 const isJustSent = (item: TimelineItem | undefined) => item?.kind === 'message' && item.delivery === 'sending'
 
 function nameFor(item: TimelineItem, state: ChatState, t: ReturnType<typeof useTranslator>): string {
-  if (item.kind === 'message' && item.from === 'visitor') return t('talk.you')
-  if (item.kind === 'message' && item.bot) return `${botName(item.bot)} (${t('talk.bot')})`
+  if (item.kind === 'message' && item.from === 'visitor') return t('chat.you')
+  if (item.kind === 'message' && item.bot) return `${botName(item.bot)} (${t('chat.bot')})`
   if (item.kind === 'prompt' && item.name) return sanitizeName(item.name)
   return agentName('agent' in item ? item.agent : null, state.site, t)
 }

@@ -21,7 +21,7 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
   if (seq === null) return null
   const mine = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.isMine)
   return (
-    <MenuButton label={t('act.more')} icon={more} class="message-menu">
+    <MenuButton label={t('message.actions')} icon={more} class="message-menu">
       {() => (
         <>
           {item.from !== 'visitor' && (
@@ -32,7 +32,7 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
                   key={emoji}
                   role="menuitemcheckbox"
                   aria-checked={mine(emoji)}
-                  aria-label={t('act.react', { emoji })}
+                  aria-label={t('message.react', { emoji })}
                   tabIndex={-1}
                   onClick={() => chat.react(seq, emoji, !mine(emoji))}
                 >
@@ -42,16 +42,16 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
             </div>
           )}
           <MenuItem icon={reply} onPick={() => onTarget('reply', item)}>
-            {t('act.reply')}
+            {t('message.reply')}
           </MenuItem>
           {item.text && !chat.state.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => onTarget('edit', item)}>
-              {t('act.edit')}
+              {t('message.edit')}
             </MenuItem>
           )}
           {canRecall(item) && (
             <MenuItem icon={undo} onPick={() => chat.recall(seq)}>
-              {t('act.recall')}
+              {t('message.recall')}
             </MenuItem>
           )}
         </>

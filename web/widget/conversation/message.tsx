@@ -88,7 +88,7 @@ const avatarName = (item: BubbleItem, name: string) =>
 
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
   const t = useTranslator()
-  if (item.isRecalled) return <p class="bubble is-recalled">{t('talk.recalled')}</p>
+  if (item.isRecalled) return <p class="bubble is-recalled">{t('chat.recalled')}</p>
   if (item.encryption === 'unreadable') return <p class="bubble is-recalled">{t('e2e.unreadable')}</p>
   // One image with a text, such as a product, is shown as a single card.
   const isCard = item.files.length === 1 && Boolean(item.files[0]?.image && item.text)
@@ -105,7 +105,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
       ) : (
         <RichText text={item.text} />
       )}
-      {item.isEdited && <small class="edited"> {t('talk.edited')}</small>}
+      {item.isEdited && <small class="edited"> {t('chat.edited')}</small>}
     </div>
   )
   return isCard ? (
@@ -131,7 +131,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
           type="button"
           key={emoji}
           aria-pressed={isMine}
-          aria-label={t('act.react', { emoji })}
+          aria-label={t('message.react', { emoji })}
           onClick={() => item.seq !== null && chat.react(item.seq, emoji, !isMine)}
         >
           {emoji}
@@ -152,7 +152,7 @@ function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, is
   if (item.kind === 'message' && hasState && item.delivery) {
     const isSending = item.delivery === 'sending'
     const pending = pendingMessageText(isOffline || isUnavailable, isDeviceOffline)
-    const word = isSending ? pending : item.delivery === 'read' ? 'talk.read' : 'talk.delivered'
+    const word = isSending ? pending : item.delivery === 'read' ? 'chat.read' : 'chat.delivered'
     return (
       <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>
         <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />

@@ -8,9 +8,9 @@ export function Notice({ item, name }: { item: JoinedItem | WaitingItem | EndedI
   if (item.kind === 'waiting') return null
   const text =
     item.kind === 'joined'
-      ? t('talk.joined', { name })
+      ? t('chat.joined', { name })
       : item.by === 'agent'
         ? t('end.by', { name })
-        : t(item.by === 'visitor' ? 'end.you' : 'end.itself')
+        : t(item.by === 'visitor' ? 'end.you' : 'end.auto')
   return <li class="between">{text}</li>
 }

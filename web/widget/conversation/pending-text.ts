@@ -5,7 +5,7 @@ import type { Key } from '../../ui/words.ts'
 
 /** `isDelayed`: the chat is disconnected or the server is overloaded. */
 export const pendingMessageText = (isDelayed: boolean, isDeviceOffline: boolean): Key =>
-  !isDelayed ? 'talk.sending' : isDeviceOffline ? 'net.queued' : 'net.unsent'
+  !isDelayed ? 'chat.sending' : isDeviceOffline ? 'status.queued' : 'status.unsent'
 
 export const pendingUploadText = ({ isLimited }: Pick<Upload, 'isLimited'>, isDeviceOffline: boolean): Key =>
-  isLimited ? 'file.limited' : isDeviceOffline ? 'file.waiting' : 'net.unsent'
+  isLimited ? 'file.limited' : isDeviceOffline ? 'file.waiting' : 'status.unsent'

@@ -53,7 +53,7 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
         <div>
           <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, t) : describePosition(queue, t)}</strong>
           {!isClosed && queue?.waitMs && queue.position > 0 && <p>{t('queue.wait', { n: minutesOf(queue.waitMs) })}</p>}
-          {isClosed && <p>{email && site.emailsReplies ? t('shut.done', { email }) : t('shut.here')}</p>}
+          {isClosed && <p>{email && site.emailsReplies ? t('away.thanks', { email }) : t('away.thanks_here')}</p>}
           {!isClosed && hasDelivered && <p>{t('queue.leave')}</p>}
         </div>
       </div>
@@ -66,8 +66,8 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
 
 function describePosition(queue: ChatState['queue'], t: Translator): string {
   if (!queue) return t('queue.moment')
-  if (queue.position === 0) return t('queue.asking')
-  return queue.position === 1 ? t('queue.next') : t('queue.place', { n: queue.position })
+  if (queue.position === 0) return t('queue.connecting')
+  return queue.position === 1 ? t('queue.next') : t('queue.position', { n: queue.position })
 }
 
 const minutesOf = (ms: number) => Math.max(1, Math.round(ms / 60_000))

@@ -8,11 +8,11 @@ import './rating.css'
 const COMMENT_MAX = 600
 const EYES = 'M13 15v.5M23 15v.5'
 const FACES: readonly { score: number; word: Key; path: string }[] = [
-  { score: 1, word: 'rate.1', path: `${EYES}M12 25c1.6-3 3.6-4.5 6-4.5s4.4 1.5 6 4.5` },
-  { score: 2, word: 'rate.2', path: `${EYES}M13 24c1.4-1.6 3-2.3 5-2.3s3.6.7 5 2.3` },
-  { score: 3, word: 'rate.3', path: `${EYES}M13 22.8h10` },
-  { score: 4, word: 'rate.4', path: `${EYES}M12.5 21.5c1.4 1.9 3.2 2.8 5.5 2.8s4.1-.9 5.5-2.8` },
-  { score: 5, word: 'rate.5', path: `${EYES}M11 20h14c-.6 3.6-3.3 5.8-7 5.8s-6.4-2.2-7-5.8Z` },
+  { score: 1, word: 'rating.1', path: `${EYES}M12 25c1.6-3 3.6-4.5 6-4.5s4.4 1.5 6 4.5` },
+  { score: 2, word: 'rating.2', path: `${EYES}M13 24c1.4-1.6 3-2.3 5-2.3s3.6.7 5 2.3` },
+  { score: 3, word: 'rating.3', path: `${EYES}M13 22.8h10` },
+  { score: 4, word: 'rating.4', path: `${EYES}M12.5 21.5c1.4 1.9 3.2 2.8 5.5 2.8s4.1-.9 5.5-2.8` },
+  { score: 5, word: 'rating.5', path: `${EYES}M11 20h14c-.6 3.6-3.3 5.8-7 5.8s-6.4-2.2-7-5.8Z` },
 ]
 
 interface RatingProps {
@@ -37,9 +37,9 @@ export function Rating({ chat, given, canComment }: RatingProps) {
     return (
       <li class="rating is-given">
         <Face path={FACES[given.score - 1]?.path ?? ''} />
-        <strong role="status">{t('rate.done')}</strong>
+        <strong role="status">{t('rating.thanks')}</strong>
         <button type="button" class="btn bare" onClick={() => setChanging(true)}>
-          {t('rate.change')}
+          {t('rating.change')}
         </button>
       </li>
     )
@@ -54,7 +54,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
         }}
       >
         <fieldset>
-          <legend>{t('rate.ask')}</legend>
+          <legend>{t('rating.title')}</legend>
           <div class="rating-faces">
             {FACES.map(face => (
               <label key={face.score} class={face.score === score ? 'on' : ''}>
@@ -79,14 +79,14 @@ export function Rating({ chat, given, canComment }: RatingProps) {
                 rows={2}
                 dir="auto"
                 maxLength={COMMENT_MAX}
-                aria-label={t('rate.more')}
-                placeholder={t('rate.more')}
+                aria-label={t('rating.comment')}
+                placeholder={t('rating.comment')}
                 value={comment}
                 onInput={event => setComment(event.currentTarget.value)}
               />
             )}
             <button type="submit" class="btn main">
-              {t('talk.send')}
+              {t('chat.send')}
             </button>
           </>
         )}

@@ -55,9 +55,9 @@ async function localTranscript(chat: ChatActions, t: Translator): Promise<Blob> 
   const { items, site } = chat.state
   const lines = items.flatMap(item =>
     item.kind === 'message' && item.delivery !== 'sending' && item.delivery !== 'failed'
-      ? { ...item, author: item.from === 'visitor' ? t('talk.you') : agentName(item.agent, site, t) }
+      ? { ...item, author: item.from === 'visitor' ? t('chat.you') : agentName(item.agent, site, t) }
       : [],
   )
   const { buildTranscript } = await import('../../ui/transcript.ts')
-  return buildTranscript(t('talk.title', { name: agentName(null, site, t) }), lines, t)
+  return buildTranscript(t('chat.title', { name: agentName(null, site, t) }), lines, t)
 }

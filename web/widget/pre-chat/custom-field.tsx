@@ -24,7 +24,7 @@ export function CustomField({ field, locale, value, error, onChange }: CustomFie
       {common =>
         type === 'select' ? (
           <select {...common} {...input} dir={undefined}>
-            <option value="">{t('pre.choose')}</option>
+            <option value="">{t('form.select')}</option>
             {field.options?.map(option => (
               <option key={option.value} value={option.value}>
                 {localized(option.label, locale) ?? option.value}

@@ -15,16 +15,16 @@ describe('validateField', () => {
       null,
     ])
     expect(['wren', 'wren@mail', 'wren@mail.', '@mail.example', 'a@b@c.example'].map(error)).toEqual([
-      'pre.bad_email',
-      'pre.bad_email',
-      'pre.bad_email',
-      'pre.bad_email',
-      'pre.bad_email',
+      'form.invalid_email',
+      'form.invalid_email',
+      'form.invalid_email',
+      'form.invalid_email',
+      'form.invalid_email',
     ])
   })
 
   it('rejects an empty value only if the field is required', () => {
-    expect(validateField({ name: 'order', required: true }, '  ')).toBe('pre.needed')
+    expect(validateField({ name: 'order', required: true }, '  ')).toBe('form.required')
     expect(validateField({ name: 'order' }, '')).toBeNull()
   })
 })
@@ -54,9 +54,9 @@ it('validates a custom field by its type, and labels it by language', () => {
   expect(['+49 (30) 1234-56', '１３８００１３８０００', 'call me'].map(value => validateField(mobile, value))).toEqual([
     null,
     null,
-    'pre.bad_phone',
+    'form.invalid_phone',
   ])
-  expect(validateField({ name: 'billing', type: 'email' }, 'wren')).toBe('pre.bad_email')
+  expect(validateField({ name: 'billing', type: 'email' }, 'wren')).toBe('form.invalid_email')
   expect(['it-CH', 'fr'].map(locale => describeField(mobile, t, locale).label)).toEqual(['Cellulare', 'Mobile'])
 })
 

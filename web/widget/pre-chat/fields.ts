@@ -7,10 +7,10 @@ import type { Key, Translator } from '../../ui/words.ts'
 export type Values = ReadonlyMap<string, string>
 
 const KNOWN = new Map<string, { textKey: Key; type?: Field['type']; autocomplete: string }>([
-  ['name', { textKey: 'pre.name', autocomplete: 'name' }],
-  ['email', { textKey: 'pre.email', type: 'email', autocomplete: 'email' }],
-  ['phone', { textKey: 'pre.phone', type: 'phone', autocomplete: 'tel' }],
-  ['company', { textKey: 'pre.company', autocomplete: 'organization' }],
+  ['name', { textKey: 'form.name', autocomplete: 'name' }],
+  ['email', { textKey: 'form.email', type: 'email', autocomplete: 'email' }],
+  ['phone', { textKey: 'form.phone', type: 'phone', autocomplete: 'tel' }],
+  ['company', { textKey: 'form.company', autocomplete: 'organization' }],
 ])
 const PHONE_DIGITS_MIN = 5
 const BYTES_MAX = 1024
@@ -45,10 +45,10 @@ export const fieldsOf = (fields: readonly Field[] = [], isOpen: boolean): readon
 
 export function validateField(field: Field, value = ''): Key | null {
   const text = value.trim()
-  if (!text) return field.required ? 'pre.needed' : null
+  if (!text) return field.required ? 'form.required' : null
   const type = typeOf(field)
   // Phone numbers are written in too many ways for a stricter check.
-  if (type === 'phone') return (text.match(/\p{Nd}/gu)?.length ?? 0) < PHONE_DIGITS_MIN ? 'pre.bad_phone' : null
+  if (type === 'phone') return (text.match(/\p{Nd}/gu)?.length ?? 0) < PHONE_DIGITS_MIN ? 'form.invalid_phone' : null
   if (type !== 'email') return null
-  return /^[^\s@]+@[^\s@.]+(\.[^\s@.]+)+$/.test(text) ? null : 'pre.bad_email'
+  return /^[^\s@]+@[^\s@.]+(\.[^\s@.]+)+$/.test(text) ? null : 'form.invalid_email'
 }

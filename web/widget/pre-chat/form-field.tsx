@@ -25,7 +25,7 @@ export function FormField({ id, label, isOptional, error, children }: FormFieldP
     <div class="field">
       <label for={id}>
         {label}
-        {isOptional && <span class="quiet"> {t('pre.optional')}</span>}
+        {isOptional && <span class="quiet"> {t('form.optional')}</span>}
       </label>
       {children({
         id,

@@ -40,9 +40,9 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   const isOpen = !isAway(site)
   const fields = fieldsOf(site.appearance.fields, isOpen)
   const messageError: Key | null = !message.trim()
-    ? 'pre.needed'
+    ? 'form.required'
     : byteLength(message.trim()) > TEXT_BYTES_MAX
-      ? 'talk.too_long'
+      ? 'chat.too_long'
       : null
   const privacy = safeHref(site.appearance.privacy_url ?? '')
   const minutes = replyMinutes(site)
@@ -61,16 +61,16 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   return (
     <main class="write">
       <Header
-        title={t(isOpen ? 'home.start' : 'shut.title')}
+        title={t(isOpen ? 'home.start' : 'away.title')}
         below={
           isOpen ? (
             minutes ? (
-              t('home.pace', { n: minutes })
+              t('home.reply_time', { n: minutes })
             ) : undefined
           ) : (
             <>
               <span class="dot" />
-              {t('shut.closed')}
+              {t('away.label')}
             </>
           )
         }
@@ -106,12 +106,12 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             onChange={value => setValues(before => new Map(before).set(field.name, value))}
           />
         ))}
-        <FormField id="message" label={t('pre.message')} error={isSubmitted ? messageError : null}>
+        <FormField id="message" label={t('form.message')} error={isSubmitted ? messageError : null}>
           {common => (
             <textarea
               {...common}
               rows={isOpen ? 4 : 5}
-              placeholder={t('pre.ask')}
+              placeholder={t('form.prompt')}
               value={message}
               onInput={event => chat.typing(event.currentTarget.value)}
             />
@@ -119,13 +119,13 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
         </FormField>
         <div class="write-foot">
           <button type="submit" class="btn main">
-            {t(isOpen ? 'pre.go' : 'shut.go')}
+            {t(isOpen ? 'form.submit' : 'away.submit')}
           </button>
           <p class="hint">
-            {t('pre.why')}{' '}
+            {t('form.hint')}{' '}
             {privacy && (
               <a href={privacy} target="_blank" rel="noopener noreferrer">
-                {t('pre.privacy')}
+                {t('form.privacy')}
               </a>
             )}
           </p>

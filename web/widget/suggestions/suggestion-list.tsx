@@ -4,7 +4,7 @@ import { LIST_ID, type Suggestions } from './use-suggestions.ts'
 
 /** Suggested questions above the text field, which keeps the focus. */
 export function SuggestionList({ questions, at, pick }: Suggestions) {
-  const title = useTranslator()('talk.suggestions')
+  const title = useTranslator()('chat.suggestions')
   return (
     <>
       <p class="sr" role="status">
