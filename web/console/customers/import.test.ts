@@ -82,7 +82,7 @@ describe('reading a file', () => {
       { name: 'Ada', email: 'ada@home.example' },
       { name: 'Mei', phone: '13800138000' },
     ])
-    const causes = ['duplicate', 'no_identity', 'bad_email', 'rounded', 'bad_choice', 'too_long']
+    const causes = ['duplicate', 'no_identity', 'invalid_email', 'rounded', 'invalid_choice', 'too_long']
     expect(rejected).toEqual(causes.map((cause, at) => `${at + 3} import.${cause}`))
   })
 
