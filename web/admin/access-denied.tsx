@@ -9,7 +9,7 @@ export function AccessDenied() {
   const site = useSite()
   const role = site.role
   return (
-    <main class="not-yours">
+    <main class="access-denied">
       <Icon path={desk} />
       <h1>{t('admin.access_denied')}</h1>
       <p>
@@ -19,11 +19,11 @@ export function AccessDenied() {
           site: site.account.site,
         })}
       </p>
-      <p class="form-do">
+      <p class="form-actions">
         <button type="button" class="btn" onClick={() => void site.logout()}>
           {t('sign_in.sign_out')}
         </button>
-        <a class="btn main" href="../console/">
+        <a class="btn primary" href="../console/">
           {t('admin.open_console')}
         </a>
       </p>

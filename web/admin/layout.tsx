@@ -35,28 +35,28 @@ export function Layout() {
   if (!page) return null
   return (
     <div class={`admin ${isMenuOpen ? 'has-menu' : ''}`}>
-      <header class="top">
+      <header class="topbar">
         <button
           type="button"
-          class="ib"
+          class="icon-button"
           aria-label={t(isMenuOpen ? 'close' : 'admin.menu')}
           aria-expanded={isMenuOpen}
           onClick={() => setMenuOpen(!isMenuOpen)}
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="cut">{t(page.name)}</span>
+        <span class="truncate">{t(page.name)}</span>
       </header>
       <Navigation pages={pages} page={page} />
       <main class="pane" ref={main} aria-label={t(page.name)}>
         <Onboarding section={shown} />
         {page.sections.length > 1 && (
-          <nav class="seg tabs-of-page" aria-label={t(page.name)}>
+          <nav class="segmented page-tabs" aria-label={t(page.name)}>
             {page.sections.map(({ id, name }) => (
               <a
                 key={id}
                 href={`#${id}`}
-                class={id === shown ? 'on' : ''}
+                class={id === shown ? 'active' : ''}
                 aria-current={id === shown ? 'page' : undefined}
               >
                 {t(name)}
@@ -75,16 +75,16 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
   const t = useWords()
   const site = useSite()
   return (
-    <nav class="side" aria-label={t('admin.title')}>
+    <nav class="sidebar" aria-label={t('admin.title')}>
       <MenuRoot
-        buttonClass="self"
+        buttonClass="current-user"
         label={site.account.site}
         button={
           <>
-            <span class="av c1 s24">
+            <span class="avatar color-1 size-24">
               <Icon path={desk} size={14} />
             </span>
-            <span class="cut" dir="auto">
+            <span class="truncate" dir="auto">
               {site.account.site}
             </span>
             <Icon path={down} size={14} />
@@ -108,15 +108,15 @@ function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
         <a
           key={each.name}
           href={`#${each.sections[0].id}`}
-          class={`nav ${each === page ? 'on' : ''}`}
+          class={`nav-item ${each === page ? 'active' : ''}`}
           aria-current={each === page ? 'page' : undefined}
         >
           <Icon path={each.icon} size={16} />
           <span>{t(each.name)}</span>
         </a>
       ))}
-      <span class="gap" />
-      <a class="nav" href="../console/">
+      <span class="spacer" />
+      <a class="nav-item" href="../console/">
         <Icon path={external} size={16} />
         <span>{t('admin.open_console')}</span>
       </a>

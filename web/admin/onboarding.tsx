@@ -35,12 +35,12 @@ export function Onboarding({ section }: { section: string }) {
     location.hash = sectionId
   }
   return (
-    <section class="set-up" aria-label={t('setup.title')}>
+    <section class="onboarding" aria-label={t('setup.title')}>
       <ol>
         {STEPS.map(([name, sectionId], index) => (
           <li
             key={name}
-            class={index === current ? 'on' : index < current ? 'done' : ''}
+            class={index === current ? 'active' : index < current ? 'done' : ''}
             aria-current={index === current ? 'step' : undefined}
           >
             {sectionId ? <a href={`#${sectionId}`}>{t(`setup.${name}`)}</a> : t(`setup.${name}`)}
@@ -50,11 +50,11 @@ export function Onboarding({ section }: { section: string }) {
       <p>{t(`setup.${step[0]}_hint`)}</p>
       <p class="save-row">
         {next?.[1] ? (
-          <a class="btn main" href={`#${next[1]}`} onClick={event => void saveAndOpen(event, next[1])}>
+          <a class="btn primary" href={`#${next[1]}`} onClick={event => void saveAndOpen(event, next[1])}>
             {t('setup.next', { step: t(`setup.${next[0]}`) })}
           </a>
         ) : (
-          <a class="btn main" href="../console/" onClick={end}>
+          <a class="btn primary" href="../console/" onClick={end}>
             {t('setup.open_console')}
           </a>
         )}

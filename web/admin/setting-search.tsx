@@ -29,7 +29,7 @@ export function SettingSearch() {
   }, [])
   return (
     <>
-      <button type="button" class="find" onClick={() => setOpen(true)}>
+      <button type="button" class="search-button" onClick={() => setOpen(true)}>
         <Icon path={search} size={16} />
         <span>{t('admin.search')}</span>
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
@@ -110,7 +110,7 @@ function revealSetting(label: string) {
     found.scrollIntoView({ block: 'center' })
     const field = found instanceof HTMLLabelElement ? found.control : null
     const nearby = found
-      .closest('.opt, fieldset, .field')
+      .closest('.switch-row, fieldset, .field')
       ?.querySelector<HTMLElement>('input, button, select, textarea')
     ;(field ?? nearby ?? found).focus()
   }

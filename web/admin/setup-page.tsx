@@ -51,7 +51,7 @@ export function SetupPage({ nodes, link, onLogin }: Props) {
         return { text: detail || t(text) }
       }}
     >
-      <p class="quiet">{t('create_site.description')}</p>
+      <p class="muted">{t('create_site.description')}</p>
     </LoginForm>
   )
 }

@@ -29,17 +29,17 @@ export function Layout() {
   }, [])
   return (
     <div class={`cluster ${isMenuOpen ? 'has-menu' : ''}`}>
-      <header class="top">
+      <header class="topbar">
         <button
           type="button"
-          class="ib"
+          class="icon-button"
           aria-label={t(isMenuOpen ? 'close' : 'cluster.menu')}
           aria-expanded={isMenuOpen}
           onClick={() => setMenuOpen(!isMenuOpen)}
         >
           <Icon path={isMenuOpen ? close : menu} />
         </button>
-        <span class="cut">{t(section.name)}</span>
+        <span class="truncate">{t(section.name)}</span>
       </header>
       <Navigation shown={section.id} />
       <main class="pane" aria-label={t(section.name)}>
@@ -54,36 +54,41 @@ function Navigation({ shown }: { shown: string }) {
   const { signOut, role } = useClusterSession()
   const [isDark, setDark] = useState(() => currentTheme() === 'dark')
   return (
-    <nav class="side" aria-label={t('cluster.title')}>
-      <p class="self">
-        <span class="av c1 s24">
+    <nav class="sidebar" aria-label={t('cluster.title')}>
+      <p class="current-user">
+        <span class="avatar color-1 size-24">
           <Icon path={desk} size={14} />
         </span>
-        <span class="cut">{t('cluster.title')}</span>
+        <span class="truncate">{t('cluster.title')}</span>
       </p>
       {sections
         .filter(section => roleIncludes(role, section.role))
         .map(({ id, name, icon }) => (
-          <a key={id} href={`#/${id}`} class={`nav ${id === shown ? 'on' : ''}`} aria-current={id === shown && 'page'}>
+          <a
+            key={id}
+            href={`#/${id}`}
+            class={`nav-item ${id === shown ? 'active' : ''}`}
+            aria-current={id === shown && 'page'}
+          >
             <Icon path={icon} size={16} />
-            <span class="cut">{t(name)}</span>
+            <span class="truncate">{t(name)}</span>
           </a>
         ))}
-      <span class="gap" />
+      <span class="spacer" />
       <button
         type="button"
-        class="nav"
+        class="nav-item"
         onClick={() => {
           toggleTheme()
           setDark(!isDark)
         }}
       >
         <Icon path={theme} size={16} />
-        <span class="cut">{t(isDark ? 'cluster.light' : 'cluster.dark')}</span>
+        <span class="truncate">{t(isDark ? 'cluster.light' : 'cluster.dark')}</span>
       </button>
-      <button type="button" class="nav" onClick={signOut}>
+      <button type="button" class="nav-item" onClick={signOut}>
         <Icon path={logout} size={16} />
-        <span class="cut">{t('cluster.logout')}</span>
+        <span class="truncate">{t('cluster.logout')}</span>
       </button>
     </nav>
   )

@@ -40,7 +40,15 @@ export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (lo
       }
     >
       {/* Password managers need a username to store the password under. */}
-      <input class="sr" name="name" value="admin" autocomplete="username" readOnly tabIndex={-1} aria-hidden="true" />
+      <input
+        class="sr-only"
+        name="name"
+        value="admin"
+        autocomplete="username"
+        readOnly
+        tabIndex={-1}
+        aria-hidden="true"
+      />
     </LoginForm>
   )
 }

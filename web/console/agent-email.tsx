@@ -48,7 +48,7 @@ export function AgentEmail() {
       <label class="field">
         <span>{t('profile_email.label')}</span>
         <input
-          class="in"
+          class="input"
           type="email"
           autocomplete="email"
           value={email}
@@ -66,10 +66,10 @@ export function AgentEmail() {
       {canSave && (
         <label class="field">
           <span>{t('profile_email.password')}</span>
-          <input class="in" type="password" name="password" autocomplete="current-password" required />
+          <input class="input" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
-      <p class={`hint ${isBad ? 'bad' : ''}`} role={isBad ? 'alert' : 'status'}>
+      <p class={`hint ${isBad ? 'error' : ''}`} role={isBad ? 'alert' : 'status'}>
         {result && t(result)}
       </p>
       <button type="submit" class="btn" aria-disabled={!canSave}>

@@ -10,7 +10,7 @@ export function ConnectionBanner() {
   return (
     <div role="status">
       {connection === 'offline' && (
-        <p class="strip warn">
+        <p class="banner warn">
           <Icon path={retry} size={16} />
           {t('connection.reconnecting')}
         </p>

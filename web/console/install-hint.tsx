@@ -17,8 +17,8 @@ export function InstallHint() {
   }
   if (!isShown) return null
   return (
-    <p class="strip">
-      <span class="gap">{t('notifications.install')}</span>
+    <p class="banner">
+      <span class="spacer">{t('notifications.install')}</span>
       <button type="button" class="btn small" onClick={dismiss}>
         {t('composer.dismiss')}
       </button>

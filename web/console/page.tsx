@@ -22,7 +22,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
     <main class="page" aria-label={t(`inbox.${name}`)}>
       <button
         type="button"
-        class="ib to-side"
+        class="icon-button sidebar-toggle"
         aria-label={t('inbox.show_views')}
         onClick={() => screen.showCover('side')}
       >
@@ -45,7 +45,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
       )}
       <ConnectionBanner />
       {refused && (
-        <p class="strip warn" role="alert">
+        <p class="banner warn" role="alert">
           {t('transfer.failed')}
         </p>
       )}

@@ -15,7 +15,7 @@ export function PasswordLinkNotice() {
     desk.logoutEverywhere().catch(() => setFailed(true))
   }
   return (
-    <div class="strip warn stacked" role="alert">
+    <div class="banner warn stacked" role="alert">
       <p>{t('password.link_notice', { time: formatFutureTime(passwordLinkExpiresMs, t) })}</p>
       <p>{t('password.link_hint')}</p>
       <button type="button" class="btn small" onClick={revoke}>

@@ -57,13 +57,19 @@ export function Workspace({ screen }: { screen: Screen }) {
   const Opened = dialog && DIALOGS[dialog]
   return (
     <ScreenContext.Provider value={screen}>
-      <div class={`workplace ${chosen ? 'has-talk' : ''} ${cover ? `shows-${cover}` : ''}`}>
+      <div class={`workspace ${chosen ? 'has-conversation' : ''} ${cover ? `shows-${cover}` : ''}`}>
         <Sidebar />
         {page ? <FullPage {...page} /> : <ConversationList />}
         {chosen ? <ConversationPane key={chosen} session={chosen} target={target} /> : !page && <NoConversation />}
         {chosen && <VisitorPane key={chosen} session={chosen} />}
         {cover && (
-          <button type="button" class="cover" tabIndex={-1} aria-hidden="true" onClick={() => screen.showCover(null)} />
+          <button
+            type="button"
+            class="backdrop"
+            tabIndex={-1}
+            aria-hidden="true"
+            onClick={() => screen.showCover(null)}
+          />
         )}
         <Tabs />
       </div>

@@ -37,7 +37,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
   const other: Language = language === 'en' ? 'zh-CN' : 'en'
   return (
     <>
-      <aside class="try">
+      <aside class="demo-intro">
         <p>
           <b>{text.note}</b> {text.steps.replace('{site}', () => site)}
         </p>
@@ -45,7 +45,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
           {text.agent}
         </a>
       </aside>
-      <header class="top">
+      <header class="topbar">
         <a class="logo" href="#top">
           pinemoss
         </a>
@@ -102,7 +102,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
                     </button>
                     <button
                       type="button"
-                      class="ask"
+                      class="ask-link"
                       onClick={() => chat.push(['prefill', text.question.replace('{name}', title)])}
                     >
                       {text.ask}
@@ -114,7 +114,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
           </ul>
         </section>
       </main>
-      <footer class="foot">{text.foot}</footer>
+      <footer class="footer">{text.foot}</footer>
     </>
   )
 }

@@ -34,7 +34,7 @@ export function App({ base }: { base: string }) {
         <label for="token">{t('docs.token')}</label>
         <input
           id="token"
-          class="in"
+          class="input"
           type="password"
           autocomplete="off"
           aria-describedby="token-hint"

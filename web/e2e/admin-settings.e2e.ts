@@ -136,8 +136,8 @@ test("a switch hides the team's pictures in the widget", async () => {
   const countAvatarGroups = async (settings: object) => {
     await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
     const panel = await openWidget(await node.open('/'))
-    await panel.locator('.start').waitFor()
-    return panel.locator('.faces').count()
+    await panel.locator('.start-card').waitFor()
+    return panel.locator('.avatars').count()
   }
   expect(await countAvatarGroups({ agents: [{ name: 'Olga' }] })).toBe(1)
   await follow('Appearance')

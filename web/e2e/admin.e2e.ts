@@ -239,7 +239,7 @@ test('all other pages load without errors', async () => {
   ] as const) {
     await open(name)
     await page.getByRole('heading', { name: title, exact: true }).waitFor()
-    await until(`${name} is loaded`, 10_000, async () => (await page.locator('.ghosts').count()) === 0)
+    await until(`${name} is loaded`, 10_000, async () => (await page.locator('.skeleton').count()) === 0)
     expect(await page.getByRole('alert').allInnerTexts(), name).toEqual(expect.not.arrayContaining([/./]))
   }
   // The only expected console error is the 412 from the conflicting change to the rules.

@@ -69,7 +69,7 @@ async function visitorAsks(text: string): Promise<FrameLocator> {
 }
 
 /** A bot's complete answers. Agents' messages are Markdown too, and have the class `text`. */
-const answers = (widget: FrameLocator) => widget.locator('.said:not(.is-streaming) .markdown:not(.text)')
+const answers = (widget: FrameLocator) => widget.locator('.message:not(.is-streaming) .markdown:not(.text)')
 const openView = (name: string) =>
   agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
 const firstRow = () => agent.locator('.options .row:not(.done)').first()
@@ -207,7 +207,7 @@ test('an agent takes over during a streamed answer, and the bot stays silent', a
 
 test('assist drafts, translates and summarizes, and only the summary reads notes', async () => {
   await agent.getByRole('button', { name: 'Note', exact: true }).click()
-  await agent.locator('.compose textarea').fill('Batch 7 is faulty')
+  await agent.locator('.composer textarea').fill('Batch 7 is faulty')
   await agent.keyboard.press('Enter')
   await agent.locator('.note-text', { hasText: 'Batch 7' }).waitFor()
   await agent.getByRole('button', { name: 'Reply', exact: true }).click()
@@ -222,7 +222,7 @@ test('assist drafts, translates and summarizes, and only the summary reads notes
   await expect.poll(() => replyField(agent).inputValue()).toBe('Reseal the seams once a year.')
   await agent.locator('.replacement').getByRole('link').waitFor()
 
-  await agent.locator('.said.they').getByRole('button', { name: 'Message actions' }).press('Enter')
+  await agent.locator('.message.they').getByRole('button', { name: 'Message actions' }).press('Enter')
   await agent.getByRole('menuitem', { name: 'Translate' }).click()
   ;(await llm.nextCall()).end('Does it leak?')
   await agent.locator('.translation').getByText('Does it leak?').waitFor()

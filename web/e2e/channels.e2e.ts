@@ -45,7 +45,7 @@ test('WeChat replies count against the quota, and a failed one is resent', async
   await sheet.getByText('Last message:').waitFor()
   await agent.getByRole('option').filter({ hasText: 'WeChat' }).click()
   await agent.getByText('5 messages left').waitFor()
-  const message = (text: string) => agent.locator('.said').filter({ hasText: text })
+  const message = (text: string) => agent.locator('.message').filter({ hasText: text })
   const reply = async (text: string, state: RegExp) => {
     await replyField(agent).fill(text)
     await replyField(agent).press('Enter')

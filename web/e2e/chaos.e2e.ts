@@ -126,7 +126,7 @@ const readPageState = async (page: Page): Promise<PageState> => {
       clients: Object.fromEntries(
         [...document.querySelectorAll('.nodes > li')].map(node => [
           node.querySelector('h2')?.textContent ?? '',
-          Number(node.querySelector('.main-figures dd')?.textContent) || 0,
+          Number(node.querySelector('.primary-stats dd')?.textContent) || 0,
         ]),
       ),
     }

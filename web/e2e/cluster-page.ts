@@ -9,7 +9,7 @@ export function shownLeaders(page: Page): Promise<Leaders> {
     const nodes = [...document.querySelectorAll('.shards thead th')].map(cell => cell.textContent ?? '')
     const rows = [...document.querySelectorAll('.shards tbody tr')].map(row => {
       const cells = [...row.children]
-      const leads = cells.findIndex(cell => cell.querySelector('.lead'))
+      const leads = cells.findIndex(cell => cell.querySelector('.leader'))
       const shard = /g\d+/.exec(cells[0]?.textContent ?? '')?.[0] ?? ''
       return [shard, leads > 0 ? (nodes[leads] ?? '') : ''] as const
     })

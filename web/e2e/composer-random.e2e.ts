@@ -121,18 +121,18 @@ class Shift {
       .getByRole('main', { name: `Conversation with ${this.#current.name}` })
       .locator('textarea')
       .waitFor()
-    this.#kind = (await page.locator('.compose.private').count()) ? 'note' : 'message'
+    this.#kind = (await page.locator('.composer.private').count()) ? 'note' : 'message'
   }
 
   async note() {
-    await page.locator('.modes').getByRole('button', { name: 'Note' }).click()
+    await page.locator('.composer-modes').getByRole('button', { name: 'Note' }).click()
     this.#kind = 'note'
   }
 
   /** The button is missing, or about to disappear, once the conversation has ended. */
   async reply() {
     if (!this.#open.includes(this.#current)) return
-    await page.locator('.modes').getByRole('button', { name: 'Reply' }).click()
+    await page.locator('.composer-modes').getByRole('button', { name: 'Reply' }).click()
     this.#kind = 'message'
   }
 
@@ -152,7 +152,7 @@ class Shift {
     await page.keyboard.press('Escape')
     await page.keyboard.type(`${this.#pick(['Dear customer', 'Here you are', 'every order'])} ${this.#tag()}`)
     await this.enter()
-    await page.locator('.compose textarea').click()
+    await page.locator('.composer textarea').click()
   }
 
   /** Whichever field the composer shows, the new text is for the note. */
@@ -172,12 +172,12 @@ class Shift {
     await editor.pressSequentially(` ${this.#tag('note')}`)
     await page.keyboard.press(this.#pick(['Enter', 'Enter', 'Escape']))
     await editor.waitFor({ state: 'detached' })
-    await page.locator('.compose textarea').click()
+    await page.locator('.composer textarea').click()
   }
 
   async macro() {
     if (this.#kind === 'message') this.macros.set(this.#current, (this.macros.get(this.#current) ?? 0) + 1)
-    await page.locator('.compose textarea').fill('\\thanks')
+    await page.locator('.composer textarea').fill('\\thanks')
     await this.enter()
   }
 }

@@ -21,7 +21,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.stop())
 
-const field = () => page.locator('.compose textarea')
+const field = () => page.locator('.composer textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
 const press = (key: string) => page.keyboard.press(key)
 const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
@@ -67,7 +67,7 @@ test("an agent's formatting is previewed and rendered, and a visitor's is not", 
   await page.getByRole('region', { name: 'Preview' }).getByRole('link', { name: 'returns' }).waitFor()
   await press('Enter')
   await expectSent(ann, ['message: 2*3*4 is **big**\n- snake_case_name\n- [returns](https://shop.example/r)'])
-  const sent = page.locator('.said.me .markdown')
+  const sent = page.locator('.message.me .markdown')
   await expect
     .poll(() => sent.locator('p, strong, li').allTextContents())
     .toEqual(['2*3*4 is big', 'big', 'snake_case_name', 'returns'])
@@ -77,7 +77,7 @@ test("an agent's formatting is previewed and rendered, and a visitor's is not", 
 
 test('a reply is "Delivered" only once the visitor has received it', async () => {
   const bob = await open('Bob')
-  const state = page.locator('.said.me .meta').last()
+  const state = page.locator('.message.me .meta').last()
   await field().fill('One')
   await press('Enter')
   await state.getByText('Delivered').waitFor()
@@ -132,7 +132,7 @@ test('a note shows whom it notifies', async () => {
   await expectSent(fay, ['note: 请＠ALDER看看, @Samuel too'])
   const { events } = await node.api<{ events: SessionEvent[] }>('GET', `conversations/${fay.session}/events`)
   expect(events.find(({ kind }) => kind === 'note')?.mentions).toEqual(['a2'])
-  await expect.poll(() => page.locator('.at-name').allTextContents()).toEqual(['＠ALDER'])
+  await expect.poll(() => page.locator('.mention-name').allTextContents()).toEqual(['＠ALDER'])
 })
 
 test('a personal canned reply is saved from the composer, used, renamed and deleted', async () => {
@@ -186,5 +186,5 @@ test('the emoji picker opens after the node is gone', async () => {
   for (const each of node.cluster.nodes) node.cluster.kill(each)
   await button.click()
   await other.getByRole('button', { name: '🎉' }).click()
-  await expect.poll(() => other.locator('.compose textarea').inputValue()).toBe('🎉')
+  await expect.poll(() => other.locator('.composer textarea').inputValue()).toBe('🎉')
 })

@@ -19,7 +19,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.stop())
 
-const field = (where = page) => where.locator('.compose textarea')
+const field = (where = page) => where.locator('.composer textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
 const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
 const expectDraft = (text: string, where = page) => expect.poll(() => field(where).inputValue()).toBe(text)
@@ -131,7 +131,7 @@ test('macros run only from a reply, and list every step', async () => {
   await click('Reply')
   await page.keyboard.type('\\ref')
   await page.getByText('Resolve conversation').waitFor()
-  await expect.poll(() => page.locator('.suggestions .keys-line').textContent()).toContain('↵run')
+  await expect.poll(() => page.locator('.suggestions .keyboard-hints').textContent()).toContain('↵run')
   await page.keyboard.press('Enter')
   await expect.poll(() => stateOf(eve)).toMatchObject({ state: 'closed' })
 })
@@ -225,7 +225,7 @@ test('a reply is kept when a supervisor takes over, and does not become a note',
     await send('R-1234')
     await expectDraft('Your number is R-1234')
     await click('Take over')
-    await page.locator('.strip.watched').waitFor({ state: 'detached' })
+    await page.locator('.banner.assigned-elsewhere').waitFor({ state: 'detached' })
     await field().press('Enter')
     await expectSent(jo, ['message: Your number is R-1234'])
   } finally {

@@ -32,7 +32,7 @@ const dialog = () => page.getByRole('dialog')
 const poll = <T>(read: () => Promise<T>) => expect.poll(read)
 const customerOf = (session: string) => node.api<Customer>('GET', `customers/${session}`)
 const conversationOf = (session: string) => node.api<ConversationView>('GET', `conversations/${session}`)
-const names = () => page.locator('.customer-table a > .cut').allTextContents()
+const names = () => page.locator('.customer-table a > .truncate').allTextContents()
 
 async function expectAccessible(name: string) {
   expect.soft(await axeViolations(page), name).toEqual([])
@@ -50,7 +50,7 @@ test('contact details are corrected beside a conversation, and a block takes eff
   await poll(async () => (await customerOf(session)).email).toBe('mia@hme.example')
   await goTo(`#all/${session}`)
   const panel = page.getByRole('complementary', { name: 'Visitor' })
-  await poll(() => panel.locator('.kv > div').allTextContents()).toContain('What is it about?Returns')
+  await poll(() => panel.locator('.detail-list > div').allTextContents()).toContain('What is it about?Returns')
 
   await edit('Edit email', 'mia@')
   await panel.getByText('Enter a valid email address.').waitFor()

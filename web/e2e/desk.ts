@@ -80,7 +80,7 @@ export class ConsoleHarness {
       const { events } = await this.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events?limit=200`)
       const texts = events.flatMap(({ kind, text }) => ((kind === 'message' || kind === 'note') && text ? [text] : []))
       expected = texts.join('\n')
-      shown = (await page.locator('.said .m .text, .note-text').allTextContents()).join('\n')
+      shown = (await page.locator('.message .message-bubble .text, .note-text').allTextContents()).join('\n')
       return shown === expected
     }).catch(error => {
       throw new Error(`${error}\n--- shown\n${shown}\n--- expected\n${expected}`)
@@ -97,7 +97,9 @@ export class ConsoleHarness {
       expected = lines.map(({ session, text }) => `${session} ${text}`).join('\n')
       const rows = await page
         .locator('.options .row')
-        .evaluateAll(all => all.map(row => [row.id.replace('row-', ''), row.querySelector('.words')?.textContent]))
+        .evaluateAll(all =>
+          all.map(row => [row.id.replace('row-', ''), row.querySelector('.row-preview')?.textContent]),
+        )
       shown = rows.map(([session, words]) => `${session} ${words?.replace(/^(You|fern|alder): /, '')}`).join('\n')
       return shown === expected
     }).catch(error => {

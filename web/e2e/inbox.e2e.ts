@@ -188,10 +188,10 @@ test('the console can be installed as an app under a proxy subpath', async () =>
 
 test("a supervisor's menu switches the language and links to reports", async () => {
   const other = await node.logIn('/desk/console/', 'alder')
-  await other.locator('.self').click()
+  await other.locator('.current-user').click()
   await other.getByRole('menuitem', { name: '简体中文' }).click()
   await other.getByRole('heading', { name: '我的对话' }).waitFor()
-  await other.locator('.self').click()
+  await other.locator('.current-user').click()
   await other.getByRole('menuitem', { name: '报表与设置' }).click()
   await other.waitForURL(/\/admin\//)
   await other.locator('html[lang=zh-CN]').waitFor()

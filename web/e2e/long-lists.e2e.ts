@@ -68,10 +68,10 @@ async function scroll(page: Page): Promise<number[]> {
 const open = (page: Page) =>
   page.evaluate(async () => {
     const times: number[] = []
-    const firstMessage = () => document.querySelector('[role=log] .said .text')?.textContent
+    const firstMessage = () => document.querySelector('[role=log] .message .text')?.textContent
     for (let round = 0; round < 15; round++) {
       const row = document.querySelectorAll<HTMLElement>('.options .row')[round % 2 ? 9 : 11]
-      const expected = row?.querySelector('.words')?.textContent
+      const expected = row?.querySelector('.row-preview')?.textContent
       const startedAt = performance.now()
       row?.click()
       while (firstMessage() !== expected) await new Promise(resolve => requestAnimationFrame(resolve))

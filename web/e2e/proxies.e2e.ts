@@ -73,7 +73,7 @@ async function reply(text: string) {
 async function expectAllDelivered(panel: FrameLocator) {
   await until(`the agent has all of ${sent}`, 20_000, () => agent.texts.length >= before + sent.length)
   expect(agent.texts.slice(before)).toEqual(sent)
-  const shown = () => panel.locator('.said .text').allTextContents()
+  const shown = () => panel.locator('.message .text').allTextContents()
   await until(`the visitor has all of ${sent}`, 20_000, async () => (await shown()).length >= sent.length)
   expect(await shown()).toEqual(sent)
 }

@@ -58,7 +58,7 @@ test.each([
   for (const { id, name } of pagesFor(role).flatMap(({ sections }) => sections)) {
     await page.goto(`${node.base}admin/#${id}`)
     await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
-    await page.locator('.ghosts').first().waitFor({ state: 'detached' })
+    await page.locator('.skeleton').first().waitFor({ state: 'detached' })
   }
   expect(refused).toEqual([])
 })

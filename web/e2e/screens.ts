@@ -116,7 +116,7 @@ export class Screens {
 function isReady(): boolean {
   if (/^\/(console|admin|cluster)\//.test(location.pathname)) return 'ready' in document.body.dataset
   const seen = [...document.querySelectorAll('main')].some(screen => screen.offsetParent !== null)
-  return seen && document.querySelector('.lines') === null
+  return seen && document.querySelector('.skeleton-lines') === null
 }
 
 /** Returns axe's accessibility violations, one line each. */

@@ -53,11 +53,11 @@ async function expectAccessible(page: Page) {
   expect(await axeViolations(page)).toEqual([])
 }
 
-const expectConsole = (page: Page, name: string) => page.locator('.self').getByText(name).waitFor()
+const expectConsole = (page: Page, name: string) => page.locator('.current-user').getByText(name).waitFor()
 
 async function signOut(page: Page) {
   await page.keyboard.press('Escape')
-  await page.locator('.self').click()
+  await page.locator('.current-user').click()
   await page.getByRole('menuitem', { name: 'Sign out' }).click()
 }
 

@@ -147,7 +147,7 @@ export function attachFile(page: Page, how: 'drop' | 'paste', name: string): Pro
       data.items.add(new File(['1'], name, { type: 'text/plain' }))
       const init = { bubbles: true, cancelable: true, dataTransfer: data, clipboardData: data }
       const event = how === 'drop' ? new DragEvent(how, init) : new ClipboardEvent(how, init)
-      document.querySelector('.compose textarea')?.dispatchEvent(event)
+      document.querySelector('.composer textarea')?.dispatchEvent(event)
     },
     [how, name] as const,
   )

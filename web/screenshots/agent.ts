@@ -78,7 +78,7 @@ async function chat(studio: Studio, agent: Page): Promise<void> {
   await select(agent, visitor)
   await send(composer(agent), chat[1], widget)
   await send(studio.field(widget, 'chat.placeholder'), chat[2], agent.getByRole('log'))
-  await studio.click(main.locator('.compose'), 'composer.note')
+  await studio.click(main.locator('.composer'), 'composer.note')
   await composer(agent).pressSequentially('@')
   await agent.getByRole('option', { name: owner.name }).click()
   await agent.keyboard.type(note)

@@ -180,7 +180,7 @@ function replaceTexts(pairs: [string, string][]): void {
   }
 }
 
-export const composer = (console_: Page): Locator => console_.locator('.compose textarea')
+export const composer = (console_: Page): Locator => console_.locator('.composer textarea')
 
 /** Sends a message, and waits until the other side shows it. */
 export async function send(field: Locator, text: string, receiver: Scope): Promise<void> {

@@ -108,7 +108,7 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
   const main = owner.getByRole('main')
   await studio.click(owner, 'inbox.all')
   await select(owner, studio.shop.customers[0][0])
-  await studio.click(main.locator('.compose'), 'composer.note')
+  await studio.click(main.locator('.composer'), 'composer.note')
   await composer(owner).fill(studio.shop.advice)
   await studio.click(main, 'composer.add_note')
   await studio.save('take-over', owner)

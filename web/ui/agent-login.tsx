@@ -69,7 +69,7 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
       }}
     >
       {wasSignedOut && (
-        <p class="quiet" role="status">
+        <p class="muted" role="status">
           {t('sign_in.session_expired')}
         </p>
       )}

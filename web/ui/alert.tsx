@@ -16,12 +16,12 @@ export function Alert({ text, detail, children }: AlertProps) {
   return (
     <div role="alert">
       {text && (
-        <p class="alarm">
+        <p class="alert">
           <Icon path={warn} size={16} />
           <span>
             {text}
             {detail && (
-              <span class="told" lang="en" dir="auto">
+              <span class="error-detail" lang="en" dir="auto">
                 {detail}
               </span>
             )}

@@ -60,18 +60,18 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
             <tbody>
               {shown.map(({ seq, ts_ms, who, method, target, phase, status, address }) => (
                 <tr key={seq}>
-                  <td class="num">{time.format(ts_ms)}</td>
+                  <td class="numeric">{time.format(ts_ms)}</td>
                   <td dir="auto">{nameOf(who)}</td>
                   <td>
                     {aboutOf(target) && <span>{aboutOf(target)} </span>}
-                    <code class="quiet">
+                    <code class="muted">
                       {method} {target.replace(/^\/(admin\/)?v1\//, '')}
                     </code>
                     {phase === 'refused' && <span class="tag warn">{t('audit.denied')}</span>}
                     {phase === 'begun' && <span class="tag">{t('audit.outcome_unknown')}</span>}
                     {phase === 'done' && status >= 400 && <span class="tag warn">{status}</span>}
                   </td>
-                  <td class="quiet num">{address}</td>
+                  <td class="muted numeric">{address}</td>
                 </tr>
               ))}
             </tbody>

@@ -23,7 +23,7 @@ export function Avatar(props: {
   const picture = safeHref(props.picture ?? '')
   const hasPicture = picture !== null && picture !== broken
   return (
-    <span class={`av s${size} c${colorOf(id)}`} aria-hidden="true">
+    <span class={`avatar size-${size} color-${colorOf(id)}`} aria-hidden="true">
       {hasPicture && <img src={picture} alt="" onError={() => setBroken(picture)} />}
       {!hasPicture && (initials(name ?? '') || <Icon path={desk} size={16} />)}
       {props.isOnline && <span class="dot online" />}

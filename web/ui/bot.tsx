@@ -11,7 +11,7 @@ export const botName = (bot: Bot) => truncate(sanitizeName(bot.name), NAME_MAX)
 
 export function BotAvatar({ size }: { size: 24 | 28 | 36 }) {
   return (
-    <span class={`av s${size} c3`} aria-hidden="true">
+    <span class={`avatar size-${size} color-3`} aria-hidden="true">
       <Icon path={robot} size={size > 28 ? 20 : 16} />
     </span>
   )

@@ -107,8 +107,8 @@ export function DocumentLines({ name, below }: { name: string; below: string }) 
       <span class="document-icon">
         <Icon path={fileIcon} />
       </span>
-      <span class="document-lines">
-        <b class="cut" dir="auto">
+      <span class="document-info">
+        <b class="truncate" dir="auto">
           {name}
         </b>
         <small>{below}</small>

@@ -32,24 +32,24 @@ export function ImageViewer({ images, first, onClose }: ImageViewerProps) {
     <div class="viewer-root" onKeyDown={onKeyDown} onClick={event => event.stopPropagation()}>
       <Modal class="viewer" label={t('file.image', { name })} onClose={onClose}>
         <div class="viewer-bar">
-          <span class="cut" dir="auto" role="status">
+          <span class="truncate" dir="auto" role="status">
             {name}
           </span>
           <a href={href} target="_blank" rel="noopener noreferrer">
             {t('file.original')}
           </a>
-          <button type="button" class="ib" data-first aria-label={t('close')} onClick={onClose}>
+          <button type="button" class="icon-button" data-first aria-label={t('close')} onClick={onClose}>
             <Icon path={close} />
           </button>
         </div>
         <img key={href} src={href} alt={t('file.image', { name })} />
         {images.length > 1 && (
-          <div class="viewer-steps">
-            <button type="button" class="ib" aria-label={t('file.previous')} onClick={() => step(-1)}>
+          <div class="viewer-nav">
+            <button type="button" class="icon-button" aria-label={t('file.previous')} onClick={() => step(-1)}>
               <Icon path={back} flips />
             </button>
-            <span class="num" dir="ltr">{`${at + 1} / ${images.length}`}</span>
-            <button type="button" class="ib" aria-label={t('file.next')} onClick={() => step(1)}>
+            <span class="numeric" dir="ltr">{`${at + 1} / ${images.length}`}</span>
+            <button type="button" class="icon-button" aria-label={t('file.next')} onClick={() => step(1)}>
               <Icon path={nextIcon} flips />
             </button>
           </div>

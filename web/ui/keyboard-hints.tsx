@@ -11,7 +11,7 @@ export function KeyboardHints({
 }) {
   const t = useWords()
   return (
-    <p class="keys-line" aria-hidden="true">
+    <p class="keyboard-hints" aria-hidden="true">
       <span>
         <kbd>↑</kbd>
         <kbd>↓</kbd>

@@ -71,17 +71,17 @@ export function LoginForm(props: LoginFormProps) {
         {fields.map(field => (
           <Field key={field.name} {...field} isInvalid={error?.fields?.includes(field.name) ?? false} />
         ))}
-        <p class="hint bad" id="login-error" role="alert">
+        <p class="hint error" id="login-error" role="alert">
           {error?.text}
         </p>
         {submitLabel && (
-          <button ref={button} type="submit" class="btn main" aria-disabled={isSubmitting}>
+          <button ref={button} type="submit" class="btn primary" aria-disabled={isSubmitting}>
             {submitLabel}
           </button>
         )}
         {alternatives}
         {link && (
-          <button type="button" class="btn bare" onClick={event => link.onClick(valuesOf(event.currentTarget.form))}>
+          <button type="button" class="btn ghost" onClick={event => link.onClick(valuesOf(event.currentTarget.form))}>
             {link.label}
           </button>
         )}
@@ -114,7 +114,7 @@ function Field({
       <input
         ref={input}
         id={id}
-        class="in"
+        class="input"
         name={name}
         {...(autocomplete.endsWith('password') ? { type: 'password' } : { type: 'text' })}
         autocomplete={autocomplete}

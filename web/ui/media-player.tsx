@@ -31,7 +31,7 @@ export function MediaPlayer({ type, href, name, onError }: MediaPlayerProps) {
         download={name}
         aria-label={t('file.download', { name })}
       >
-        <span class="cut" dir="auto">
+        <span class="truncate" dir="auto">
           {name}
         </span>
         <Icon path={save} size={14} />

@@ -83,7 +83,7 @@ export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonL
       <button
         ref={button}
         type="button"
-        class={props.buttonClass ?? 'ib'}
+        class={props.buttonClass ?? 'icon-button'}
         aria-label={props.buttonLabel}
         aria-haspopup="menu"
         aria-expanded={isOpen}
@@ -137,5 +137,5 @@ export function MenuItem(props: {
 export function openMenuByTap(event: MouseEvent) {
   const target = event.target as Element
   if (!matchMedia('(hover: none)').matches || target.closest('a, button, .menu-root')) return
-  target.closest('.parts')?.querySelector<HTMLElement>('.message-menu > button')?.click()
+  target.closest('.message-parts')?.querySelector<HTMLElement>('.message-menu > button')?.click()
 }

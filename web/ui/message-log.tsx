@@ -34,11 +34,11 @@ export function MessageLog({ scroll, isLoading, status, jumpLabel, children }: M
       >
         <ol>{children}</ol>
       </div>
-      <p class="sr" role="status">
+      <p class="sr-only" role="status">
         {status}
       </p>
       {scroll.hasMore && (
-        <button type="button" class="to-end" onClick={scroll.toEnd}>
+        <button type="button" class="scroll-to-end" onClick={scroll.toEnd}>
           <Icon path={down} size={16} />
           {jumpLabel}
         </button>

@@ -62,7 +62,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
   }
   return (
     <Modal label={label} class={isNarrow ? 'picker narrow' : 'picker'} onClose={onClose}>
-      <label class="asked">
+      <label class="picker-search">
         <Icon path={icon} />
         <input
           type="text"
@@ -96,7 +96,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
               <div
                 key={option.key}
                 id={idOf(option)}
-                class={`option ${option === chosen ? 'on' : ''}`}
+                class={`option ${option === chosen ? 'active' : ''}`}
                 role="option"
                 aria-selected={option === chosen}
                 aria-disabled={option.isDisabled}
@@ -104,7 +104,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
                 onClick={() => pick(option)}
               >
                 {option.avatar ?? <Icon path={option.icon ?? ''} size={16} />}
-                <span class="cut" dir="auto">
+                <span class="truncate" dir="auto">
                   <Highlight text={option.text} query={query} />
                 </span>
                 {option.hint && <span class="option-hint">{option.hint}</span>}

@@ -10,7 +10,7 @@ interface SendFailureProps {
 export function SendFailure({ class: className, item, outbox }: SendFailureProps) {
   const t = useTranslator()
   return (
-    <p class={`${className} is-bad`} role="alert">
+    <p class={`${className} has-error`} role="alert">
       {t(item.failure === 'too_long' || item.failure === 'forbidden' ? `chat.${item.failure}` : 'chat.failed')}
       {item.failure !== 'too_long' && (
         <button type="button" onClick={() => outbox.retry(item.key)}>

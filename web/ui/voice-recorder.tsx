@@ -56,7 +56,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
       <button
         ref={button}
         type="button"
-        class={`ib ${isRecording ? 'is-recording' : ''}`}
+        class={`icon-button ${isRecording ? 'is-recording' : ''}`}
         aria-label={t(isRecording ? 'voice.stop' : 'voice.record')}
         onClick={() => (isRecording ? stop(onRecorded) : phase !== 'asking' && start())}
       >
@@ -64,12 +64,12 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
       </button>
       {isRecording && (
         <>
-          <span class="voice-time num" role="timer">
+          <span class="voice-time numeric" role="timer">
             {`${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`}
           </span>
           <button
             type="button"
-            class="ib small"
+            class="icon-button small"
             aria-label={t('voice.discard')}
             onClick={() => {
               stop()
@@ -81,7 +81,7 @@ export function VoiceRecorder({ onRecorded, isHidden = false }: VoiceRecorderPro
         </>
       )}
       {phase === 'denied' && (
-        <span class="hint bad" role="alert">
+        <span class="hint error" role="alert">
           {t('voice.denied')}
         </span>
       )}

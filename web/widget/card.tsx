@@ -43,17 +43,17 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
 
   return (
     <main ref={root} class="proactive">
-      <h1 class="sr">{t('chat.title', { name: agentName(null, site, t) })}</h1>
+      <h1 class="sr-only">{t('chat.title', { name: agentName(null, site, t) })}</h1>
       <button type="button" class="proactive-open" onClick={() => host.open()}>
         <Avatar name={name} picture={card.agent?.picture} id={card.agent?.agent} />
-        <span class="proactive-said">
-          {name && <b class="cut">{sanitizeName(name)}</b>}
+        <span class="proactive-body">
+          {name && <b class="truncate">{sanitizeName(name)}</b>}
           <span dir="auto" class="proactive-text">
             {card.text}
           </span>
         </span>
       </button>
-      <button type="button" class="ib small" aria-label={t('close')} onClick={onDismiss}>
+      <button type="button" class="icon-button small" aria-label={t('close')} onClick={onDismiss}>
         <Icon path={close} size={14} />
       </button>
     </main>

@@ -37,12 +37,12 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
                 name={agent?.name ?? state.site.appearance.name ?? null}
                 picture={agent?.picture}
               />
-              <span class="last-said">
-                <span class="last-who">
-                  <b class="cut">{agentName(agent, state.site, t)}</b>
-                  <span class="quiet">{ago(lastAt, t('now'))}</span>
+              <span class="last-body">
+                <span class="last-header">
+                  <b class="truncate">{agentName(agent, state.site, t)}</b>
+                  <span class="muted">{ago(lastAt, t('now'))}</span>
                 </span>
-                <span class="cut" dir="auto">
+                <span class="truncate" dir="auto">
                   {lastText.slice(0, 200) || t('chat.file')}
                 </span>
               </span>

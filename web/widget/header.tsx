@@ -27,18 +27,18 @@ export function Header(props: HeaderProps) {
   }, [props.takesFocus])
   return (
     <header class="header">
-      <button type="button" class="ib" aria-label={t('back')} onClick={props.onBack}>
+      <button type="button" class="icon-button" aria-label={t('back')} onClick={props.onBack}>
         <Icon path={back} flips />
       </button>
       {props.faces}
-      <div class="header-who">
-        <h1 ref={title} tabIndex={-1} class="cut" dir="auto">
+      <div class="header-title">
+        <h1 ref={title} tabIndex={-1} class="truncate" dir="auto">
           {props.title}
         </h1>
-        {props.below && <p class="header-below cut">{props.below}</p>}
+        {props.below && <p class="header-status truncate">{props.below}</p>}
       </div>
       {props.menu}
-      <button type="button" class="ib close" aria-label={t('close')} onClick={props.onClose}>
+      <button type="button" class="icon-button close" aria-label={t('close')} onClick={props.onClose}>
         <Icon path={close} />
       </button>
     </header>

@@ -44,8 +44,8 @@ export function Home(props: HomeProps) {
       <header class="hero">
         <p class="hero-top">
           {appearance.logo && <img class="logo" src={appearance.logo} alt="" />}
-          <span class="cut">{sanitizeName(appearance.name ?? '')}</span>
-          <button type="button" class="ib close" aria-label={t('close')} onClick={props.onClose}>
+          <span class="truncate">{sanitizeName(appearance.name ?? '')}</span>
+          <button type="button" class="icon-button close" aria-label={t('close')} onClick={props.onClose}>
             <Icon path={close} />
           </button>
         </p>
@@ -59,7 +59,7 @@ export function Home(props: HomeProps) {
         {(site.isLoaded || props.state.refused) && <Start {...props} />}
         {conversation && <LastConversation {...props} />}
         {(conversations.length > 1 || (conversation && hasEarlier)) && (
-          <button type="button" class="card home-earlier" onClick={props.onEarlier}>
+          <button type="button" class="card home-history" onClick={props.onEarlier}>
             {t('home.history')}
             <Icon path={next} size={16} flips />
           </button>
@@ -77,7 +77,7 @@ export function Home(props: HomeProps) {
         )}
       </div>
       {site.isLoaded && !appearance.hide_branding && (
-        <p class="made-by">
+        <p class="branding">
           <Icon path={desk} size={14} />
           Everdesk
         </p>
@@ -89,14 +89,14 @@ export function Home(props: HomeProps) {
 function Start({ state, onStart }: HomeProps) {
   const t = useTranslator()
   const { site, refused } = state
-  if (refused) return <p class="card start">{t(REFUSALS[refused])}</p>
+  if (refused) return <p class="card start-card">{t(REFUSALS[refused])}</p>
   const minutes = replyMinutes(site)
   const away = isAway(site)
   return (
-    <section class="card start">
-      <div class="start-who">
+    <section class="card start-card">
+      <div class="start-team">
         {site.agents.length > 0 && !site.appearance.hide_agents && (
-          <span class="faces">
+          <span class="avatars">
             {site.agents.slice(0, FACES_MAX).map(({ agent, name, picture }) => (
               <Avatar key={agent} id={agent} name={name} picture={picture} />
             ))}
@@ -107,7 +107,7 @@ function Start({ state, onStart }: HomeProps) {
           {away ? <p>{t(awayPromise(site))}</p> : minutes && <p>{t('home.reply_time', { n: minutes })}</p>}
         </div>
       </div>
-      <button type="button" class="btn main" onClick={() => onStart()}>
+      <button type="button" class="btn primary" onClick={() => onStart()}>
         {t(site.isOpen || !away ? 'home.start' : 'away.title')}
       </button>
     </section>

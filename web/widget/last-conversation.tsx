@@ -18,19 +18,19 @@ export function LastConversation({ state, onContinue }: { state: ChatState; onCo
         picture={conversation.agent?.picture}
         isOnline={conversation.state === 'open' && isAgentOnline === true}
       />
-      <span class="last-said">
-        <span class="last-who">
-          <b class="cut">{name}</b>
-          <span class="quiet">{timeFormats(t.locale).ago(conversation.lastAt, t('now'))}</span>
+      <span class="last-body">
+        <span class="last-header">
+          <b class="truncate">{name}</b>
+          <span class="muted">{timeFormats(t.locale).ago(conversation.lastAt, t('now'))}</span>
         </span>
-        <span class="cut" dir="auto">
+        <span class="truncate" dir="auto">
           {conversation.lastText.slice(0, 200) || t('chat.file')}
         </span>
       </span>
       {unread > 0 && (
         <span class="count">
           <span aria-hidden="true">{unread > 9 ? '9+' : unread}</span>
-          <span class="sr">{t('home.unread', { n: unread })}</span>
+          <span class="sr-only">{t('home.unread', { n: unread })}</span>
         </span>
       )}
     </button>

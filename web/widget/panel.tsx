@@ -159,7 +159,7 @@ function LoadingScreen(props: { title: string; onBack: () => void; onClose: () =
   return (
     <>
       <Header {...props} />
-      <div class="lines" aria-hidden="true">
+      <div class="skeleton-lines" aria-hidden="true">
         <i />
         <i />
         <i />

@@ -13,9 +13,9 @@ export function TeamChoice({ teams, chosen, onChoose }: TeamChoiceProps) {
   return (
     <fieldset class="field team-choice">
       <legend class="label">{t('form.topic')}</legend>
-      <div class="picks">
+      <div class="team-options">
         {teams.map(({ team, name }) => (
-          <label key={team} class={team === chosen ? 'on' : ''}>
+          <label key={team} class={team === chosen ? 'active' : ''}>
             <input type="radio" name="team" checked={team === chosen} onChange={() => onChoose(team)} />
             {name}
           </label>

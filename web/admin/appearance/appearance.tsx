@@ -74,14 +74,14 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
   }
   const editor = { settings, language, change }
   return (
-    <div class="edit">
-      <div class="edit-form" ref={form}>
-        <div class="edit-head">
+    <div class="editor">
+      <div class="editor-form" ref={form}>
+        <div class="editor-header">
           <SectionTitle text={t('nav.appearance')}>
             {!isChanged && <SaveIndicator state={state} />}
             <button
               type="button"
-              class="btn main small"
+              class="btn primary small"
               aria-disabled={!isChanged || state === 'busy'}
               onClick={() => isChanged && void publish()}
             >

@@ -17,7 +17,7 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
         value={settings.label?.[language] ?? ''}
         onText={text => change({ label: { ...settings.label, [language]: text } })}
       />
-      <div class="opt">
+      <div class="switch-row">
         <span>{t('appearance.position')}</span>
         <SegmentedControl
           label={t('appearance.position')}
@@ -29,7 +29,7 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
           onPick={corner => change({ corner })}
         />
       </div>
-      <div class="two">
+      <div class="two-columns">
         {(['offset_x', 'offset_y'] as const).map(name => {
           const offset = settings[name] ?? DEFAULT_OFFSET
           const isValid = Number.isInteger(offset) && offset >= 0 && offset <= OFFSET_MAX

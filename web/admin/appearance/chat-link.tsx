@@ -32,8 +32,8 @@ export function ChatLink() {
   return (
     <>
       <SectionTitle text={t('tab.link')} />
-      <p class="about">{t('chat_link.description')}</p>
-      <div class="plain-form two">
+      <p class="description">{t('chat_link.description')}</p>
+      <div class="plain-form two-columns">
         <SelectField
           label={t('appearance.language')}
           value={locale}

@@ -26,14 +26,14 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
             type="button"
             key={each}
             style={{ background: each }}
-            class={each === color.toLowerCase() ? 'on' : ''}
+            class={each === color.toLowerCase() ? 'active' : ''}
             aria-label={each}
             aria-pressed={each === color.toLowerCase()}
             onClick={() => onPick(each)}
           />
         ))}
         <input
-          class="in"
+          class="input"
           aria-label={t('appearance.custom_color')}
           aria-describedby={hint}
           aria-invalid={color !== '' && brightness === null}
@@ -45,7 +45,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
           onInput={event => onPick(event.currentTarget.value.trim())}
         />
       </div>
-      <p class={`hint ${color && brightness === null ? 'bad' : ''}`} id={hint}>
+      <p class={`hint ${color && brightness === null ? 'error' : ''}`} id={hint}>
         {color && brightness === null ? t('appearance.invalid_color') : contrastHint}
       </p>
     </fieldset>

@@ -49,21 +49,21 @@ export function FormFields({ settings, language, change }: EditorProps) {
               <li key={field.name}>
                 <div>
                   <b dir="auto">{name}</b>
-                  <span class="cut">
+                  <span class="truncate">
                     {t(`field.type_${field.type ?? 'text'}`)}
                     {field.required && ` · ${t('field.is_required')}`}
                   </span>
                 </div>
-                <span class="acts">
+                <span class="actions">
                   <button
                     type="button"
-                    class="ib small"
+                    class="icon-button small"
                     aria-label={t('action.edit_named', { name })}
                     onClick={() => edit(index)}
                   >
                     <Icon path={pen} size={16} />
                   </button>
-                  <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="ib small">
+                  <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="icon-button small">
                     {() => (
                       <>
                         {index > 0 && (
@@ -89,7 +89,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
         </ul>
       )}
       {custom.length < CUSTOM_MAX && (
-        <button type="button" class="btn bare small start" onClick={() => edit(custom.length)}>
+        <button type="button" class="btn ghost small align-start" onClick={() => edit(custom.length)}>
           <Icon path={plus} size={14} />
           {t('field.add')}
         </button>

@@ -41,7 +41,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         {topics.map((topic, index) => (
           <div key={index}>
             <input
-              class="in"
+              class="input"
               lang={language}
               dir="auto"
               maxLength={TOPIC_LENGTH_MAX}
@@ -51,7 +51,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
             />
             <button
               type="button"
-              class="ib"
+              class="icon-button"
               aria-label={t('action.remove_named', { name: topic || t('appearance.topic', { n: index + 1 }) })}
               onClick={() => setTopics(removeAt(topics, index))}
             >
@@ -60,7 +60,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
           </div>
         ))}
         {topics.length < TOPICS_MAX && (
-          <button type="button" class="btn bare small" onClick={() => setTopics([...topics, ''])}>
+          <button type="button" class="btn ghost small" onClick={() => setTopics([...topics, ''])}>
             <Icon path={plus} size={14} />
             {t('appearance.add_topic')}
           </button>

@@ -29,7 +29,7 @@ export function Install() {
   return (
     <>
       <SectionTitle text={t('install.title')} />
-      <p class="about">{t('install.description')}</p>
+      <p class="description">{t('install.description')}</p>
       <SegmentedControl
         label={t('install.method')}
         value={kind}
@@ -67,11 +67,11 @@ function LastSeenPage() {
   }, [site])
   const newest = value?.pages[0]
   return (
-    <div class={`seen ${newest ? 'is-there' : ''}`} role="status">
+    <div class={`install-status ${newest ? 'is-installed' : ''}`} role="status">
       <Icon path={newest ? check : clock} />
       <span>
         <b>{t(newest ? 'install.detected' : 'install.not_detected')}</b>
-        <span class="cut" dir="auto">
+        <span class="truncate" dir="auto">
           {newest
             ? `${newest.url ?? t('install.unknown_page')} · ${timeFormats(t.locale).ago(newest.at_ms, t('now'))}`
             : t('install.not_detected_hint')}

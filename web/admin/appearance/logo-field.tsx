@@ -29,7 +29,7 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
           {t(url ? 'appearance.logo_replace' : 'appearance.logo_upload')}
         </button>
         {url && (
-          <button type="button" class="btn bare small" onClick={() => onChange({ file: new Blob(), url: null })}>
+          <button type="button" class="btn ghost small" onClick={() => onChange({ file: new Blob(), url: null })}>
             {t('appearance.logo_remove')}
           </button>
         )}
@@ -45,7 +45,7 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
           }}
         />
       </div>
-      <p class={`hint ${isRefused ? 'bad' : ''}`} aria-live="polite">
+      <p class={`hint ${isRefused ? 'error' : ''}`} aria-live="polite">
         {t(isRefused ? 'appearance.invalid_logo' : 'appearance.logo_hint', { n: LOGO_MIB_MAX })}
       </p>
     </fieldset>

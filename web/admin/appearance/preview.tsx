@@ -65,8 +65,8 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
   const label = localized(appearance.label, locale)
   const brand = brandOf(settings.color ?? '', theme)
   return (
-    <section class="see" aria-label={t('appearance.preview')}>
-      <div class="see-what">
+    <section class="preview" aria-label={t('appearance.preview')}>
+      <div class="preview-controls">
         <SegmentedControl
           label={t('appearance.screen')}
           value={screen}

@@ -40,10 +40,10 @@ export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void 
         <>
           <div class="accuracy-figures">
             <p>
-              <b class="num">{percent(evaluation.top1_percent, t)}</b> {t('accuracy.top1')}
+              <b class="numeric">{percent(evaluation.top1_percent, t)}</b> {t('accuracy.top1')}
             </p>
             <p>
-              <b class="num">{percent(evaluation.top3_percent, t)}</b> {t('accuracy.top3')}
+              <b class="numeric">{percent(evaluation.top3_percent, t)}</b> {t('accuracy.top3')}
             </p>
           </div>
           <Thresholds bot={bot} rows={evaluation.thresholds} />
@@ -63,15 +63,15 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
   const adopt = (threshold: number) =>
     act(() => site.write('PUT', botPath(bot.name), { threshold: percentOf(threshold) / 100 }))
   return (
-    <section class="sheet-part">
+    <section class="sheet-section">
       <h3>{t('bots.threshold')}</h3>
       <p class="hint">{t('accuracy.thresholds_hint', { threshold: formatConfidence(bot.threshold, t) })}</p>
       <table class="thresholds">
         <thead>
           <tr>
             <th>{t('accuracy.threshold')}</th>
-            <th class="r">{t('accuracy.coverage')}</th>
-            <th class="r">{t('accuracy.precision')}</th>
+            <th class="align-end">{t('accuracy.coverage')}</th>
+            <th class="align-end">{t('accuracy.precision')}</th>
             <td />
           </tr>
         </thead>
@@ -81,10 +81,10 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
             const shown = formatConfidence(threshold, t)
             return (
               <tr key={threshold}>
-                <td class="num">{shown}</td>
-                <td class="r num">{percent(coverage_percent, t)}</td>
-                <td class="r num">{percent(precision_percent, t)}</td>
-                <td class="r">
+                <td class="numeric">{shown}</td>
+                <td class="align-end numeric">{percent(coverage_percent, t)}</td>
+                <td class="align-end numeric">{percent(precision_percent, t)}</td>
+                <td class="align-end">
                   <button
                     type="button"
                     class="btn small"
@@ -108,7 +108,7 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
 function ConfusedEntries({ pairs }: { pairs: Evaluation['confused'] }) {
   const t = useWords()
   return (
-    <section class="sheet-part">
+    <section class="sheet-section">
       <h3>{t('accuracy.confused')}</h3>
       <p class="hint">{t('accuracy.confused_hint')}</p>
       <ul class="rows">
@@ -119,11 +119,11 @@ function ConfusedEntries({ pairs }: { pairs: Evaluation['confused'] }) {
                 textKey="accuracy.mistaken"
                 values={{ expected: <EntryLink name={expected} />, got: <EntryLink name={got} /> }}
               />
-              <span class="cut" dir="auto">
+              <span class="truncate" dir="auto">
                 {t('accuracy.example', { text: example })}
               </span>
             </div>
-            <span class="tag num">{t('accuracy.times', { n: count })}</span>
+            <span class="tag numeric">{t('accuracy.times', { n: count })}</span>
           </li>
         ))}
       </ul>

@@ -66,7 +66,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
         value={draft.display_name}
         onText={display_name => change({ display_name })}
       />
-      <div class="two">
+      <div class="two-columns">
         <SelectField
           label={t('bots.hours')}
           value={draft.hours}
@@ -152,14 +152,14 @@ function EntityFields({ draft, change }: DraftProps) {
   return (
     <>
       <StepSwitch step="entities" draft={draft} change={change} />
-      <fieldset class="steps">
+      <fieldset class="field-rows">
         <legend class="label">{t('bots.patterns')}</legend>
         {patterns.map((pattern, index) => (
           <div key={index}>
             {(['attribute', 'regex'] as const).map(field => (
               <input
                 key={field}
-                class={`in pattern-${field}`}
+                class={`input pattern-${field}`}
                 required
                 spellcheck={false}
                 aria-label={t(`bots.pattern_${field}`)}
@@ -170,7 +170,7 @@ function EntityFields({ draft, change }: DraftProps) {
             ))}
             <button
               type="button"
-              class="ib"
+              class="icon-button"
               aria-label={t('action.remove_named', { name: pattern.attribute || t('bots.pattern_regex') })}
               onClick={() => change({ patterns: removeAt(patterns, index) })}
             >
@@ -180,7 +180,7 @@ function EntityFields({ draft, change }: DraftProps) {
         ))}
         <button
           type="button"
-          class="btn bare small start"
+          class="btn ghost small align-start"
           onClick={() => change({ patterns: [...patterns, { attribute: '', regex: '' }] })}
         >
           <Icon path={plus} size={14} />
@@ -204,11 +204,11 @@ function AdvancedFields({ draft, change }: DraftProps) {
     }) as const
   return (
     <>
-      <div class="two">
+      <div class="two-columns">
         <TextField {...number('answer_s')} required min={5} max={300} />
         <TextField {...number('idle_min')} required min={1} max={1440} step="any" />
       </div>
-      <div class="two">
+      <div class="two-columns">
         <TextField {...number('cooldown_min')} min={0} max={10_080} step="any" />
         <TextField {...number('priority')} required min={0} max={255} />
       </div>

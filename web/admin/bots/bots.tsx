@@ -53,7 +53,11 @@ export function Bots() {
               <button type="button" class="btn small" onClick={() => open({ sheet: 'accuracy', name: bot.name })}>
                 {t('accuracy.check')}
               </button>
-              <MenuButton icon={more} label={t('action.more_for', { name: titleOf(bot) })} buttonClass="ib small">
+              <MenuButton
+                icon={more}
+                label={t('action.more_for', { name: titleOf(bot) })}
+                buttonClass="icon-button small"
+              >
                 {() => (
                   <MenuItem icon={file} onPick={() => open({ sheet: 'model', name: bot.name })}>
                     {t('model.file')}
@@ -82,7 +86,7 @@ function BotRow({ bot }: { bot: Bot }) {
   const setEnabled = (on: boolean) => act(() => site.write('PUT', botPath(bot.name), { on }))
   const hours = t(`bots.when_${bot.hours}`)
   return (
-    <div class="trigger">
+    <div class="item-summary">
       <RowSwitch label={titleOf(bot)} isOn={bot.on} onSwitch={on => void setEnabled(on)} />
       <div class="bot-row">
         <p>
@@ -96,7 +100,7 @@ function BotRow({ bot }: { bot: Bot }) {
           )}
         </p>
         {bot.model.error && (
-          <p class="hint bad" lang="en">
+          <p class="hint error" lang="en">
             {bot.model.error}
           </p>
         )}
@@ -119,7 +123,7 @@ function ModelState({ bot: { model, webhook } }: { bot: Bot }) {
   return (
     <>
       <span class={`tag ${STATE_COLORS[model.state]}`}>{t(`model.${model.state}`)}</span>{' '}
-      <span class="quiet num">{details.filter(Boolean).join(' · ')}</span>
+      <span class="muted numeric">{details.filter(Boolean).join(' · ')}</span>
     </>
   )
 }

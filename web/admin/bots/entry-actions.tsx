@@ -24,7 +24,7 @@ export function EntryActions({
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   return (
-    <fieldset class="steps">
+    <fieldset class="field-rows">
       <legend class="label">{t('knowledge.actions')}</legend>
       <datalist id="labels">
         {labels.map(({ label }) => (
@@ -50,7 +50,7 @@ export function EntryActions({
             />
           ) : (
             <input
-              class="in"
+              class="input"
               type="text"
               dir="auto"
               {...(kind === 'label' && { list: 'labels' })}
@@ -63,7 +63,7 @@ export function EntryActions({
           )}
           <button
             type="button"
-            class="ib"
+            class="icon-button"
             aria-label={t('action.remove_named', { name: t(NAMES[kind]) })}
             onClick={() => onChange(removeAt(rows, index))}
           >
@@ -73,7 +73,7 @@ export function EntryActions({
       ))}
       <button
         type="button"
-        class="btn bare small start"
+        class="btn ghost small align-start"
         onClick={() => onChange([...rows, { kind: 'label', text: '' }])}
       >
         <Icon path={plus} size={14} />

@@ -39,7 +39,7 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
       onClose={onClose}
     >
       {resource.value && first.length + found.length === 0 && (
-        <p class="below-options quiet">{t('empty.no_results')}</p>
+        <p class="picker-footer muted">{t('empty.no_results')}</p>
       )}
       <ErrorMessage problem={resource.problem} />
     </Picker>

@@ -84,7 +84,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         value={draft.questions}
         onText={next => change({ questions: next })}
       />
-      <div class="two answer-editor">
+      <div class="two-columns answer-editor">
         <TextField
           label={t('knowledge.answer')}
           hint={t('knowledge.answer_hint')}

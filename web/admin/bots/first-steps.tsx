@@ -17,22 +17,22 @@ export function FirstSteps({ onCreate }: { onCreate: () => void }) {
     <EmptyState title={t('bot_setup.title')}>
       <ol class="first-steps">
         <li>
-          <span class="av s24">{entries > 0 ? <Icon path={check} size={14} /> : 1}</span>
+          <span class="avatar size-24">{entries > 0 ? <Icon path={check} size={14} /> : 1}</span>
           <p>
             <b>{t('bot_setup.entries')}</b>
             {entries > 0 ? t('bot_setup.entries_done', { n: entries }) : t('bot_setup.entries_hint')}
           </p>
-          <a class={`btn ${entries > 0 ? '' : 'main'}`} href={KNOWLEDGE_HASH}>
+          <a class={`btn ${entries > 0 ? '' : 'primary'}`} href={KNOWLEDGE_HASH}>
             {t('bot_setup.add_entries')}
           </a>
         </li>
         <li>
-          <span class="av s24">2</span>
+          <span class="avatar size-24">2</span>
           <p>
             <b>{t('bot_setup.bot')}</b>
             {t('bot_setup.bot_hint')}
           </p>
-          <button type="button" class={`btn ${entries > 0 ? 'main' : ''}`} onClick={onCreate}>
+          <button type="button" class={`btn ${entries > 0 ? 'primary' : ''}`} onClick={onCreate}>
             {t('bots.new')}
           </button>
         </li>

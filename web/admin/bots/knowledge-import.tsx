@@ -82,7 +82,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
           {!result && (
             <button
               type="button"
-              class="btn bare small start"
+              class="btn ghost small align-start"
               onClick={() => saveFile('knowledge-base.csv', `\uFEFF${t('knowledge.sample_csv')}`, 'text/csv')}
             >
               {t('knowledge.download_sample')}
@@ -135,8 +135,8 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
   const t = useWords()
   if (preview.length === 0) return null
   return (
-    <div class="sheet-part">
-      <dl class="first-rows">
+    <div class="sheet-section">
+      <dl class="preview-rows">
         {preview.slice(0, SHOWN_MAX).map(({ name, questions, answer }) => (
           <div key={name}>
             <dt dir="auto">
@@ -147,7 +147,7 @@ function Preview({ result: { preview, entries } }: { result: ImportResult }) {
                   : t('knowledge.llm_only')}
               </small>
             </dt>
-            <dd class="cut" dir="auto">
+            <dd class="truncate" dir="auto">
               {plainText(answer)}
             </dd>
           </div>

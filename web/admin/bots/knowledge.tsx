@@ -71,14 +71,14 @@ export function Knowledge() {
             >
               {t('knowledge.export')}
             </button>
-            <button type="button" class="btn main small" onClick={() => open(NEW_ENTRY)}>
+            <button type="button" class="btn primary small" onClick={() => open(NEW_ENTRY)}>
               <Icon path={plus} size={14} />
               {t('knowledge.new')}
             </button>
           </>
         )}
       </SectionTitle>
-      <p class="about">{t('knowledge.description')}</p>
+      <p class="description">{t('knowledge.description')}</p>
       <ErrorMessage problem={problem ?? download.problem} />
       <SimilarEntries saved={saved} />
       {hasNoBot && shown && !isEmpty && (
@@ -94,7 +94,7 @@ export function Knowledge() {
           isEmpty ? (
             <EmptyState title={t('knowledge.empty')} text={t('knowledge.empty_description')}>
               <p class="button-row">
-                <button type="button" class="btn main" onClick={() => setImporting(true)}>
+                <button type="button" class="btn primary" onClick={() => setImporting(true)}>
                   {t('csv.import')}
                 </button>
                 <button type="button" class="btn" onClick={() => open(NEW_ENTRY)}>
@@ -158,7 +158,7 @@ function Pager({ page, offset, previous, next }: PagerProps) {
   const hasPages = offset > 0 || page.next !== null
   return (
     <p class="pager">
-      <span class="quiet num gap" role="status">
+      <span class="muted numeric spacer" role="status">
         {hasPages
           ? t('knowledge.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
           : t('knowledge.count', { n: page.entries.length })}
@@ -192,21 +192,26 @@ function EntryRow({
     <li>
       <div class="entry-row">
         <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
-        <span class="tag num">
+        <span class="tag numeric">
           {questions.length > 0 ? t('knowledge.phrasings_count', { n: questions.length }) : t('knowledge.llm_only')}
         </span>
-        <span class="cut" dir="auto">
+        <span class="truncate" dir="auto">
           {plainText(answer)}
         </span>
       </div>
       {answered + handed_off > 0 && (
-        <span class="quiet num entry-counts">{t('knowledge.stats', { n: answered, handed_off })}</span>
+        <span class="muted numeric entry-counts">{t('knowledge.stats', { n: answered, handed_off })}</span>
       )}
-      <span class="acts">
-        <button type="button" class="ib small" aria-label={t('action.edit_named', { name })} onClick={onEdit}>
+      <span class="actions">
+        <button type="button" class="icon-button small" aria-label={t('action.edit_named', { name })} onClick={onEdit}>
           <Icon path={pen} size={16} />
         </button>
-        <button type="button" class="ib small" aria-label={t('action.remove_named', { name })} onClick={onRemove}>
+        <button
+          type="button"
+          class="icon-button small"
+          aria-label={t('action.remove_named', { name })}
+          onClick={onRemove}
+        >
           <Icon path={close} size={16} />
         </button>
       </span>

@@ -36,7 +36,7 @@ export function LlmSheet({
       isChanged={draft !== initial}
       save={() => site.write('PUT', connectorPath(draft.name), connectorBody(draft))}
     >
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('common.name')}
           hint={t('common.invalid_name')}
@@ -83,7 +83,7 @@ export function LlmSheet({
         onText={key => change({ key })}
       />
       {keepsKey && (
-        <button type="button" class="btn bare small start" onClick={() => change({ removesKey: true })}>
+        <button type="button" class="btn ghost small align-start" onClick={() => change({ removesKey: true })}>
           {t('llm.key_remove')}
         </button>
       )}

@@ -27,7 +27,7 @@ export function Llms() {
       removeWarning="llm.remove_warning"
       empty={add => (
         <EmptyState title={t('llm.empty')} text={t('llm.empty_description')}>
-          <button type="button" class="btn main" onClick={add}>
+          <button type="button" class="btn primary" onClick={add}>
             {t('llm.new')}
           </button>
         </EmptyState>
@@ -60,11 +60,11 @@ function LlmRow({ llm }: { llm: Connector }) {
       <p>
         <b>{llm.name}</b> {!llm.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
         {budget > 0 && n >= budget && <span class="tag danger">{t('llm.budget_spent')}</span>}{' '}
-        <span class="quiet num">{budget > 0 ? t('llm.tokens_of', { n, budget }) : t('llm.tokens', { n })}</span>
+        <span class="muted numeric">{budget > 0 ? t('llm.tokens_of', { n, budget }) : t('llm.tokens', { n })}</span>
       </p>
-      <span class="cut">{[t(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
+      <span class="truncate">{[t(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
       {bots && (
-        <p class="quiet">
+        <p class="muted">
           {users.length > 0
             ? t('llm.used_by', { names: new Intl.ListFormat(t.locale).format(users) })
             : t('llm.unused')}

@@ -46,7 +46,7 @@ export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) 
       <ErrorMessage problem={upload.problem} text="model.rejected" />
       <ErrorMessage problem={removal.problem} />
       {hasFile && (
-        <button type="button" class="btn danger start-btn" onClick={() => void remove()}>
+        <button type="button" class="btn danger add-button" onClick={() => void remove()}>
           {t('model.remove')}
         </button>
       )}

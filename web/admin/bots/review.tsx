@@ -24,7 +24,7 @@ export function Review() {
   return (
     <>
       <SectionTitle text={t('tab.review')} />
-      <p class="about">{t('review.description')}</p>
+      <p class="description">{t('review.description')}</p>
       <SimilarEntries saved={saved} />
       <AsyncContent path="reviews" resource={resource}>
         {({ groups }) =>
@@ -38,7 +38,7 @@ export function Review() {
                 ))}
               </ul>
               {groups.length > limit && (
-                <button type="button" class="btn start-btn" onClick={() => setLimit(limit + GROUPS_PER_PAGE)}>
+                <button type="button" class="btn add-button" onClick={() => setLimit(limit + GROUPS_PER_PAGE)}>
                   {t('review.more')}
                 </button>
               )}
@@ -65,7 +65,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
     <li>
       <header>
         <h2 dir="auto">{first}</h2>
-        <span class="tag num">{t('review.asked', { n: group.count })}</span>
+        <span class="tag numeric">{t('review.asked', { n: group.count })}</span>
       </header>
       <dl>
         {others.length > 0 && <dt>{t('review.also_asked')}</dt>}
@@ -75,7 +75,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
           </dd>
         ))}
         {others.length > PHRASINGS_SHOWN_MAX && (
-          <dd class="quiet">{t('knowledge.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
+          <dd class="muted">{t('knowledge.preview_more', { n: others.length - PHRASINGS_SHOWN_MAX })}</dd>
         )}
         {replied && (
           <>
@@ -104,7 +104,7 @@ function GroupCard({ group, onSaved }: { group: ReviewGroup; onSaved: (entry: Sa
         <button type="button" class="btn small" onClick={() => setPicking(true)}>
           {t('review.add')}
         </button>
-        <button type="button" class="btn bare small" onClick={() => void dismiss()}>
+        <button type="button" class="btn ghost small" onClick={() => void dismiss()}>
           {t('review.dismiss')}
         </button>
       </p>

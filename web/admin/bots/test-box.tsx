@@ -29,7 +29,7 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
   return (
     <section class="bot-test">
       <SectionTitle text={t('bot_test.title')} level={2} />
-      <p class="about">{t('bot_test.description')}</p>
+      <p class="description">{t('bot_test.description')}</p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -92,7 +92,7 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
         {confidence !== null && (
           <>
             <dt>{t('bot_test.confidence')}</dt>
-            <dd class="num">
+            <dd class="numeric">
               {t('bot_test.score', {
                 score: formatConfidence(confidence, t),
                 threshold: formatConfidence(bot.threshold, t),
@@ -109,7 +109,7 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
         {entities.length > 0 && <dt>{t('bot_test.entities')}</dt>}
         {entities.map(({ attribute, value }) => (
           <dd key={`${attribute} ${value}`}>
-            <span class="quiet">{attribute}</span> <bdi>{value}</bdi>
+            <span class="muted">{attribute}</span> <bdi>{value}</bdi>
           </dd>
         ))}
       </dl>

@@ -60,7 +60,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
       {saved ? (
         <Switch label={t('channel_account.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
       ) : (
-        <div class="two">
+        <div class="two-columns">
           <SelectField
             label={t('channel_account.platform')}
             value={draft.platform}
@@ -95,13 +95,13 @@ function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Accoun
   const t = useChannelWords()
   const site = useSite()
   const { platform, fields } = draft
-  const saveFirst = <p class="quiet">{t('channel_account.save_first')}</p>
+  const saveFirst = <p class="muted">{t('channel_account.save_first')}</p>
   return (
     <ol class="channel-steps">
       <li>
         <h3>{t('channel_account.credentials')}</h3>
         <p>{t(`credential_help.${platform}`)}</p>
-        <div class="two">
+        <div class="two-columns">
           {FIELDS[platform].map(field => (
             <CredentialField
               key={`${platform} ${field.name}`}

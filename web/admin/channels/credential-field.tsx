@@ -36,12 +36,12 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
       <p class="channel-buttons">
         {generate && value && <CopyButton text={value} label={t('channel_account.copy', { name })} />}
         {generate && (
-          <button type="button" class="btn bare small" onClick={() => onChange(generate())}>
+          <button type="button" class="btn ghost small" onClick={() => onChange(generate())}>
             {t('channel_account.generate', { name })}
           </button>
         )}
         {isKept && isOptional && (
-          <button type="button" class="btn bare small" onClick={() => onChange('')}>
+          <button type="button" class="btn ghost small" onClick={() => onChange('')}>
             {t('channel_account.clear', { name })}
           </button>
         )}

@@ -11,14 +11,14 @@ import { useChannelWords } from './words.ts'
 export function LastMessage({ account: { received_ms } }: { account: Account }) {
   const t = useChannelWords()
   const time = received_ms && timeFormats(t.locale).ago(received_ms, t('now'))
-  return <p class="quiet">{time ? t('channel_account.received', { time }) : t('channel_account.waiting')}</p>
+  return <p class="muted">{time ? t('channel_account.received', { time }) : t('channel_account.waiting')}</p>
 }
 
 export function LastError({ account: { error } }: { account: Account }) {
   const t = useChannelWords()
   if (!error) return null
   return (
-    <p class="hint bad">
+    <p class="hint error">
       {t('channel_account.error', { time: timeFormats(t.locale).ago(error.at_ms, t('now')) })}{' '}
       <span lang="en">{error.detail}</span>
     </p>
@@ -71,10 +71,10 @@ export function Failures({ account: { failures } }: { account: Account }) {
           <li key={`${session} ${seq}`}>
             <div>
               <p lang="en">{detail}</p>
-              <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
+              <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
             </div>
             <span class="channel-buttons">
-              <a class="btn bare small" href={`../console/#all/${session}/${seq}`} target="_blank" rel="noopener">
+              <a class="btn ghost small" href={`../console/#all/${session}/${seq}`} target="_blank" rel="noopener">
                 {t('channel_account.open')}
               </a>
               <button type="button" class="btn small" onClick={() => void resend(session, seq)}>

@@ -23,10 +23,10 @@ export function ConfirmDialog() {
     resolvePending.current(isConfirmed)
   }
   return (
-    <Modal label={question.title} class="question" onClose={() => respond(false)}>
+    <Modal label={question.title} class="confirm-dialog" onClose={() => respond(false)}>
       <h2>{question.title}</h2>
       {question.text && <p>{question.text}</p>}
-      <p class="form-do">
+      <p class="form-actions">
         <button type="button" class="btn" data-first onClick={() => respond(false)}>
           {question.cancelLabel}
         </button>

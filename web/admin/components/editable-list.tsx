@@ -84,13 +84,13 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
       <SectionTitle text={t(title)}>
         {children}
         {!isIntroShown && !props.isReadOnly && (
-          <button type="button" class="btn main small" onClick={() => open({ row: null })}>
+          <button type="button" class="btn primary small" onClick={() => open({ row: null })}>
             <Icon path={plus} size={14} />
             {t(addLabel)}
           </button>
         )}
       </SectionTitle>
-      <p class="about">{t(about)}</p>
+      <p class="description">{t(about)}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>
         {value => {
@@ -107,12 +107,12 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                 {found.map(row => (
                   <li key={nameOf(row)}>
                     <div>{renderRow(row)}</div>
-                    <span class="acts">
+                    <span class="actions">
                       {actions?.(row)}
                       {!props.isReadOnly && (
                         <button
                           type="button"
-                          class="ib small"
+                          class="icon-button small"
                           aria-label={t('action.edit_named', { name: nameOf(row) })}
                           onClick={() => open({ row })}
                         >
@@ -122,7 +122,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                       {pathOf && !props.isReadOnly && (
                         <button
                           type="button"
-                          class="ib small"
+                          class="icon-button small"
                           aria-label={t('action.remove_named', { name: nameOf(row) })}
                           onClick={() => void remove(row)}
                         >

@@ -28,9 +28,9 @@ export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
 export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () => void }) {
   const t = useWords()
   return (
-    <main class="not-yours">
+    <main class="access-denied">
       <ErrorMessage problem={problem} />
-      <button type="button" class="btn main" onClick={onRetry}>
+      <button type="button" class="btn primary" onClick={onRetry}>
         {t('retry')}
       </button>
     </main>
@@ -41,7 +41,7 @@ export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () 
 export function SaveIndicator({ state }: { state: 'idle' | 'busy' | 'done' }) {
   const t = useWords()
   return (
-    <span class="quiet saved-mark" role="status">
+    <span class="muted saved-mark" role="status">
       {state !== 'idle' && t(state === 'busy' ? 'action.saving' : 'action.saved')}
     </span>
   )

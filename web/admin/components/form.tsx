@@ -52,7 +52,7 @@ export function TextField(props: TextProps) {
   useLayoutEffect(() => field.current?.setCustomValidity(error ?? ''), [error])
   const shared = {
     ref: field,
-    class: 'in',
+    class: 'input',
     value,
     dir: 'auto' as const,
     autocomplete: 'off' as const,
@@ -81,7 +81,7 @@ export function TextField(props: TextProps) {
 function Hint({ id, hint, error }: { id: string | undefined; hint: ComponentChildren; error: string | undefined }) {
   if (!id) return null
   return (
-    <p class={`hint ${error ? 'bad' : ''}`} id={id}>
+    <p class={`hint ${error ? 'error' : ''}`} id={id}>
       {error ?? hint}
     </p>
   )
@@ -100,13 +100,13 @@ export function SelectField<Value extends string>(props: SelectProps<Value>) {
   const id = useId()
   const hintId = error || hint ? `${id}-hint` : undefined
   return (
-    <div class={isBare ? 'bare-field' : 'field'}>
-      <label for={id} class={isBare ? 'sr' : ''}>
+    <div class={isBare ? 'inline-field' : 'field'}>
+      <label for={id} class={isBare ? 'sr-only' : ''}>
         {label}
       </label>
       <select
         id={id}
-        class="in"
+        class="input"
         value={value}
         aria-describedby={hintId}
         onChange={event => onPick(event.currentTarget.value as Value)}
@@ -132,7 +132,7 @@ interface SwitchProps {
 export function Switch({ label, hint, isOn, onSwitch }: SwitchProps) {
   const id = useId()
   return (
-    <div class="opt">
+    <div class="switch-row">
       <span id={id}>
         {label}
         {hint && <small class="hint">{hint}</small>}
@@ -140,7 +140,7 @@ export function Switch({ label, hint, isOn, onSwitch }: SwitchProps) {
       <button
         type="button"
         role="switch"
-        class={`switch ${isOn ? 'on' : ''}`}
+        class={`switch ${isOn ? 'active' : ''}`}
         aria-checked={isOn}
         aria-labelledby={id}
         onClick={() => onSwitch(!isOn)}
@@ -155,7 +155,7 @@ export function RowSwitch({ label, isOn, onSwitch }: Omit<SwitchProps, 'hint'>) 
     <button
       type="button"
       role="switch"
-      class={`switch ${isOn ? 'on' : ''}`}
+      class={`switch ${isOn ? 'active' : ''}`}
       aria-checked={isOn}
       aria-label={label}
       onClick={() => onSwitch(!isOn)}
@@ -171,7 +171,7 @@ export function Foldout({ title, isOpen, children }: { title: string; isOpen?: b
   return (
     <details ref={details} class="foldout" onInvalidCapture={unfold}>
       <summary>{title}</summary>
-      <div class="form-rest">{children}</div>
+      <div class="form-section">{children}</div>
     </details>
   )
 }
@@ -191,13 +191,13 @@ export function SegmentedControl<Value extends string>({
   onPick,
 }: SegmentedControlProps<Value>) {
   return (
-    <fieldset class="seg">
-      <legend class="sr">{label}</legend>
+    <fieldset class="segmented">
+      <legend class="sr-only">{label}</legend>
       {options.map(([key, text]) => (
         <button
           type="button"
           key={key}
-          class={key === value ? 'on' : ''}
+          class={key === value ? 'active' : ''}
           aria-pressed={key === value}
           onClick={() => onPick(key)}
         >
@@ -219,7 +219,7 @@ interface CheckboxGroupProps {
 /** A group of checkboxes, of which any number can be selected. */
 export function CheckboxGroup({ label, options, chosen, onChange, hint }: CheckboxGroupProps) {
   return (
-    <fieldset class="checks">
+    <fieldset class="checkbox-group">
       <legend class="label">{label}</legend>
       {hint && <p class="hint">{hint}</p>}
       <div>

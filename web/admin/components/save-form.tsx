@@ -19,7 +19,7 @@ export function SaveForm({ draft, children }: { draft: Draft; children: Componen
       {children}
       <ErrorMessage problem={draft.problem} />
       <p class="save-row">
-        <button type="submit" class="btn main" aria-disabled={!draft.isChanged || draft.state === 'busy'}>
+        <button type="submit" class="btn primary" aria-disabled={!draft.isChanged || draft.state === 'busy'}>
           {t('action.save')}
         </button>
         <SaveIndicator state={draft.state} />

@@ -18,7 +18,7 @@ export function SectionTitle({
   return (
     <header class="title">
       <Heading>{text}</Heading>
-      <span class="gap" />
+      <span class="spacer" />
       {children}
     </header>
   )
@@ -46,7 +46,7 @@ export function AsyncContent<Value>({ path, resource, children }: AsyncContentPr
       )}
       {resource.value !== null && children(resource.value)}
       {resource.value === null && !resource.problem && (
-        <div class="ghosts comes-late" aria-hidden="true">
+        <div class="skeleton delayed" aria-hidden="true">
           {[0, 1, 2, 3, 4, 5].map(each => (
             <i key={each} />
           ))}
@@ -59,7 +59,7 @@ export function AsyncContent<Value>({ path, resource, children }: AsyncContentPr
 /** A short message for an empty list. `children` offer the next step. */
 export function EmptyState({ title, text, children }: { title: string; text?: string; children?: ComponentChildren }) {
   return (
-    <div class="nothing">
+    <div class="empty-state">
       <h2>{title}</h2>
       {text && <p>{text}</p>}
       {children}

@@ -21,7 +21,7 @@ export function Sentence({
 
 /** A value in a sentence. */
 export const SentenceValue = ({ children }: { children: ComponentChildren }) => (
-  <span class="val" dir="auto">
+  <span class="rule-value" dir="auto">
     {children}
   </span>
 )

@@ -52,8 +52,8 @@ export function Sheet({
     <Modal label={title} class={`sheet ${isWide ? 'wide-sheet' : 'admin-sheet'}`} onClose={() => void requestClose()}>
       <header class="bar">
         <h2>{title}</h2>
-        <span class="gap" />
-        <button type="button" class="ib" aria-label={t('close')} onClick={() => void requestClose()}>
+        <span class="spacer" />
+        <button type="button" class="icon-button" aria-label={t('close')} onClick={() => void requestClose()}>
           <Icon path={close} />
         </button>
       </header>
@@ -68,13 +68,13 @@ export function Sheet({
       >
         {children}
         <ErrorMessage problem={problem} />
-        <p class="form-do">
+        <p class="form-actions">
           {save && (
             <button type="button" class="btn" onClick={() => void requestClose()}>
               {t('cancel')}
             </button>
           )}
-          <button type="submit" class="btn main" aria-disabled={state === 'busy'}>
+          <button type="submit" class="btn primary" aria-disabled={state === 'busy'}>
             {submitLabel ?? t(save ? 'action.save' : 'action.done')}
           </button>
         </p>

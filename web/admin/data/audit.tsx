@@ -56,7 +56,7 @@ export function Audit() {
   return (
     <>
       <SectionTitle text={t('tab.audit')} />
-      <p class="about">{t('audit.description')}</p>
+      <p class="description">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />
     </>

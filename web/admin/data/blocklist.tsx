@@ -29,7 +29,7 @@ export function Blocklist() {
         <>
           <b dir="auto">{network ?? word}</b>{' '}
           <span class="tag">{t(network ? 'blocklist.network' : 'blocklist.word')}</span>
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {name}
           </span>
         </>

@@ -13,8 +13,8 @@ export function StorageUse() {
   if (!quota || used === null) return null
   const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
   return (
-    <p class="about">
-      {t('retention.storage', sizes)} {used >= quota && <b class="hint bad">{t('retention.storage_full')}</b>}
+    <p class="description">
+      {t('retention.storage', sizes)} {used >= quota && <b class="hint error">{t('retention.storage_full')}</b>}
     </p>
   )
 }

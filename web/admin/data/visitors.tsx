@@ -60,7 +60,7 @@ export function Visitors() {
   return (
     <>
       <SectionTitle text={t('tab.visitors')} />
-      <p class="about">{t('erase.description')}</p>
+      <p class="description">{t('erase.description')}</p>
       <form
         class="plain-form"
         onSubmit={event => {
@@ -70,7 +70,7 @@ export function Visitors() {
       >
         <TextField label={t('erase.visitor')} hint={t('erase.visitor_hint')} required value={query} onText={setQuery} />
         <p class="save-row">
-          <button type="submit" class="btn main">
+          <button type="submit" class="btn primary">
             {t('action.search')}
           </button>
         </p>
@@ -82,12 +82,12 @@ export function Visitors() {
           <li key={line.session}>
             <div>
               <b dir="auto">{visitorName(line, line.session, t)}</b>{' '}
-              <span class="quiet">{timeFormats(t.locale).ago(line.at_ms, t('now'))}</span>
-              <span class="cut" dir="auto">
+              <span class="muted">{timeFormats(t.locale).ago(line.at_ms, t('now'))}</span>
+              <span class="truncate" dir="auto">
                 {line.email ?? line.text}
               </span>
             </div>
-            <span class="acts">
+            <span class="actions">
               <button type="button" class="btn small" onClick={() => void save(line)}>
                 {t('erase.export')}
               </button>

@@ -36,7 +36,7 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
           </button>
         )}
       </SectionTitle>
-      <p class="about">{t('encryption.devices_hint')}</p>
+      <p class="description">{t('encryption.devices_hint')}</p>
       <ErrorMessage problem={problem} />
       <ul class="rows">
         {devices.map(device => (
@@ -47,12 +47,12 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
                 {t(device.isApproved ? 'encryption.approved' : 'encryption.waiting')}
               </span>{' '}
               {device.isOwn && <span class="tag">{t('encryption.this_browser')}</span>}
-              {device.isApproved && <span class="cut num">{groupHex(device.fingerprint)}</span>}
+              {device.isApproved && <span class="truncate numeric">{groupHex(device.fingerprint)}</span>}
             </div>
             {owner && !device.isApproved && !device.isOwn && (
               <button
                 type="button"
-                class="btn main small"
+                class="btn primary small"
                 aria-label={t('encryption.approve_named', { name: labelOf(device) })}
                 onClick={() => setApproving(device)}
               >

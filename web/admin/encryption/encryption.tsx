@@ -30,22 +30,22 @@ export function Encryption() {
   return (
     <>
       <SectionTitle text={t('encryption.title')} />
-      <p class="about">{t('encryption.description')}</p>
+      <p class="description">{t('encryption.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {view => {
-          if (site.role !== 'owner') return <p class="about">{t('encryption.only_owners')}</p>
+          if (site.role !== 'owner') return <p class="description">{t('encryption.only_owners')}</p>
           if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{t('encryption.unsupported')}</Warning>
           return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
         }}
       </AsyncContent>
       <SectionTitle text={t('encryption.limitations')} level={2} />
-      <ul class="about encryption-limits">
+      <ul class="description encryption-limits">
         {([1, 2, 3, 4, 5, 6] as const).map(n => (
           <li key={n}>{t(`encryption.limitations_${n}`)}</li>
         ))}
       </ul>
       <SectionTitle text={t('encryption.risks')} level={2} />
-      <ul class="about encryption-limits">
+      <ul class="description encryption-limits">
         {([1, 2, 3, 4, 5] as const).map(n => (
           <li key={n}>{t(`encryption.risks_${n}`)}</li>
         ))}
@@ -92,7 +92,7 @@ function Settings({ view }: { view: EndToEndView }) {
             <span>{t('encryption.fingerprint')}</span>
             <Code label={t('encryption.fingerprint')} text={fingerprint} />
             <p class="hint">{t('encryption.fingerprint_hint')}</p>
-            <a class="btn small start-btn" href="#install">
+            <a class="btn small add-button" href="#install">
               {t('encryption.install')}
             </a>
           </div>

@@ -23,7 +23,7 @@ export function SetUp({ view }: { view: EndToEndView }) {
   return (
     <>
       <p>
-        <button type="button" class="btn main" onClick={() => void generateOwnerKey().then(setGenerated)}>
+        <button type="button" class="btn primary" onClick={() => void generateOwnerKey().then(setGenerated)}>
           {t('encryption.set_up')}
         </button>
       </p>
@@ -72,9 +72,9 @@ export function Unlock({ signingKey }: { signingKey: string }) {
   }
   return (
     <>
-      <p class="about">{t('encryption.locked')}</p>
+      <p class="description">{t('encryption.locked')}</p>
       <p>
-        <button type="button" class="btn main" onClick={() => setCode('')}>
+        <button type="button" class="btn primary" onClick={() => setCode('')}>
           {t('encryption.unlock')}
         </button>
       </p>

@@ -37,7 +37,7 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
     <>
       <SectionTitle text={t('encryption.key', { n: view.keys.length })} level={2} />
       {view.rotation_needed && <Warning>{t('encryption.rotate_needed')}</Warning>}
-      <p class="about">{t('encryption.key_hint')}</p>
+      <p class="description">{t('encryption.key_hint')}</p>
       <p class="save-row">
         {owner && (
           <>

@@ -40,7 +40,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
       save={save}
       isChanged={draft !== initial}
     >
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('common.name')}
           hint={t('experiment.name_hint')}
@@ -79,7 +79,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
       {variants.length < VARIANTS_MAX && (
         <button
           type="button"
-          class="btn bare small start"
+          class="btn ghost small align-start"
           onClick={() => change({ variants: [...variants, newVariant(suggestName('new', names))] })}
         >
           <Icon path={plus} size={14} />

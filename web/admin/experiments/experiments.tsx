@@ -66,14 +66,14 @@ function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isR
   const { name, on, variants } = experiment
   const setEnabled = (on: boolean) => act(() => site.write('PUT', experimentPath(name), { on }))
   return (
-    <div class="trigger">
+    <div class="item-summary">
       {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void setEnabled(on)} />}
       <div class="experiment-row">
         <p>
           <b>{name}</b>{' '}
           <span class={`tag ${on ? 'ok' : ''}`}>{t(on ? 'experiment.running' : 'experiment.stopped')}</span>
         </p>
-        <p class="quiet num">
+        <p class="muted numeric">
           {variants.map(each => `${each.name} ${formatPercent(each.percent / 100, t)}`).join(' · ')}
         </p>
         <ErrorMessage problem={problem} />

@@ -21,7 +21,7 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
             <span>{name}</span>
             {estimate ? (
               <>
-                <span class="num">
+                <span class="numeric">
                   <b>{format(estimate.value)}</b>{' '}
                   {estimate.difference && <span class="tag info">{t(`experiment.${estimate.difference}`)}</span>}
                 </span>
@@ -30,14 +30,14 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
                   <line class="range" x1={x(estimate.low)} x2={x(estimate.high)} y1="50%" y2="50%" />
                   <circle cx={x(estimate.value)} cy="50%" r="6" />
                 </svg>
-                <small class="quiet num">
+                <small class="muted numeric">
                   {t('experiment.interval', { low: format(estimate.low), high: format(estimate.high) })}
                   {' · '}
                   {t('experiment.visitors', { n: estimate.count })}
                 </small>
               </>
             ) : (
-              <span class="quiet">{t('experiment.no_data')}</span>
+              <span class="muted">{t('experiment.no_data')}</span>
             )}
           </li>
         ))}

@@ -29,7 +29,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
   return (
     <fieldset class="variant">
       <legend class="label">{isControl ? t('experiment.control') : t('experiment.variant', { n: index })}</legend>
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('common.name')}
           error={isTaken(variant.name, taken) ? t('common.name_taken') : undefined}
@@ -62,7 +62,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
         onText={text => change({ greeting: { ...variant.greeting, [language]: text } })}
       />
       {!isControl && variants.length > 2 && (
-        <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, index))}>
+        <button type="button" class="btn ghost small align-start" onClick={() => onChange(removeAt(variants, index))}>
           {t('action.remove_named', { name: variant.name })}
         </button>
       )}
@@ -76,7 +76,7 @@ function RoutingFields({ variant, change }: { variant: VariantDraft; change: (pa
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const usual = ['', t('experiment.default')] as const
   return (
-    <div class="two">
+    <div class="two-columns">
       <SelectField
         label={t('bot_test.bot')}
         value={variant.skip_bots ? NO_BOT : (variant.bot ?? '')}

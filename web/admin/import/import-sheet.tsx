@@ -119,13 +119,13 @@ export function ImportSheet<Row extends NumberedRow>(props: {
             onPick={setEncoding}
           />
           {rows.length > 0 && (
-            <dl class="first-rows">
+            <dl class="preview-rows">
               {rows.slice(0, SHOWN_MAX).map(row => (
                 <div key={row.row}>
-                  <dt class="cut" dir="auto">
+                  <dt class="truncate" dir="auto">
                     {importer.preview(row)[0]}
                   </dt>
-                  <dd class="cut" dir="auto">
+                  <dd class="truncate" dir="auto">
                     {importer.preview(row)[1]}
                   </dd>
                 </div>
@@ -141,7 +141,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
       </p>
       <div role="alert">
         {errors.length > 0 && (
-          <ul class="faults">
+          <ul class="import-errors">
             {errors.slice(0, ERRORS_MAX).map(({ row, text }) => (
               <li key={`${row} ${text}`}>
                 {row > 0 && <b>{t('csv.row', { n: row })}</b>} {text}

@@ -43,12 +43,12 @@ export function ApiKeys() {
   return (
     <>
       <SectionTitle text={t('tab.api_keys')}>
-        <button type="button" class="btn main small" onClick={() => open('new')}>
+        <button type="button" class="btn primary small" onClick={() => open('new')}>
           <Icon path={plus} size={14} />
           {t('api_key.new')}
         </button>
       </SectionTitle>
-      <p class="about">{t('api_key.description')}</p>
+      <p class="description">{t('api_key.description')}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path="keys" resource={resource}>
         {({ keys }) => (
@@ -60,13 +60,13 @@ export function ApiKeys() {
                   <div>
                     <b>{name}</b> {expired && <span class="tag warn">{t('api_key.expired')}</span>}{' '}
                     {can_set_passwords && <span class="tag warn">{t('api_key.passwords')}</span>}{' '}
-                    <span class="quiet">
+                    <span class="muted">
                       {expires_ms
                         ? t('api_key.expires_on', { day: date(expires_ms) })
                         : t('api_key.created_on', { day: date(created_ms) })}
                     </span>
-                    <span class="cut">{scopes.join(', ')}</span>
-                    {can_set_passwords && <p class="hint bad">{t('api_key.passwords_hint')}</p>}
+                    <span class="truncate">{scopes.join(', ')}</span>
+                    {can_set_passwords && <p class="hint error">{t('api_key.passwords_hint')}</p>}
                   </div>
                   <button
                     type="button"

@@ -26,24 +26,24 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
             <EmptyState title={t('webhook.no_undelivered')} />
           ) : (
             <>
-              <button type="button" class="btn start-btn" onClick={() => void replay()}>
+              <button type="button" class="btn add-button" onClick={() => void replay()}>
                 {t('webhook.resend_all')}
               </button>
               <ul class="rows">
                 {letters.map(({ letter, why, at_ms, replays }) => (
                   <li key={letter}>
                     <div>
-                      <b>{letter}</b> <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
-                      <span class="cut" lang="en">
+                      <b>{letter}</b> <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
+                      <span class="truncate" lang="en">
                         {replays ? t('webhook.resending') : why}
                       </span>
                     </div>
                     {!replays && (
-                      <span class="acts">
+                      <span class="actions">
                         <button type="button" class="btn small" onClick={() => void replay(letter)}>
                           {t('webhook.resend')}
                         </button>
-                        <button type="button" class="btn bare small" onClick={() => void drop(letter)}>
+                        <button type="button" class="btn ghost small" onClick={() => void drop(letter)}>
                           {t('action.remove')}
                         </button>
                       </span>

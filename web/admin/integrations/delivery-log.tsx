@@ -23,15 +23,15 @@ export function DeliveryLog({ name, onClose }: { name: string; onClose: () => vo
                 <li key={`${event} ${at_ms}`}>
                   <div>
                     <b>{kind}</b> {why !== null && <span class="tag danger">{t('webhook.failed')}</span>}{' '}
-                    <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
+                    <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
                     {why === null ? (
-                      <span class="cut">{t('webhook.delivered_in', { n: took_ms })}</span>
+                      <span class="truncate">{t('webhook.delivered_in', { n: took_ms })}</span>
                     ) : (
-                      <span class="cut" lang="en">
+                      <span class="truncate" lang="en">
                         {why}
                       </span>
                     )}
-                    <code class="cut">{event}</code>
+                    <code class="truncate">{event}</code>
                   </div>
                 </li>
               ))}

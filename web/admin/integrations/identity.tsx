@@ -40,13 +40,13 @@ export function Identity() {
           <>
             <SectionTitle text={t('tab.identity')}>
               {keys.length < KEYS_MAX && (
-                <button type="button" class="btn main small" onClick={() => open('new')}>
+                <button type="button" class="btn primary small" onClick={() => open('new')}>
                   <Icon path={plus} size={14} />
                   {t('api_key.new')}
                 </button>
               )}
             </SectionTitle>
-            <p class="about">{t('identity.description')}</p>
+            <p class="description">{t('identity.description')}</p>
             <ErrorMessage problem={problem} />
             {keys.length === 0 && <EmptyState title={t('identity.empty')} text={t('identity.empty_description')} />}
             <ul class="rows">

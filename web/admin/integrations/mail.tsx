@@ -29,7 +29,7 @@ export function Mail() {
   return (
     <>
       <SectionTitle text={t('nav.mail')} />
-      <p class="about">{t('mail.description')}</p>
+      <p class="description">{t('mail.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {settings => <Settings settings={settings} etag={resource.etag} />}
       </AsyncContent>
@@ -60,7 +60,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
         value={value.base_url}
         onText={base_url => change({ base_url })}
       />
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('mail.sender')}
           hint={t('mail.sender_hint')}
@@ -124,7 +124,7 @@ function Test() {
           <button type="submit" class="btn" aria-disabled={state === 'busy'}>
             {t('composer.send')}
           </button>
-          <span role="status" class={result && !result.sent ? 'hint bad' : 'hint'}>
+          <span role="status" class={result && !result.sent ? 'hint error' : 'hint'}>
             {result && (result.sent ? t('mail.sent') : `${t('mail.not_sent')} ${result.why ?? ''}`)}
           </span>
         </p>
@@ -147,7 +147,7 @@ function Queue() {
       <AsyncContent path={QUEUE} resource={resource}>
         {({ emails }) => (
           <>
-            {emails.length === 0 && <p class="quiet">{t('mail.queue_empty')}</p>}
+            {emails.length === 0 && <p class="muted">{t('mail.queue_empty')}</p>}
             <ul class="rows">
               {emails.map(email => (
                 <li key={pathOf(email)}>
@@ -156,16 +156,16 @@ function Queue() {
                     {email.state === 'dead' ? (
                       <span class="tag danger">{t('mail.undelivered')}</span>
                     ) : (
-                      <span class="quiet">
+                      <span class="muted">
                         {t('mail.next_attempt', { time: timeFormats(t.locale).clock(email.due_ms) })}
                       </span>
                     )}
-                    <span class="cut" lang="en">
+                    <span class="truncate" lang="en">
                       {email.why}
                     </span>
                   </div>
                   {email.state === 'dead' && (
-                    <span class="acts">
+                    <span class="actions">
                       <button
                         type="button"
                         class="btn small"
@@ -177,7 +177,7 @@ function Queue() {
                       </button>
                       <button
                         type="button"
-                        class="btn bare small"
+                        class="btn ghost small"
                         onClick={() => void act(() => site.write('DELETE', pathOf(email), undefined, { changes }))}
                       >
                         {t('action.remove')}

@@ -67,12 +67,12 @@ function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 
           {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
-      <span class="cut">{hook.url}</span>
-      <button type="button" class="btn bare small" onClick={() => onOpen('log')}>
+      <span class="truncate">{hook.url}</span>
+      <button type="button" class="btn ghost small" onClick={() => onOpen('log')}>
         {t('webhook.log')}
       </button>
       {status !== null && status.behind > 0 && (
-        <span class="quiet">
+        <span class="muted">
           {t('webhook.pending_count', { n: status.behind })}
           {why && ` · ${why}`}
         </span>
@@ -117,7 +117,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   }
   return (
     <Sheet title={hook?.name ?? t('webhook.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('common.name')}
           hint={t('common.invalid_name')}
@@ -161,7 +161,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         onSwitch={on => change({ on })}
       />
       {hook && (
-        <button type="button" class="btn bare start" onClick={() => void rotateSecret()}>
+        <button type="button" class="btn ghost align-start" onClick={() => void rotateSecret()}>
           {t('webhook.rotate_secret')}
         </button>
       )}

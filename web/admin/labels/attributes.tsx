@@ -26,7 +26,7 @@ export function Attributes() {
       renderRow={({ name, title, whose, type, options = [] }) => (
         <>
           <b dir="auto">{title || name}</b> <span class="tag">{t(`attribute.${whose}`)}</span>
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {[t(`attribute.${type}`), ...options].join(' · ')}
           </span>
         </>

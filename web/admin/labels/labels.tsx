@@ -25,7 +25,7 @@ export function Labels() {
           <b dir="auto">
             <span class="dot" style={{ background: color }} /> {label}
           </b>
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {about}
           </span>
         </>
@@ -67,7 +67,7 @@ function LabelSheet({ label, others, onClose }: SheetProps) {
         <span>{t('appearance.color')}</span>
         <input
           type="color"
-          class="in color-in"
+          class="input color-input"
           value={draft.color}
           onInput={event => setDraft({ ...draft, color: event.currentTarget.value })}
         />

@@ -58,7 +58,7 @@ export function People() {
         <button type="button" class="btn small" onClick={() => open({ sheet: 'import' })}>
           {t('csv.import')}
         </button>
-        <button type="button" class="btn main small" onClick={() => open({ sheet: 'invite' })}>
+        <button type="button" class="btn primary small" onClick={() => open({ sheet: 'invite' })}>
           <Icon path={plus} size={14} />
           {t('teammate.invite')}
         </button>
@@ -79,10 +79,10 @@ export function People() {
                   <tr>
                     <th>{t('common.name')}</th>
                     <th>{t('teammate.role')}</th>
-                    <th class="not-on-phone">{t('inbox.teams')}</th>
-                    <th class="r not-on-phone">{t('teammate.concurrent')}</th>
+                    <th class="hide-on-phone">{t('inbox.teams')}</th>
+                    <th class="align-end hide-on-phone">{t('teammate.concurrent')}</th>
                     <th>
-                      <span class="sr">{t('more')}</span>
+                      <span class="sr-only">{t('more')}</span>
                     </th>
                   </tr>
                 </thead>
@@ -97,9 +97,9 @@ export function People() {
                             picture={resolveUrl(site.api.nodes[0], person.picture)}
                             size={28}
                           />
-                          <span class="cut" dir="auto">
+                          <span class="truncate" dir="auto">
                             {nameOf(person)}
-                            <small class="cut">{detailsOf(person)}</small>
+                            <small class="truncate">{detailsOf(person)}</small>
                           </span>
                         </span>
                       </td>
@@ -111,14 +111,14 @@ export function People() {
                           <span class="tag">{tAuth('teammate.has_sso')}</span>
                         )}
                       </td>
-                      <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
-                      <td class="r num not-on-phone">{capacityOf(person)}</td>
+                      <td class="hide-on-phone">{teamsOf(person.agent).join(', ') || <span class="muted">–</span>}</td>
+                      <td class="align-end numeric hide-on-phone">{capacityOf(person)}</td>
                       <td>
                         {rankOf(person.role) <= rankOf(site.role) && (
-                          <span class="acts">
+                          <span class="actions">
                             <button
                               type="button"
-                              class="ib small"
+                              class="icon-button small"
                               aria-label={t('action.edit_named', { name: nameOf(person) })}
                               onClick={() => open({ sheet: 'edit', person })}
                             >

@@ -61,7 +61,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
       () => site.write('DELETE', `${path}/second-factors`, undefined, { changes: ['sign-in'] }),
     )
   return (
-    <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="ib small">
+    <MenuButton icon={more} label={t('action.more_for', { name })} buttonClass="icon-button small">
       {() => (
         <>
           {canCreateLink && canEmail && (

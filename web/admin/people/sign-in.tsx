@@ -73,7 +73,7 @@ function Form({ settings }: { settings: Settings }) {
   if (site.role === 'owner') return <SaveForm draft={draft}>{fields}</SaveForm>
   return (
     <>
-      <p class="about">{t('auth.only_owners')}</p>
+      <p class="description">{t('auth.only_owners')}</p>
       <fieldset class="plain-form" disabled>
         {fields}
       </fieldset>

@@ -85,7 +85,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
       <Switch label={t('team.receives_unrouted')} isOn={draft.shares} onSwitch={shares => change({ shares })} />
       <Switch label={t('team.takes_overflow')} isOn={draft.helps} onSwitch={helps => change({ helps })} />
       {team.team && (
-        <button type="button" class="btn bare danger start" onClick={() => void remove()}>
+        <button type="button" class="btn ghost danger align-start" onClick={() => void remove()}>
           {t('team.remove')}
         </button>
       )}

@@ -26,7 +26,7 @@ export function Teams() {
   return (
     <>
       <SectionTitle text={t('tab.teams')}>
-        <button type="button" class="btn main small" onClick={() => open(NEW_TEAM)}>
+        <button type="button" class="btn primary small" onClick={() => open(NEW_TEAM)}>
           <Icon path={plus} size={14} />
           {t('team.new')}
         </button>
@@ -42,9 +42,9 @@ export function Teams() {
                   <tr>
                     <th>{t('common.name')}</th>
                     <th>{t('tab.people')}</th>
-                    <th class="not-on-phone">{t('team.assignment')}</th>
+                    <th class="hide-on-phone">{t('team.assignment')}</th>
                     <th>
-                      <span class="sr">{t('action.edit')}</span>
+                      <span class="sr-only">{t('action.edit')}</span>
                     </th>
                   </tr>
                 </thead>
@@ -52,7 +52,7 @@ export function Teams() {
                   {teams.map(team => (
                     <tr key={team.team}>
                       <td>
-                        <span class="cut" dir="auto">
+                        <span class="truncate" dir="auto">
                           {team.name}
                         </span>
                       </td>
@@ -62,12 +62,12 @@ export function Teams() {
                           people={people}
                         />
                       </td>
-                      <td class="quiet not-on-phone">{describeTeam(team, t)}</td>
+                      <td class="muted hide-on-phone">{describeTeam(team, t)}</td>
                       <td>
-                        <span class="acts">
+                        <span class="actions">
                           <button
                             type="button"
-                            class="ib small"
+                            class="icon-button small"
                             aria-label={t('action.edit_named', { name: team.name })}
                             onClick={() => open(team)}
                           >
@@ -93,13 +93,13 @@ export function Teams() {
 function Avatars({ agents, people }: { agents: readonly string[]; people: ReturnType<typeof useNames> }) {
   const names = agents.map(agent => people.find(each => each.agent === agent)?.name ?? agent)
   return (
-    <span class="faces" title={names.join(', ')}>
-      <span class="sr">{names.join(', ')}</span>
+    <span class="avatars" title={names.join(', ')}>
+      <span class="sr-only">{names.join(', ')}</span>
       {agents.slice(0, AVATARS_MAX).map((agent, index) => (
         <Avatar key={agent} id={agent} name={names[index] ?? agent} size={24} />
       ))}
       {agents.length > AVATARS_MAX && (
-        <span class="av s24" aria-hidden="true">
+        <span class="avatar size-24" aria-hidden="true">
           +{agents.length - AVATARS_MAX}
         </span>
       )}

@@ -20,8 +20,8 @@ export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => vo
                 <div class="plugin-row">
                   <p>
                     <b>{t(`plugin.hook_${hook}`)}</b>
-                    <span class="quiet">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
-                    <span class="quiet">{session}</span>
+                    <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
+                    <span class="muted">{session}</span>
                   </p>
                   <p lang="en">{message}</p>
                 </div>

@@ -19,13 +19,13 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
   const isRepeated = ({ name }: Pair, index: number) =>
     pairs.findIndex(each => each.name.trim() === name.trim()) < index
   return (
-    <fieldset class="steps">
+    <fieldset class="field-rows">
       <legend class="label">{t(`plugin.${kind}`)}</legend>
       {pairs.map((pair, index) => (
         <div key={index}>
           <input
             ref={input => input?.setCustomValidity(isRepeated(pair, index) ? t('common.name_taken') : '')}
-            class="in pair-name"
+            class="input pair-name"
             required
             spellcheck={false}
             disabled={pair.isSaved}
@@ -35,7 +35,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             onInput={event => onChange(replaceAt(pairs, index, { ...pair, name: event.currentTarget.value }))}
           />
           <input
-            class="in"
+            class="input"
             // "new-password" keeps browsers from filling in the admin's own password.
             {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
             required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
@@ -48,7 +48,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
           />
           <button
             type="button"
-            class="ib"
+            class="icon-button"
             aria-label={t('action.remove_named', { name: pair.name })}
             onClick={() => onChange(removeAt(pairs, index))}
           >
@@ -56,7 +56,11 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
           </button>
         </div>
       ))}
-      <button type="button" class="btn bare small start" onClick={() => onChange([...pairs, { name: '', value: '' }])}>
+      <button
+        type="button"
+        class="btn ghost small align-start"
+        onClick={() => onChange([...pairs, { name: '', value: '' }])}
+      >
         <Icon path={plus} size={14} />
         {t(`plugin.${kind}_add`)}
       </button>

@@ -53,7 +53,7 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
   }, [site, path])
   const setEnabled = (on: boolean) => act(() => site.write('PUT', path, { on }, { changes: ['plugins', path] }))
   return (
-    <div class="trigger">
+    <div class="item-summary">
       <RowSwitch label={plugin.name} isOn={plugin.on} onSwitch={on => void setEnabled(on)} />
       <div class="plugin-row">
         <p>
@@ -74,14 +74,14 @@ function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: Shee
   return (
     <>
       <span class={`tag ${STATE_COLORS[status.state]}`}>{t(`plugin.${status.state}`)}</span>
-      <span class="quiet num">{counts.map(count => t(`plugin.${count}`, { n: status[count] })).join(' · ')}</span>
+      <span class="muted numeric">{counts.map(count => t(`plugin.${count}`, { n: status[count] })).join(' · ')}</span>
       {status.errors.length > 0 && (
-        <button type="button" class="btn bare small" onClick={() => onOpen('errors')}>
+        <button type="button" class="btn ghost small" onClick={() => onOpen('errors')}>
           {t('plugin.errors')}
         </button>
       )}
       {status.dead > 0 && (
-        <button type="button" class="btn bare small" onClick={() => onOpen('dead')}>
+        <button type="button" class="btn ghost small" onClick={() => onOpen('dead')}>
           {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
@@ -97,5 +97,5 @@ function Uses({ plugin: { name, filter, events } }: { plugin: Plugin }) {
     events.length && t('plugin.event_list', { names: events.join(', ') }),
     bots?.length && t('plugin.bot_list', { names: bots.map(titleOf).join(', ') }),
   ]
-  return <p class="quiet">{uses.filter(Boolean).join(' · ') || (bots && t('plugin.unused'))}</p>
+  return <p class="muted">{uses.filter(Boolean).join(' · ') || (bots && t('plugin.unused'))}</p>
 }

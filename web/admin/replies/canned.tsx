@@ -35,7 +35,7 @@ export function Canned() {
       renderRow={({ shortcut, text, team }) => (
         <>
           <b dir="auto">/{shortcut}</b> {team && <span class="tag">{teamName(team)}</span>}
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {text}
           </span>
         </>

@@ -67,7 +67,7 @@ export function Macros() {
       renderRow={({ name, actions }) => (
         <>
           <b dir="auto">{name}</b>
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {actions.map(action => describeAction(action, t, desk)).join(' · ')}
           </span>
         </>
@@ -119,7 +119,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
           <option key={label} value={label} />
         ))}
       </datalist>
-      <fieldset class="steps">
+      <fieldset class="field-rows">
         <legend class="label">{t('macro.steps')}</legend>
         {steps.map((step, index) => (
           <div key={index}>
@@ -147,7 +147,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
             )}
             <button
               type="button"
-              class="ib"
+              class="icon-button"
               aria-label={t('action.remove_named', { name: t(`macro.${step.kind}`) })}
               onClick={() => setSteps(removeAt(steps, index))}
             >
@@ -157,7 +157,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
         ))}
         <button
           type="button"
-          class="btn bare small start"
+          class="btn ghost small align-start"
           onClick={() => setSteps([...steps, { kind: 'say', text: '' }])}
         >
           <Icon path={plus} size={14} />
@@ -172,7 +172,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
 function StepText({ step, onText }: { step: Step; onText: (text: string) => void }) {
   const t = useWords()
   const label = step.kind === 'snooze' ? t('macro.hours') : t(`macro.${step.kind}`)
-  const shared = { class: 'in', dir: 'auto' as const, 'aria-label': label, value: step.text }
+  const shared = { class: 'input', dir: 'auto' as const, 'aria-label': label, value: step.text }
   if (step.kind === 'say' || step.kind === 'note')
     return <textarea {...shared} rows={2} required onInput={event => onText(event.currentTarget.value)} />
   if (step.kind === 'snooze')

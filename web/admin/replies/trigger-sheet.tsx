@@ -80,7 +80,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
         value={draft.text}
         onText={text => change({ text })}
       />
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('trigger.sender_name')}
           hint={t('trigger.sender_name_hint')}
@@ -102,11 +102,11 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
         isMultiline
         placeholder="https://shop.example/shoes*"
       />
-      <div class="two">
+      <div class="two-columns">
         {number('page_s')}
         {number('scroll')}
       </div>
-      <div class="two">
+      <div class="two-columns">
         {CHOICES.map(name => (
           <SelectField
             key={name}
@@ -123,21 +123,21 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       </div>
       <details open={MORE.some(name => initialWhen[name])}>
         <summary>{t('trigger.more_conditions')}</summary>
-        <div class="form-rest">
-          <div class="two">{MORE_NUMBERS.map(number)}</div>
-          <div class="two">
+        <div class="form-section">
+          <div class="two-columns">{MORE_NUMBERS.map(number)}</div>
+          <div class="two-columns">
             {MORE_LISTS.map(name => (
               <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
             ))}
           </div>
-          <div class="two">
+          <div class="two-columns">
             {PAIRS.map(name => (
               <TextField key={name} {...field(name)} isMultiline hint={t(`trigger.${name}_hint`)} />
             ))}
           </div>
         </div>
       </details>
-      <div class="two">
+      <div class="two-columns">
         <SelectField
           label={t('trigger.frequency')}
           value={again}

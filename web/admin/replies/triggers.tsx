@@ -34,12 +34,12 @@ function TriggerRow({ trigger }: { trigger: Trigger }) {
   const { name, spoken, answered, ...rule } = trigger
   const toggle = () => act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
   return (
-    <div class="trigger">
+    <div class="item-summary">
       <RowSwitch label={name} isOn={trigger.enabled} onSwitch={() => void toggle()} />
       <div>
         <b dir="auto">{name}</b>{' '}
-        <span class="quiet num">{t('trigger.stats', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
-        <span class="cut" dir="auto">
+        <span class="muted numeric">{t('trigger.stats', { n: spoken ?? 0, answered: answered ?? 0 })}</span>
+        <span class="truncate" dir="auto">
           {trigger.text}
         </span>
         <ErrorMessage problem={problem} />

@@ -29,9 +29,9 @@ export function BotReport({ from, to }: { from: number; to: number }) {
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
   const cellClass = (column: string) =>
-    column === 'answers' || column === 'conversations' ? 'r num not-on-phone' : 'r num'
+    column === 'answers' || column === 'conversations' ? 'align-end numeric hide-on-phone' : 'align-end numeric'
   return (
-    <section class="chart-part">
+    <section class="chart-section">
       <SectionTitle text={t('nav.bots')} level={2} />
       {report?.partial && <p class="hint">{t('reports.partial')}</p>}
       <dl class="kpi">
@@ -61,7 +61,7 @@ export function BotReport({ from, to }: { from: number; to: number }) {
             {rows.map(row => (
               <tr key={row.id}>
                 <td>
-                  <span class="cut" dir="auto">
+                  <span class="truncate" dir="auto">
                     {nameOf(row)}
                   </span>
                 </td>

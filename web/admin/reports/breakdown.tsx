@@ -37,7 +37,7 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
     return names.get(id) ?? row.name ?? (id || t('reports.other_labels'))
   }
   return (
-    <section class="chart-part breakdown">
+    <section class="chart-section breakdown">
       <SegmentedControl
         label={t('reports.breakdown')}
         value={dimension}
@@ -47,9 +47,9 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
       <AsyncContent path={path} resource={resource}>
         {report => {
           const rows = report.rows.filter(row => row[dimension] != null).sort((a, b) => b[count] - a[count])
-          if (rows.length === 0) return <p class="quiet">{t('reports.empty')}</p>
+          if (rows.length === 0) return <p class="muted">{t('reports.empty')}</p>
           const columns = columnsOf(dimension, rows, t)
-          const cellClass = (index: number) => `r num ${index > 1 ? 'not-on-phone' : ''}`
+          const cellClass = (index: number) => `align-end numeric ${index > 1 ? 'hide-on-phone' : ''}`
           return (
             <div class="table">
               <table>
@@ -69,7 +69,7 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
                       <td>
                         <span class="person">
                           {row.agent && <Avatar name={nameOf(row)} id={row.agent} size={24} />}
-                          <span class="cut" dir="auto">
+                          <span class="truncate" dir="auto">
                             {nameOf(row)}
                           </span>
                         </span>

@@ -55,7 +55,7 @@ function ChartFrame(props: {
     <>
       {axisTicks(max, isTime).map(step => (
         <g key={step}>
-          <path class="g" d={`M${LEFT - 6} ${y(step)}H${width}`} />
+          <path class="gridline" d={`M${LEFT - 6} ${y(step)}H${width}`} />
           <text x="0" y={y(step) + 4}>
             {format(step)}
           </text>
@@ -105,10 +105,10 @@ export function BarChart(
               width={barWidth}
               height={barHeight}
               rx={Math.min(4, barWidth / 4)}
-              class={isLastOpen && index === values.length - 1 ? 'column-now' : 'column'}
+              class={isLastOpen && index === values.length - 1 ? 'column-current' : 'column'}
             />
             {columns.length <= VALUE_LABELS_MAX && (
-              <text class="v" x={middle} y={bottom - barHeight - 6} text-anchor="middle">
+              <text class="value-label" x={middle} y={bottom - barHeight - 6} text-anchor="middle">
                 {format(value)}
               </text>
             )}
@@ -154,7 +154,7 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
             />
             {end && <circle cx={end[0]} cy={end[1]} r="3" />}
             {end && (
-              <text class="v" x={Math.min(end[0] + 32, width)} y={nameY(line, end[1])} text-anchor="end">
+              <text class="value-label" x={Math.min(end[0] + 32, width)} y={nameY(line, end[1])} text-anchor="end">
                 {name}
               </text>
             )}

@@ -38,8 +38,8 @@ export function ExportMenu({ query, groupings, children }: Props) {
     <>
       <div class="title">
         {children}
-        <span class="gap" />
-        <span class="quiet num saved-mark">
+        <span class="spacer" />
+        <span class="muted numeric saved-mark">
           {state === 'busy' && t('reports.exporting', { n: Math.round(bytes / 1024) })}
         </span>
         <MenuRoot

@@ -65,7 +65,7 @@ export function Reports() {
         />
       </SectionTitle>
       {preset === 'custom' && (
-        <div class="plain-form two">
+        <div class="plain-form two-columns">
           {(['first', 'last'] as const).map(end => (
             <TextField
               key={end}

@@ -27,7 +27,7 @@ export function Trends({ rows, interval, count }: Props) {
   const responseTitle = t(`reports.per_${interval}`, { name: t('reports.first_response') })
   return (
     <>
-      <section class="chart-part">
+      <section class="chart-section">
         <h2 class="label">{volumeTitle}</h2>
         <BarChart
           title={volumeTitle}
@@ -38,7 +38,7 @@ export function Trends({ rows, interval, count }: Props) {
         />
       </section>
       {medians.some(ms => ms !== null) && (
-        <section class="chart-part">
+        <section class="chart-section">
           <h2 class="label">{responseTitle}</h2>
           <LineChart
             title={responseTitle}
@@ -58,20 +58,20 @@ export function Trends({ rows, interval, count }: Props) {
             <thead>
               <tr>
                 <th>{t('hours.date')}</th>
-                <th class="r">{t(`reports.${count}`)}</th>
-                <th class="r">{t('reports.first_response')}</th>
-                <th class="r not-on-phone">{t('reports.p90')}</th>
-                <th class="r not-on-phone">{t('reports.resolution')}</th>
+                <th class="align-end">{t(`reports.${count}`)}</th>
+                <th class="align-end">{t('reports.first_response')}</th>
+                <th class="align-end hide-on-phone">{t('reports.p90')}</th>
+                <th class="align-end hide-on-phone">{t('reports.resolution')}</th>
               </tr>
             </thead>
             <tbody>
               {rows.map(row => (
                 <tr key={row.from}>
                   <td>{long.format(row.from)}</td>
-                  <td class="r num">{numbers.format(row[count])}</td>
-                  <td class="r num">{time(row.first_response.p50)}</td>
-                  <td class="r num not-on-phone">{time(row.first_response.p90)}</td>
-                  <td class="r num not-on-phone">{time(row.resolution.p50)}</td>
+                  <td class="align-end numeric">{numbers.format(row[count])}</td>
+                  <td class="align-end numeric">{time(row.first_response.p50)}</td>
+                  <td class="align-end numeric hide-on-phone">{time(row.first_response.p90)}</td>
+                  <td class="align-end numeric hide-on-phone">{time(row.resolution.p50)}</td>
                 </tr>
               ))}
             </tbody>

@@ -46,7 +46,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             onPick={test => change(index, { test })}
           />
           <input
-            class="in"
+            class="input"
             required
             dir="auto"
             aria-label={t('routing.value')}
@@ -56,7 +56,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
           />
           <button
             type="button"
-            class="ib"
+            class="icon-button"
             aria-label={t('action.remove_named', { name: factName(row.fact) || t('routing.field') })}
             onClick={() => onChange(removeAt(rows, index))}
           >
@@ -64,7 +64,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
           </button>
         </div>
       ))}
-      <button type="button" class="btn bare small start" onClick={() => onChange([...rows, NEW_CONDITION])}>
+      <button type="button" class="btn ghost small align-start" onClick={() => onChange([...rows, NEW_CONDITION])}>
         <Icon path={plus} size={14} />
         {t('routing.add_condition')}
       </button>
@@ -98,7 +98,7 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
       />
       {isOther && (
         <input
-          class="in"
+          class="input"
           required
           dir="auto"
           aria-label={t('fact.other_name')}

@@ -45,7 +45,9 @@ export function DryRunSection({ routes, teams }: Props) {
   return (
     <section class="dry-run">
       <SectionTitle text={t('routing_test.title')} level={2} />
-      <p class="about">{t(facts.length > 0 ? 'routing_test.description' : 'routing_test.description_no_rules')}</p>
+      <p class="description">
+        {t(facts.length > 0 ? 'routing_test.description' : 'routing_test.description_no_rules')}
+      </p>
       <form
         onSubmit={event => {
           event.preventDefault()
@@ -104,7 +106,7 @@ function Outcome({ result, allTeams }: { result: DryRun; allTeams: readonly Team
                 ? 'routing_test.queued'
                 : 'routing_test.queued_until_open'
           return (
-            <li key={team ?? ''} class={is_possible ? '' : 'bad'}>
+            <li key={team ?? ''} class={is_possible ? '' : 'error'}>
               <Sentence textKey={outcome} values={placeholders} />
             </li>
           )

@@ -77,7 +77,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
           <div class="holiday" key={index}>
             <input
               type="date"
-              class="in"
+              class="input"
               required
               aria-label={t('hours.date')}
               value={date}
@@ -94,7 +94,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
         ))}
         <button
           type="button"
-          class="btn bare small start"
+          class="btn ghost small align-start"
           onClick={() => change({ days: [...days, { date: '', open: [] }] })}
         >
           <Icon path={plus} size={14} />
@@ -102,7 +102,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
         </button>
       </div>
       {hours && (
-        <button type="button" class="btn bare danger start" onClick={() => void clear()}>
+        <button type="button" class="btn ghost danger align-start" onClick={() => void clear()}>
           {t('hours.clear')}
         </button>
       )}
@@ -122,15 +122,15 @@ interface TimeRangesProps {
 function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps) {
   const t = useWords()
   return (
-    <div class="stretches">
+    <div class="time-ranges">
       {!isNamed && <b>{name}</b>}
       <span>
-        {open.length === 0 && <span class="quiet">{t('hours.closed')}</span>}
+        {open.length === 0 && <span class="muted">{t('hours.closed')}</span>}
         {open.map((range, index) => (
-          <span class="stretch" key={index}>
+          <span class="time-range" key={index}>
             <input
               type="time"
-              class="in"
+              class="input"
               required
               aria-label={t('hours.from', { day: name })}
               value={range.from}
@@ -139,7 +139,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
             –
             <input
               type="time"
-              class="in"
+              class="input"
               required
               aria-label={t('hours.to', { day: name })}
               value={formatEndTime(range.to)}
@@ -149,7 +149,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
             />
             <button
               type="button"
-              class="ib small"
+              class="icon-button small"
               aria-label={t('action.remove_named', { name: `${name} ${range.from}` })}
               onClick={() => onChange(removeAt(open, index))}
             >
@@ -160,14 +160,14 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
       </span>
       <button
         type="button"
-        class="ib small"
+        class="icon-button small"
         aria-label={t('hours.add', { day: name })}
         onClick={() => onChange([...open, open.length ? { from: '19:00', to: '21:00' } : DEFAULT_RANGE])}
       >
         <Icon path={plus} size={14} />
       </button>
       {onRemove && (
-        <button type="button" class="btn bare small" onClick={onRemove}>
+        <button type="button" class="btn ghost small" onClick={onRemove}>
           {t('action.remove')}
         </button>
       )}

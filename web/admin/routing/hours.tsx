@@ -25,7 +25,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
   return (
     <>
       <SectionTitle text={t('hours.title')} level={2}>
-        {hours && <span class="quiet">{hours.zone}</span>}
+        {hours && <span class="muted">{hours.zone}</span>}
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>
             <Icon path={pen} size={14} />
@@ -91,7 +91,7 @@ function DayRow({ name, open }: { name: string; open: readonly TimeRange[] }) {
           />
         ))}
       </span>
-      <span class="num">
+      <span class="numeric">
         {open.map(({ from, to }) => t('hours.range', { from, to })).join(', ') || t('hours.closed')}
       </span>
     </li>

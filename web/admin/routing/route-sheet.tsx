@@ -45,7 +45,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
         options={[['', t('routing.default')], ...teams.map(each => [each.team, each.name] as const)]}
         onPick={setTeam}
       />
-      <div class="two">
+      <div class="two-columns">
         <TextField label={t('teammate.skills')} hint={t('routing.skills_hint')} value={skills} onText={setSkills} />
         <TextField
           label={t('routing.priority')}

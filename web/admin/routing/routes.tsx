@@ -29,7 +29,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
     if (!route || to === from || to < 0 || to >= routes.length) return
     onChange(insertAt(removeAt(routes, from), to, route))
     // The focus follows the moved rule, so that the next key press moves it again.
-    list.current?.querySelectorAll<HTMLElement>('.handle')[to]?.focus()
+    list.current?.querySelectorAll<HTMLElement>('.drag-handle')[to]?.focus()
   }
   const sharing = teams.filter(({ shares }) => shares)
   return (
@@ -49,7 +49,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
         >
           <button
             type="button"
-            class="handle"
+            class="drag-handle"
             aria-label={t('routing.move_hint', { n: index + 1 })}
             onKeyDown={event => {
               const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
@@ -63,12 +63,12 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
           <p>
             <RouteSentence route={route} teams={teams} />
           </p>
-          <span class="acts">
+          <span class="actions">
             {(route.priority ?? 0) > 0 && <span class="tag ok">{t('routing.high_priority')}</span>}
             <MenuButton
               icon={more}
               label={t('action.more_for', { name: t('routing.rule_number', { n: index + 1 }) })}
-              buttonClass="ib small"
+              buttonClass="icon-button small"
             >
               {() => (
                 <>
@@ -94,7 +94,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
           </span>
         </li>
       ))}
-      <li class="rule rest">
+      <li class="rule fallback">
         <span />
         <p>
           {sharing.length > 0 ? (

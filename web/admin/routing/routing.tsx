@@ -49,7 +49,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
         <SaveIndicator state={state} />
         <button
           type="button"
-          class="btn main small"
+          class="btn primary small"
           onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, index: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
@@ -67,7 +67,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
         onChange={routes => change({ routes })}
       />
       <DryRunSection routes={rules.routes} teams={teams} />
-      <div class="opt">
+      <div class="switch-row">
         <span>
           <Sentence
             textKey="routing.sticky"
@@ -85,7 +85,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           />
         </span>
       </div>
-      <div class="opt">
+      <div class="switch-row">
         <span>
           <Sentence
             textKey="routing.requeue"

@@ -22,7 +22,7 @@ export function Sla() {
   return (
     <>
       <SectionTitle text={t('nav.sla')} />
-      <p class="about">{t('sla_targets.description')}</p>
+      <p class="description">{t('sla_targets.description')}</p>
       <AsyncContent path={PATH} resource={resource}>
         {saved => <Settings saved={saved} />}
       </AsyncContent>
@@ -45,7 +45,7 @@ function Settings({ saved }: { saved: SlaSettings }) {
   }
   return (
     <SaveForm draft={draft}>
-      <div class="two">
+      <div class="two-columns">
         {TARGETS.map(target => (
           <DurationField
             key={target}
@@ -78,7 +78,7 @@ function Settings({ saved }: { saved: SlaSettings }) {
           {teams.map(({ team, name }) => (
             <fieldset key={team} class="team-targets">
               <legend dir="auto">{name}</legend>
-              <div class="two">
+              <div class="two-columns">
                 {TARGETS.map(target => (
                   <DurationField
                     key={target}

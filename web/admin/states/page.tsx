@@ -17,7 +17,7 @@ const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 /** Waits until the page has loaded its code and then its data. */
 async function waitForRender() {
-  while (!document.querySelector('h1') || document.querySelector('.ghosts')) await pause(20)
+  while (!document.querySelector('h1') || document.querySelector('.skeleton')) await pause(20)
   await pause(50)
 }
 
@@ -29,9 +29,9 @@ async function show({ section, prepare, act }: State) {
   Object.assign(window, { api })
   if (name === 'login') localStorage.clear()
   else saveAccount({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' })
-  if (name === 'set-up') startOnboarding()
+  if (name === 'onboarding') startOnboarding()
   else sessionStorage.clear()
-  if (name === 'not-yours') Object.assign(api.resources.me?.agent as object, { role: 'agent' })
+  if (name === 'access-denied') Object.assign(api.resources.me?.agent as object, { role: 'agent' })
   history.replaceState(null, '', `${location.search}#${section}`)
   render(<App nodes={[new URL('..', location.href).href]} locale={query.get('locale') ?? 'en-GB'} />, document.body)
   await waitForRender()

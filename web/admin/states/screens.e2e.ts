@@ -36,8 +36,8 @@ it('screens fit the narrowest phone without axe violations', async () => {
 it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale => {
   const cutOff = (page: Page) =>
     page.evaluate(() =>
-      [...document.querySelectorAll('.side span, label, th, .btn, .seg')]
-        .filter(element => element.scrollWidth > element.clientWidth + 1 && !element.closest('.sr'))
+      [...document.querySelectorAll('.sidebar span, label, th, .btn, .segmented')]
+        .filter(element => element.scrollWidth > element.clientWidth + 1 && !element.closest('.sr-only'))
         .map(element => element.textContent ?? ''),
     )
   const options = { viewport: { width: 1200, height: 720 }, shown: { locale } }

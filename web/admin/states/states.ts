@@ -4,14 +4,14 @@ import { botStates } from './bot-states.ts'
 
 export const states: Record<string, State> = {
   login: { section: '' },
-  'not-yours': { section: '' },
+  'access-denied': { section: '' },
   appearance: { section: 'appearance', act: () => pause(1500) },
   bubble: { section: 'appearance', act: () => press('appearance.bubble') },
   'form-field': { section: 'appearance', act: () => press('action.edit_named', { name: 'Topic' }) },
   install: { section: 'install' },
   'chat-link': { section: 'link' },
-  'set-up': { section: 'install' },
-  find: {
+  onboarding: { section: 'install' },
+  search: {
     section: 'people',
     act: () => void document.dispatchEvent(new KeyboardEvent('keydown', { key: 'k', ctrlKey: true, bubbles: true })),
   },
@@ -105,7 +105,7 @@ export const states: Record<string, State> = {
   webhooks: { section: 'webhooks' },
   webhook: { section: 'webhooks', act: () => press('action.edit_named', { name: 'crm' }) },
   deliveries: { section: 'webhooks', act: () => press('webhook.log') },
-  dead: { section: 'webhooks', act: () => press('webhook.undelivered_count', { n: 2 }) },
+  undelivered: { section: 'webhooks', act: () => press('webhook.undelivered_count', { n: 2 }) },
   'api-keys': { section: 'api-keys' },
   'api-key': { section: 'api-keys', act: () => press('api_key.new') },
   identity: { section: 'identity' },

@@ -31,15 +31,15 @@ export function AddNode() {
       </button>
       <ErrorMessage problem={problem} />
       {token && (
-        <Modal label={t('add_node.submit')} class="question wide" onClose={close}>
+        <Modal label={t('add_node.submit')} class="confirm-dialog wide" onClose={close}>
           <h2>{t('add_node.submit')}</h2>
           <p>{t('add_node.description')}</p>
           <code class="command">
             everdesk start --listen HOST:8080 --peer-listen HOST:7080 --join {peer} --token {token}
           </code>
           <p class="hint">{t('add_node.token_hint')}</p>
-          <p class="form-do">
-            <button type="button" class="btn main" data-first onClick={close}>
+          <p class="form-actions">
+            <button type="button" class="btn primary" data-first onClick={close}>
               {t('close')}
             </button>
           </p>

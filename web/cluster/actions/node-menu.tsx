@@ -18,7 +18,7 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
   const name = node.node
   return (
     <>
-      <MenuButton icon={more} label={t('node.menu', { node: name })} buttonClass="ib small">
+      <MenuButton icon={more} label={t('node.menu', { node: name })} buttonClass="icon-button small">
         {() => (
           <>
             {node.state !== 'active' && (

@@ -61,7 +61,7 @@ function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterV
   return (
     <PlanDialog planner={moveReplica(shard, replica, to)} onClose={onClose}>
       {possible.length > 0 && (
-        <div class="two">
+        <div class="two-columns">
           <SelectField
             label={t('move_replica.from')}
             value={from}

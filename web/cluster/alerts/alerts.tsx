@@ -23,9 +23,9 @@ export function Alerts() {
       <AsyncContent from={list}>
         {({ targets }) =>
           targets.length === 0 ? (
-            <p class="about">{t('alerts.empty')}</p>
+            <p class="description">{t('alerts.empty')}</p>
           ) : (
-            <ul class="reports">
+            <ul class="card-list">
               {targets.map(target => (
                 <TargetCard key={target.name} target={target} onRemoved={list.load} />
               ))}
@@ -61,14 +61,14 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
     request: { method: 'DELETE' },
   })
   return (
-    <li class="card report">
+    <li class="card card-section">
       <h2>
         {target.name} <span class="tag">{t(`alerts.${target.format}`)}</span>
       </h2>
-      <p class="about">{target.has_url ? target.host : t('alerts.no_url')}</p>
+      <p class="description">{target.has_url ? target.host : t('alerts.no_url')}</p>
       <p role="status">{isDelivered && t('alerts.delivered')}</p>
       <ErrorMessage problem={problem} />
-      <p class="form-do">
+      <p class="form-actions">
         {mayTest && (
           <button type="button" class="btn" aria-disabled={isBusy} onClick={() => void act(test)}>
             {t('alerts.test')}

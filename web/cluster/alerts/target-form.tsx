@@ -34,7 +34,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
         void act(save)
       }}
     >
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('token.name')}
           value={name}
@@ -69,7 +69,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
         />
       )}
       <ErrorMessage problem={problem} />
-      <button type="submit" class="btn main start" aria-disabled={isBusy}>
+      <button type="submit" class="btn primary align-start" aria-disabled={isBusy}>
         {t('alerts.save')}
       </button>
     </form>

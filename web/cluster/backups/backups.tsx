@@ -31,7 +31,7 @@ export function Backups() {
   return (
     <Section title={t('backup.title')} about={t('backup.description')}>
       <AsyncContent from={resource}>
-        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{t('backup.empty')}</p>)}
+        {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-text">{t('backup.empty')}</p>)}
       </AsyncContent>
       {isAdmin && (
         <form
@@ -59,7 +59,7 @@ export function Backups() {
             max={RATE_MAX}
           />
           <ErrorMessage problem={problem} />
-          <button type="submit" class="btn main start" aria-disabled={isBusy || isRunning}>
+          <button type="submit" class="btn primary align-start" aria-disabled={isBusy || isRunning}>
             {t('backup.submit')}
           </button>
         </form>
@@ -73,16 +73,16 @@ function Backup({ backup }: { backup: BackupView }) {
   const { state, to, rows, took_ms, error } = backup
   const tone = { running: 'info', done: 'ok', failed: 'danger' }[state]
   return (
-    <div class="card report">
+    <div class="card card-section">
       <p>
         <span class={`tag ${tone}`}>{t(`backup.${state}`)}</span> <code>{to}</code>
       </p>
-      <p class="num">
+      <p class="numeric">
         {t('backup.size', { rows: formatNumber(t, rows), size: formatBytes(t, backup.bytes) })}
         {took_ms !== undefined && ` · ${formatSpan(t, took_ms)}`}
       </p>
       {error && (
-        <p class="told" lang="en">
+        <p class="error-detail" lang="en">
           {error}
         </p>
       )}

@@ -44,13 +44,13 @@ export function Certificates() {
           const outdated = nodes.filter(({ authority }) => authority !== newest).map(({ node }) => node)
           return (
             <>
-              <p class="lead-line" role="status">
+              <p class="lead-text" role="status">
                 {authorities.length === 1 && outdated.length === 0
                   ? t('certificates.up_to_date')
                   : t('certificates.renewing', { nodes: outdated.join(', ') || t('certificates.old_authority') })}
               </p>
               <div>
-                <table class="list">
+                <table class="data-table">
                   <thead>
                     <tr>
                       <th>{t('certificates.node')}</th>

@@ -19,7 +19,7 @@ export function SelectField<Value extends string>({ label, hint, value, options,
       <label for={id}>{label}</label>
       <select
         id={id}
-        class="in"
+        class="input"
         value={value}
         aria-describedby={hint && `${id}-hint`}
         onChange={event => onPick(event.currentTarget.value as Value)}
@@ -59,7 +59,7 @@ export function TextField({ label, hint, value, onText, ...attributes }: TextPro
       <input
         {...(attributes as ComponentProps<'input'>)}
         id={id}
-        class="in"
+        class="input"
         value={value}
         autocomplete="off"
         spellcheck={false}

@@ -37,26 +37,26 @@ export function PlanDialog({ planner, onClose, onDone, isReady = true, children 
     })
   }
   return (
-    <Modal label={plan.title} class="question" onClose={onClose}>
+    <Modal label={plan.title} class="confirm-dialog" onClose={onClose}>
       <h2>{plan.title}</h2>
       <p>{plan.text}</p>
       {children}
       <div role="status">
         {plan.refusal && (
-          <p class="alarm">
+          <p class="alert">
             <Icon path={warn} size={16} />
             <span>{plan.refusal}</span>
           </p>
         )}
       </div>
       <ErrorMessage problem={problem} />
-      <p class="form-do">
+      <p class="form-actions">
         <button type="button" class="btn" data-first onClick={onClose}>
           {t('cancel')}
         </button>
         <button
           type="button"
-          class={`btn ${plan.isDanger ? 'danger' : 'main'}`}
+          class={`btn ${plan.isDanger ? 'danger' : 'primary'}`}
           aria-disabled={isBusy || !isReady || plan.refusal !== null}
           onClick={() => void submit()}
         >

@@ -17,10 +17,10 @@ export function Section({ title, about, actions, children }: SectionProps) {
     <>
       <header class="title">
         <h1>{title}</h1>
-        <span class="gap" />
+        <span class="spacer" />
         {actions}
       </header>
-      <p class="about">{about}</p>
+      <p class="description">{about}</p>
       {children}
     </>
   )
@@ -39,7 +39,7 @@ export function AsyncContent<Value>({
     <>
       <ErrorMessage problem={from.problem} />
       {from.problem !== null && (
-        <button type="button" class="btn start" onClick={() => void from.load()}>
+        <button type="button" class="btn align-start" onClick={() => void from.load()}>
           {t('retry')}
         </button>
       )}

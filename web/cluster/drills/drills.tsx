@@ -26,7 +26,7 @@ export function Drills() {
       {isAdmin && <NewDrill onDone={resource.load} />}
       <AsyncContent from={resource}>
         {({ drills }) => (
-          <ol class="reports">
+          <ol class="card-list">
             {[...drills].reverse().map(report => (
               <DrillReport key={report.started_ms} report={report} />
             ))}
@@ -75,7 +75,7 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
         options={KINDS.map(each => [each, t(`drill.${each}`)])}
         onPick={setKind}
       />
-      <div class="two">
+      <div class="two-columns">
         {kind === 'leader' && (
           <SelectField label={t('shard.title')} value={shard} options={toOptions(shards)} onPick={setShard} />
         )}
@@ -107,9 +107,9 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
           required
         />
       </div>
-      <p class="about">{t(`drill.${kind}_hint`)}</p>
+      <p class="description">{t(`drill.${kind}_hint`)}</p>
       <ErrorMessage problem={problem} />
-      <button type="submit" class="btn main start" aria-disabled={isBusy}>
+      <button type="submit" class="btn primary align-start" aria-disabled={isBusy}>
         {t(isBusy ? 'drill.running' : 'drill.submit')}
       </button>
     </form>
@@ -120,17 +120,17 @@ function DrillReport({ report }: { report: Report }) {
   const t = useWords()
   const gap = Math.max(0, ...report.shards.map(shard => shard.gap_ms))
   return (
-    <li class="card report">
+    <li class="card card-section">
       <h2>
-        {t(`drill.${report.kind}`)} <span class="quiet">{report.node}</span>
+        {t(`drill.${report.kind}`)} <span class="muted">{report.node}</span>
       </h2>
-      <p class="quiet num">
+      <p class="muted numeric">
         {formatTime(t, report.started_ms)} · {formatSpan(t, report.for_ms)}
       </p>
       <p>{t('drill.gap', { time: formatSpan(t, gap) })}</p>
       <ul>
         {report.shards.map(({ shard, leader_before, leader_after, gap_ms }) => (
-          <li key={shard} class="num">
+          <li key={shard} class="numeric">
             <b>{shard}</b> {leader_before ?? '–'} → {leader_after ?? '–'} · {formatSpan(t, gap_ms)}
           </li>
         ))}

@@ -21,12 +21,12 @@ export function CpuTables({ uses }: { uses: readonly CpuUse[] }) {
       {(['site', 'agent'] as const).map(kind => {
         const rows = sums.filter(({ agent }) => (agent ? 'agent' : 'site') === kind).slice(0, ROWS_MAX)
         return (
-          <section key={kind} class="card report">
+          <section key={kind} class="card card-section">
             <h2>{t(`load.cpu_by_${kind}`)}</h2>
             {rows.length === 0 ? (
-              <p class="about">{t('load.cpu_none')}</p>
+              <p class="description">{t('load.cpu_none')}</p>
             ) : (
-              <table class="list cpu-table">
+              <table class="data-table cpu-table">
                 <thead>
                   <tr>
                     <th>{t(`load.${kind}`)}</th>
@@ -38,8 +38,8 @@ export function CpuTables({ uses }: { uses: readonly CpuUse[] }) {
                   {rows.map(row => (
                     <tr key={row.agent ?? row.site}>
                       <td>{nameOf(row)}</td>
-                      <td class="num">{formatNumber(t, 100 * row.cores)}%</td>
-                      <td class="num">{formatSpan(t, 1000 * row.seconds)}</td>
+                      <td class="numeric">{formatNumber(t, 100 * row.cores)}%</td>
+                      <td class="numeric">{formatSpan(t, 1000 * row.seconds)}</td>
                     </tr>
                   ))}
                 </tbody>

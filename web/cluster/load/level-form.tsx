@@ -45,7 +45,7 @@ export function LevelForm() {
       />
       <ErrorMessage problem={problem} />
       {value !== saved && (
-        <button type="submit" class="btn main start" aria-disabled={isBusy}>
+        <button type="submit" class="btn primary align-start" aria-disabled={isBusy}>
           {t('settings.save')}
         </button>
       )}

@@ -47,19 +47,19 @@ function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
   return (
     <li class={`card node ${colorOf(index)}`}>
       <header>
-        <i class="sq" />
+        <i class="node-swatch" />
         <h2>{load.node}</h2>
-        <span class="gap" />
+        <span class="spacer" />
         <span class={`tag ${load.level > 0 ? 'warn' : 'ok'}`}>
           {load.level > 0 ? t('load.level', { level: load.level }) : t('load.normal')}
         </span>
       </header>
-      <table class="list diagnostics">
+      <table class="data-table diagnostics">
         <tbody>
           {rows.map(([name, value]) => (
             <tr key={name}>
               <th scope="row">{t(name)}</th>
-              <td class="num">{value}</td>
+              <td class="numeric">{value}</td>
             </tr>
           ))}
         </tbody>

@@ -15,11 +15,13 @@ export function EncryptionCard() {
   const { value, problem } = useResource<AdminResponse<'EncryptionView'>>('encryption', REFRESH_MS)
   if (!value || problem) return null
   return (
-    <section class="card report encryption">
+    <section class="card card-section encryption">
       <h2>
         {t('at_rest.title')} <StateTag state={value.state} />
       </h2>
-      {(value.state === 'off' || value.state === 'partial') && <p class="about">{t(`at_rest.${value.state}_hint`)}</p>}
+      {(value.state === 'off' || value.state === 'partial') && (
+        <p class="description">{t(`at_rest.${value.state}_hint`)}</p>
+      )}
       {value.state !== 'off' && (
         <ul>
           {value.nodes.map(node => (
@@ -40,7 +42,7 @@ function NodeRow({ node }: { node: NodeEncryption }) {
       <b>{node.node}</b>
       <StateTag state={node.state} />
       {node.cipher && (
-        <span class="quiet">
+        <span class="muted">
           {node.cipher.toUpperCase()} · {t('at_rest.sizes', sizes)}
         </span>
       )}
@@ -52,7 +54,7 @@ function NodeRow({ node }: { node: NodeEncryption }) {
             value={total - node.remaining_bytes}
           />
           {node.archive_objects > 0 && (
-            <span class="quiet">{t('at_rest.archive', { count: formatNumber(t, node.archive_objects) })}</span>
+            <span class="muted">{t('at_rest.archive', { count: formatNumber(t, node.archive_objects) })}</span>
           )}
         </>
       )}

@@ -16,7 +16,7 @@ export function FailoverList() {
   return (
     <section class="failovers" aria-labelledby="failovers">
       <h2 id="failovers">{t('failover.title')}</h2>
-      {found.length === 0 && <p class="about">{t(hasHistory ? 'failover.empty' : 'failover.no_history')}</p>}
+      {found.length === 0 && <p class="description">{t(hasHistory ? 'failover.empty' : 'failover.no_history')}</p>}
       {found.length > 0 && (
         <ol class="card">
           {shown.map(each => (
@@ -42,11 +42,11 @@ function FailoverRow({ failover: { at_ms, from, moves, gap_ms } }: { failover: F
   const to = joinWithAnd(t, [...new Set(moves.map(move => move.to))].sort())
   return (
     <li>
-      <time class="num" dateTime={new Date(at_ms).toISOString()}>
+      <time class="numeric" dateTime={new Date(at_ms).toISOString()}>
         {formatTime(t, at_ms)}
       </time>
       <span>{t(to === from ? 'failover.reelected' : 'failover.moved', { shards, from, to })}</span>
-      <span class="num quiet">{gap_ms !== null && t('failover.gap', { time: formatSpan(t, gap_ms) })}</span>
+      <span class="numeric muted">{gap_ms !== null && t('failover.gap', { time: formatSpan(t, gap_ms) })}</span>
     </li>
   )
 }

@@ -30,7 +30,7 @@ export function HealthBanner() {
         )}
       </div>
       {view && home && home !== view.node && isHomeDown && !isDisconnected && (
-        <p class="about">{t('health.switched_node', { home, node: view.node })}</p>
+        <p class="description">{t('health.switched_node', { home, node: view.node })}</p>
       )}
       {view && view.health.warnings.length > 0 && (
         <ul class="warnings">
@@ -54,7 +54,7 @@ function FallbackLinks({ fallbacks }: { fallbacks: readonly FallbackNode[] }) {
   return (
     <>
       {links.length > 0 && <p>{t('health.open_other_node')}</p>}
-      <ul class="doors">
+      <ul class="fallback-nodes">
         {links.map(({ node, url }) => (
           <li key={node}>
             <a class="btn" href={`${url}cluster/`} rel="noreferrer">

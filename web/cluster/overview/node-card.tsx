@@ -6,7 +6,7 @@ import { useWords } from '../words.ts'
 import { Sparkline } from './sparkline.tsx'
 
 /** A node has the same color everywhere, chosen by its index in the node list. */
-export const colorOf = (index: number) => `n-${(index % 4) + 1}`
+export const colorOf = (index: number) => `node-color-${(index % 4) + 1}`
 
 export function NodeCard({ node, index }: { node: NodeView; index: number }) {
   const t = useWords()
@@ -20,14 +20,14 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
   return (
     <li class={`card node ${colorOf(index)} ${node.up ? '' : 'down'}`}>
       <header>
-        <i class="sq" />
+        <i class="node-swatch" />
         <h2>{node.node}</h2>
-        <span class="quiet cut">{node.zone}</span>
-        <span class="gap" />
+        <span class="muted truncate">{node.zone}</span>
+        <span class="spacer" />
         <StateTag node={node} />
         <NodeMenu node={node} connections={last?.sockets ?? null} />
       </header>
-      <dl class="main-figures">
+      <dl class="primary-stats">
         <div>
           <dt>{t('node.connections')}</dt>
           <dd>{last ? formatNumber(t, last.sockets) : '–'}</dd>
@@ -43,19 +43,19 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
       </dl>
       {last && <MoreMetrics metrics={all} last={last} />}
       {https && (https.acme || https.expires_ms) && (
-        <p class="quiet https" title={https.domains.join(', ')}>
+        <p class="muted https" title={https.domains.join(', ')}>
           {https.expires_ms
             ? t('node.https_until', { date: formatDate(t, https.expires_ms) })
             : t('node.https_waiting')}
         </p>
       )}
       {https?.sm && (
-        <p class="quiet https" title={https.sm.domains.join(', ')}>
+        <p class="muted https" title={https.sm.domains.join(', ')}>
           {t('node.sm_until', { date: formatDate(t, https.sm.expires_ms) })}
         </p>
       )}
       <Sparkline
-        class="spark"
+        class="sparkline"
         metrics={all}
         select={sample => sample.sockets}
         isUp={node.up}
@@ -75,7 +75,7 @@ function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; las
     [t('node.disk'), sample => sample.disk_free_bytes, value => formatBytes(t, value)],
   ]
   return (
-    <dl class="more-figures">
+    <dl class="secondary-stats">
       {shown.map(([name, select, format]) => {
         const value = select(last)
         return (
@@ -83,7 +83,7 @@ function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; las
             <dt>{name}</dt>
             <dd>
               {value === null ? '–' : format(value)}
-              <Sparkline class="small-spark" metrics={metrics} select={select} isUp />
+              <Sparkline class="small-sparkline" metrics={metrics} select={select} isUp />
             </dd>
           </div>
         )
@@ -100,7 +100,7 @@ function StateTag({ node }: { node: NodeView }) {
   if (!node.up) {
     const since = downSince[node.node]
     const time = since && formatDuration(poller.client.now() - since)
-    return <span class="tag warn num">{time ? t('node.down_for', { time }) : t('node.down')}</span>
+    return <span class="tag warn numeric">{time ? t('node.down_for', { time }) : t('node.down')}</span>
   }
   if (node.state === 'draining') return <span class="tag info">{t('node.draining')}</span>
   if (node.state === 'leaving') return <span class="tag info">{t('node.leaving')}</span>

@@ -16,7 +16,7 @@ export function Overview() {
     <>
       <header class="title">
         <h1>{t('cluster.nodes')}</h1>
-        <span class="gap" />
+        <span class="spacer" />
         <AddNode />
       </header>
       <HealthBanner />

@@ -54,7 +54,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
             {!hasColumns && <th>{t('shard.leader')}</th>}
             {!hasColumns && <th>{t('shard.lag')}</th>}
             <th class="history">
-              <span class="sr">{t('shard.history')}</span>
+              <span class="sr-only">{t('shard.history')}</span>
               <Axis now={now} />
             </th>
           </tr>
@@ -64,7 +64,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
             <tr key={shard.shard} class={shard.leader || isDisconnected ? '' : 'leaderless'}>
               <th scope="row">
                 <ShardMenu shard={shard} />
-                {shard.shard === 'g0' && <span class="quiet"> {t('shard.meta')}</span>}
+                {shard.shard === 'g0' && <span class="muted"> {t('shard.meta')}</span>}
               </th>
               {hasColumns ? (
                 view.nodes.map((node, index) => (
@@ -83,7 +83,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
         </tbody>
       </table>
       {folded > 0 && (
-        <button type="button" class="btn bare" onClick={() => showAll(true)}>
+        <button type="button" class="btn ghost" onClick={() => showAll(true)}>
           {t('shard.more_unchanged', { n: folded })}
         </button>
       )}
@@ -105,7 +105,7 @@ function Axis({ now }: { now: number }) {
       {outages.map(({ node, share }) => (
         <span
           key={node}
-          class="tag danger fell"
+          class="tag danger failure-label"
           style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}
         >
           {t('shard.node_down', { node })}
@@ -142,15 +142,16 @@ function Replica({ shard, node, index, now }: ReplicaProps) {
   if (shard.leader === node.node) {
     const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
-    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.role_leader')}</span>
+    return <span class={`leader ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.role_leader')}</span>
   }
   if (!replica) return <EmptyCell label={t('shard.no_replica')} />
   if (!node.up) return <EmptyCell label={t('shard.down')} />
-  if (replica.copy) return <span class="behind num">{copyText(replica.copy, t)}</span>
-  if (replica.voter === false) return <span class="follows">{t('shard.catching_up')}</span>
-  if ((replica.lag ?? 0) >= LAG_MIN) return <span class="behind num">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
+  if (replica.copy) return <span class="behind numeric">{copyText(replica.copy, t)}</span>
+  if (replica.voter === false) return <span class="follower">{t('shard.catching_up')}</span>
+  if ((replica.lag ?? 0) >= LAG_MIN)
+    return <span class="behind numeric">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
   if (shard.leader && replica.caught_up === false) return <span class="behind">{t('shard.catching_up')}</span>
-  return <span class="follows">{t('shard.role_follower')}</span>
+  return <span class="follower">{t('shard.role_follower')}</span>
 }
 
 function copyText(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator): string {
@@ -159,9 +160,9 @@ function copyText(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator):
 }
 
 const EmptyCell = ({ label }: { label: string }) => (
-  <span class="follows">
+  <span class="follower">
     <span aria-hidden="true">–</span>
-    <span class="sr">{label}</span>
+    <span class="sr-only">{label}</span>
   </span>
 )
 
@@ -174,12 +175,12 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
     <>
       <td>
         {node ? (
-          <span class={`lead ${colorOf(index)}`}>{node.node}</span>
+          <span class={`leader ${colorOf(index)}`}>{node.node}</span>
         ) : (
           <span class="tag danger">{t('shard.no_leader')}</span>
         )}
       </td>
-      <td class="behind num">
+      <td class="behind numeric">
         {behind
           .map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, t) : formatNumber(t, lag ?? 0)}`)
           .join(', ')}
@@ -197,7 +198,7 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
       {laneSegments(shard, changes, now, WINDOW_MS).map(({ node, from, until, gap_ms }) => (
         <span
           key={`${node} ${until}`}
-          class={`stretch ${colorOf(nodes.findIndex(each => each.node === node))}`}
+          class={`leader-span ${colorOf(nodes.findIndex(each => each.node === node))}`}
           style={{ insetInlineStart: percent(from), width: percent(until - from) }}
         >
           {until - from > NAME_LABEL_SHARE_MIN &&
@@ -207,12 +208,12 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
         </span>
       ))}
       {!shard.leader && (
-        <span class={`tag now ${isDisconnected ? '' : 'danger'}`}>
+        <span class={`tag current ${isDisconnected ? '' : 'danger'}`}>
           {t(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}
         </span>
       )}
       {outages.map(({ node, share }) => (
-        <i key={node} class="fall" style={{ insetInlineStart: percent(share) }} />
+        <i key={node} class="failure-marker" style={{ insetInlineStart: percent(share) }} />
       ))}
     </div>
   )

@@ -40,7 +40,7 @@ export function Sparkline({ metrics, select, isUp, class: className, label }: Sp
       preserveAspectRatio="none"
       {...(label ? { role: 'img', 'aria-label': label } : { 'aria-hidden': true })}
     >
-      <path class="ground" d={`M${first[0]} ${HEIGHT}L${line}L${WIDTH} ${HEIGHT}Z`} />
+      <path class="area" d={`M${first[0]} ${HEIGHT}L${line}L${WIDTH} ${HEIGHT}Z`} />
       <path d={`M${line}`} />
     </svg>
   )

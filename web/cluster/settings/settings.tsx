@@ -81,7 +81,7 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
           {...(type === 'number' ? bounds : {})}
         />
         {mayWrite && text !== (value ?? '') && (
-          <button type="submit" class="btn main" aria-disabled={isBusy}>
+          <button type="submit" class="btn primary" aria-disabled={isBusy}>
             {t('settings.save')}
           </button>
         )}

@@ -75,20 +75,20 @@ export function Sites() {
   return (
     <Section title={t('site.title')} about={t('site.description')}>
       <ErrorMessage problem={problem} />
-      <p class="lead-line" role="status">
+      <p class="lead-text" role="status">
         {erased?.isComplete && t('site.erased', erased.progress)}
         {erased && !erased.isComplete && isBusy && t('site.erasing', erased.progress)}
       </p>
       <AsyncContent from={resource}>
         {({ sites }) => (
-          <ul class="reports">
+          <ul class="card-list">
             {sites.map(site => (
-              <li key={site.site} class="card token">
+              <li key={site.site} class="card card-row">
                 <span>
                   <b dir="auto">{site.name}</b> {site.closed && <span class="tag">{t('site.closed')}</span>}
                 </span>
                 {isAdmin && (
-                  <span class="acts">
+                  <span class="actions">
                     <button
                       type="button"
                       class="btn"

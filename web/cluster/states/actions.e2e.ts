@@ -28,7 +28,7 @@ it('a dead node is shown as down and leads no shard', async () => {
   await page.evaluate(() => (window as unknown as Window).cluster.kill('n2'))
   await page.waitForSelector('.health.warn', WAIT_OPTIONS)
   await expect.poll(() => page.textContent('.node.down h2')).toBe('n2')
-  await expect.poll(() => page.locator('tbody .lead.n-2').count()).toBe(0)
+  await expect.poll(() => page.locator('tbody .leader.node-color-2').count()).toBe(0)
 })
 
 it('the page names its new node when the home node dies', async () => {

@@ -18,7 +18,7 @@ export const states: Readonly<Record<string, State>> = {
   login: {},
   healthy: {},
   'node-down': { prepare: cluster => cluster.kill('n2', 1.5 * MINUTE_MS) },
-  'no-majority': {
+  'no-quorum': {
     prepare: cluster => {
       cluster.kill('n2', 3 * MINUTE_MS)
       cluster.kill('n3', MINUTE_MS)
@@ -44,14 +44,14 @@ export const states: Readonly<Record<string, State>> = {
       cluster.kill('n2')
     },
   },
-  'moved-on': {
+  'switched-node': {
     act: async cluster => {
       cluster.kill('n1')
       cluster.unreachable.add('n1')
       await until(() => document.querySelector('.node.down'))
     },
   },
-  'lost-tunnel': {
+  'disconnected-tunnel': {
     prepare: cluster => {
       for (const node of cluster.view.nodes) node.admin = '127.0.0.1:9080'
     },
@@ -60,10 +60,10 @@ export const states: Readonly<Record<string, State>> = {
       await until(() => document.querySelector('.tunnels li'))
     },
   },
-  lost: {
+  disconnected: {
     act: async cluster => {
       for (const node of cluster.view.nodes) cluster.unreachable.add(node.node)
-      await until(() => document.querySelector('.doors li'))
+      await until(() => document.querySelector('.fallback-nodes li'))
     },
   },
   'node-menu': { act: () => click('.node:nth-child(3) .menu-root button') },
@@ -74,7 +74,7 @@ export const states: Readonly<Record<string, State>> = {
     act: () => pick('.node:nth-child(3) .menu-root button', 1),
   },
   remove: { act: () => pick('.node:nth-child(3) .menu-root button', 2) },
-  lead: { act: () => pick('tr:nth-child(2) .shard-name', 1) },
+  'transfer-leader': { act: () => pick('tr:nth-child(2) .shard-name', 1) },
   move: {
     prepare: cluster => {
       const [first] = cluster.view.nodes
@@ -100,7 +100,7 @@ export const states: Readonly<Record<string, State>> = {
     act: async () => {
       await fill('[list]', 's7f3k')
       click('main [type=submit]')
-      await until(() => document.querySelector('.way'))
+      await until(() => document.querySelector('.trace-steps'))
     },
   },
   drills: { section: 'drills' },
@@ -109,12 +109,12 @@ export const states: Readonly<Record<string, State>> = {
     act: async cluster => {
       cluster.refusal = 'drills are not allowed: start the nodes with --allow-drills'
       click('main [type=submit]')
-      await until(() => document.querySelector('.alarm'))
+      await until(() => document.querySelector('.alert'))
     },
   },
   backups: { section: 'backups' },
   upgrade: { section: 'upgrade' },
-  settings: { section: 'settings', act: () => fill('.settings .in', '12') },
+  settings: { section: 'settings', act: () => fill('.settings .input', '12') },
   sites: {
     section: 'sites',
     act: async () => {
@@ -125,13 +125,13 @@ export const states: Readonly<Record<string, State>> = {
   tokens: {
     section: 'tokens',
     act: async () => {
-      await fill('main .in', 'deploy')
+      await fill('main .input', 'deploy')
       click('main [type=submit]')
       await until(() => document.querySelector('.command'))
     },
   },
   load: { section: 'load', act: () => until(() => document.querySelector('.cpu-table')) },
-  alerts: { section: 'alerts', act: () => until(() => document.querySelector('.report')) },
+  alerts: { section: 'alerts', act: () => until(() => document.querySelector('.card-section')) },
   certificates: { section: 'certificates', act: () => click('main header .btn') },
   audit: { section: 'audit', act: () => until(() => document.querySelector('.audit')) },
   api: { section: 'api', act: openRoute },
@@ -140,7 +140,7 @@ export const states: Readonly<Record<string, State>> = {
       cluster.role = 'monitor'
     },
   },
-  phone: { act: () => click('.top .ib') },
+  phone: { act: () => click('.topbar .icon-button') },
 }
 
 async function openRoute() {

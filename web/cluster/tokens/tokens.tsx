@@ -37,9 +37,9 @@ export function Tokens() {
       <NewToken names={resource.value?.tokens.map(token => token.name) ?? []} onDone={resource.load} />
       <AsyncContent from={resource}>
         {({ tokens }) => (
-          <ul class="reports">
+          <ul class="card-list">
             {tokens.map(({ name, role, expires_ms, expired }) => (
-              <li key={name} class="card token">
+              <li key={name} class="card card-row">
                 <span>
                   <b>{name}</b> <span class="tag">{t(`token.${role}`)}</span>
                   <small class="hint">
@@ -92,7 +92,7 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
         void create()
       }}
     >
-      <div class="two">
+      <div class="two-columns">
         <TextField
           label={t('token.name')}
           value={name}
@@ -118,9 +118,9 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
           placeholder={t('token.no_expiration')}
         />
       </div>
-      <p class="about">{t(`token.${role}_hint`)}</p>
+      <p class="description">{t(`token.${role}_hint`)}</p>
       <ErrorMessage problem={problem} />
-      <button type="submit" class="btn main start" aria-disabled={isBusy}>
+      <button type="submit" class="btn primary align-start" aria-disabled={isBusy}>
         {t('token.submit')}
       </button>
       <div role="status">

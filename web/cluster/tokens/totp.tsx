@@ -37,9 +37,9 @@ export function Totp() {
     void status.load()
   }
   return (
-    <section class="card report totp">
+    <section class="card card-section totp">
       <h2>{t('cluster_totp.title')}</h2>
-      <p class="about">{t('cluster_totp.description')}</p>
+      <p class="description">{t('cluster_totp.description')}</p>
       {codes.length > 0 ? (
         <NewCodes codes={codes} onSaved={() => showCodes([])} />
       ) : (
@@ -48,7 +48,7 @@ export function Totp() {
             enabled ? (
               <>
                 <p>{t('cluster_totp.enabled', { n: recovery_codes_left })}</p>
-                <button type="button" class="btn danger start" onClick={() => setDisabling(true)}>
+                <button type="button" class="btn danger align-start" onClick={() => setDisabling(true)}>
                   {t('cluster_totp.turn_off')}
                 </button>
               </>
@@ -95,7 +95,7 @@ function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) =
           {prepared ? tSignIn('two_factor.verify') : t('cluster_totp.turn_on')}
         </button>
         {prepared && (
-          <button type="button" class="btn bare" onClick={() => setPrepared(null)}>
+          <button type="button" class="btn ghost" onClick={() => setPrepared(null)}>
             {t('cancel')}
           </button>
         )}
@@ -109,7 +109,7 @@ function NewCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: () =>
   return (
     <>
       <RecoveryCodes codes={codes} />
-      <button type="button" class="btn start" onClick={onSaved}>
+      <button type="button" class="btn align-start" onClick={onSaved}>
         {t('recovery.saved')}
       </button>
     </>

@@ -58,7 +58,7 @@ export function Trace() {
         </datalist>
         <TextField label={t('trace.seq')} value={seq} onText={setSeq} type="number" min={1} required />
         <ErrorMessage problem={problem} />
-        <button type="submit" class="btn main start" aria-disabled={isBusy}>
+        <button type="submit" class="btn primary align-start" aria-disabled={isBusy}>
           {t('trace.submit')}
         </button>
       </form>
@@ -76,19 +76,19 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   const share = (time_ms: number) => Math.min(1, Math.max(0, (time_ms - first) / (last - first)))
   const entry = steps.find(step => step.index !== null)
   return (
-    <section class="card report" aria-labelledby="way">
+    <section class="card card-section" aria-labelledby="way">
       <h2 id="way">
         {t('trace.message_title', { seq: `${seq}` })}{' '}
-        <span class="quiet">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
+        <span class="muted">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
       </h2>
-      {steps.length === 0 && <p class="about">{t('trace.expired')}</p>}
-      <ol class="way">
+      {steps.length === 0 && <p class="description">{t('trace.expired')}</p>}
+      <ol class="trace-steps">
         {steps.map(({ step, node, at_ms, party }, index) => (
           <li key={`${step} ${node} ${party}`} class={colorOf(view?.nodes.findIndex(each => each.node === node) ?? 0)}>
-            <i class="sq" />
+            <i class="node-swatch" />
             <span>{t(`trace.${step}`)}</span>
-            <span class="quiet cut">{party ? `${node}, ${party}` : node}</span>
-            <span class="bar-of">
+            <span class="muted truncate">{party ? `${node}, ${party}` : node}</span>
+            <span class="duration-bar">
               <i
                 style={{
                   insetInlineStart: `${100 * share(steps[index - 1]?.at_ms ?? first)}%`,
@@ -96,12 +96,12 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
                 }}
               />
             </span>
-            <span class="num">{formatSpan(t, Math.max(0, at_ms - first))}</span>
+            <span class="numeric">{formatSpan(t, Math.max(0, at_ms - first))}</span>
           </li>
         ))}
       </ol>
       {entry && (
-        <p class="hint num">
+        <p class="hint numeric">
           {t('trace.entry', { term: `${entry.term ?? '–'}`, index: formatNumber(t, entry.index ?? 0) })}
         </p>
       )}

@@ -34,12 +34,12 @@ export function Upgrade() {
       <AsyncContent from={resource}>
         {({ version, next, nodes }) => (
           <>
-            <p class="lead-line">
+            <p class="lead-text">
               {t('upgrade.version', { version: `${version ?? '–'}` })}{' '}
               {next === null ? t('upgrade.nothing_to_finalize') : t('upgrade.ready', { version: `${next}` })}
             </p>
             {next !== null && isAdmin && (
-              <button type="button" class="btn main start" onClick={() => setConfirming(true)}>
+              <button type="button" class="btn primary align-start" onClick={() => setConfirming(true)}>
                 {t('upgrade.submit')}
               </button>
             )}
@@ -50,7 +50,7 @@ export function Upgrade() {
                 onDone={() => void resource.load()}
               />
             )}
-            <table class="list">
+            <table class="data-table">
               <thead>
                 <tr>
                   <th>{t('upgrade.node')}</th>
@@ -63,7 +63,7 @@ export function Upgrade() {
                     <th scope="row">
                       {node} {isDown(node) && <span class="tag warn">{t('node.down')}</span>}
                     </th>
-                    <td class="num">{max === null ? '–' : min === max ? max : `${min ?? ''}–${max}`}</td>
+                    <td class="numeric">{max === null ? '–' : min === max ? max : `${min ?? ''}–${max}`}</td>
                   </tr>
                 ))}
               </tbody>

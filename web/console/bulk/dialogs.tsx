@@ -30,7 +30,7 @@ export function BulkResolve() {
         <button type="button" class="btn" onClick={() => screen.open(null)}>
           {t('bulk.cancel')}
         </button>
-        <button type="button" class="btn main" data-first onClick={() => screen.runBulk({ kind: 'resolve' })}>
+        <button type="button" class="btn primary" data-first onClick={() => screen.runBulk({ kind: 'resolve' })}>
           {t('action.resolve')}
         </button>
       </footer>

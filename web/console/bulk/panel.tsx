@@ -38,13 +38,13 @@ function Actions() {
     <section class="bulk" aria-label={t('bulk.title')}>
       <div class="bulk-line">
         <b role="status">{t('bulk.selected', { n: sessions.size })}</b>
-        <span class="gap" />
+        <span class="spacer" />
         {hasMore && (
-          <button type="button" class="btn bare small" onClick={() => void selection.selectAll()}>
+          <button type="button" class="btn ghost small" onClick={() => void selection.selectAll()}>
             {t('bulk.all')}
           </button>
         )}
-        <button type="button" class="ib small" aria-label={t('bulk.clear')} onClick={() => selection.clear()}>
+        <button type="button" class="icon-button small" aria-label={t('bulk.clear')} onClick={() => selection.clear()}>
           <Icon path={close} size={16} />
         </button>
       </div>
@@ -79,7 +79,7 @@ function Progress({ job }: { job: BulkJob }) {
       <section class="bulk" aria-label={t('bulk.progress')}>
         <div class="bulk-line">
           <b>{t('bulk.running', { n: processed, all: total })}</b>
-          <span class="gap" />
+          <span class="spacer" />
           <button
             type="button"
             class="btn small"
@@ -101,8 +101,8 @@ function Progress({ job }: { job: BulkJob }) {
           {failures.length > 0 && ` · ${t('bulk.failed', { n: failures.length })}`}
           {processed < total && ` · ${t('bulk.canceled', { n: total - processed })}`}
         </p>
-        <span class="gap" />
-        <button type="button" class="ib small" aria-label={t('close')} onClick={() => screen.bulk.dismiss()}>
+        <span class="spacer" />
+        <button type="button" class="icon-button small" aria-label={t('close')} onClick={() => screen.bulk.dismiss()}>
           <Icon path={close} size={16} />
         </button>
       </div>
@@ -120,7 +120,7 @@ function Failures({ failures }: Pick<BulkJob, 'failures'>) {
         {failures.slice(0, FAILURES_SHOWN_MAX).map(failure => (
           <li key={failure.session}>
             <button type="button" onClick={() => screen.select(failure.session)}>
-              <b class="cut" dir="auto">
+              <b class="truncate" dir="auto">
                 {visitorName(failure, failure.session, t)}
               </b>
               <span>

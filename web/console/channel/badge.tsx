@@ -8,7 +8,7 @@ export function ChannelBadge({ channel, account }: { channel: string; account?: 
   return (
     <span class="tag">
       {t(`channel.${channel}`)}
-      {account && <span class="on-wide">· {account}</span>}
+      {account && <span class="wide-only">· {account}</span>}
     </span>
   )
 }

@@ -45,7 +45,7 @@ function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateP
   const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
   const isOpen = link && ['open', 'ending'].includes(windowState(link, Date.now()))
   return (
-    <p class="meta is-bad undelivered">
+    <p class="meta has-error undelivered">
       <span title={outbound?.detail}>
         <b>{t('delivery.failed')}</b> {t(`delivery.${reason}`)}{' '}
         {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}

@@ -27,7 +27,7 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
   if (item.handoff) return <HandoffCard handoff={item.handoff} at={item.at} attributes={props.attributes} />
   const comment = item.event.comment ?? (item.event.reason && t('activity.reason', { text: item.event.reason }))
   return (
-    <li class="sys">
+    <li class="activity">
       <span>
         <span dir="auto">{describeActivity(props, t)}</span>
         {` · ${timeFormats(t.locale).clock(item.at)}`}

@@ -22,13 +22,13 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
     open: () => t('conversation.assigned_to', { name: personName(people, view.agent) }),
   }[view.state]()
   return (
-    <p class={`strip ${view.state === 'open' ? 'watched' : ''}`}>
+    <p class={`banner ${view.state === 'open' ? 'assigned-elsewhere' : ''}`}>
       {view.state === 'open' && <Icon path={eye} size={16} />}
       {view.state === 'bot' && <Icon path={robot} size={16} />}
-      <span class="cut">{text}</span>
-      <span class="gap" />
+      <span class="truncate">{text}</span>
+      <span class="spacer" />
       {screen.can('take') && (
-        <button type="button" class="btn small on-phone" onClick={() => void screen.take()}>
+        <button type="button" class="btn small phone-only" onClick={() => void screen.take()}>
           {t('action.assign_to_me')}
         </button>
       )}

@@ -22,11 +22,11 @@ export function AssistMenu({ assist }: { assist: ComposerAssist }) {
     <MenuRoot
       label={t('assist.title')}
       class="assist-menu"
-      buttonClass="btn bare small"
+      buttonClass="btn ghost small"
       button={
         <>
           <Icon path={sparkle} size={16} />
-          <span class="word">{t('assist.title')}</span>
+          <span class="button-label">{t('assist.title')}</span>
         </>
       }
     >
@@ -52,10 +52,10 @@ export function AssistPreview({ text, onCancel }: { text: string; onCancel: () =
   return (
     <div class="assist-preview">
       <p class="suggested-title">
-        <span class="gap" role="status">
+        <span class="spacer" role="status">
           {t('assist.running')}
         </span>
-        <button type="button" class="btn bare small" onClick={onCancel}>
+        <button type="button" class="btn ghost small" onClick={onCancel}>
           {t('cancel')}
         </button>
       </p>
@@ -71,7 +71,7 @@ export function AssistPreview({ text, onCancel }: { text: string; onCancel: () =
 export function AssistError({ detail }: { detail: string }) {
   const t = useWords()
   return (
-    <p class="hint bad assist-error" role="alert">
+    <p class="hint error assist-error" role="alert">
       {t(detail ? 'assist.failed_because' : 'assist.failed')} <span lang="en">{detail}</span>
     </p>
   )

@@ -41,8 +41,8 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
       <Modal key={title} label={title} class="sheet canned-dialog" onClose={onClose}>
         <header class="bar">
           <h2>{title}</h2>
-          <span class="gap" />
-          <button type="button" class="ib" aria-label={t('close')} onClick={onClose}>
+          <span class="spacer" />
+          <button type="button" class="icon-button" aria-label={t('close')} onClick={onClose}>
             <Icon path={close} />
           </button>
         </header>
@@ -50,10 +50,15 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
           <CannedForm reply={edited} onDone={text ? onClose : () => setEdited(null)} />
         ) : (
           <div class="form">
-            {mine.length === 0 && isLoaded && <p class="quiet">{t('personal_reply.empty')}</p>}
+            {mine.length === 0 && isLoaded && <p class="muted">{t('personal_reply.empty')}</p>}
             {mine.length > 0 && <CannedList replies={mine} onEdit={setEdited} />}
-            <p class="form-do">
-              <button type="button" class="btn main" data-first onClick={() => setEdited({ shortcut: '', text: '' })}>
+            <p class="form-actions">
+              <button
+                type="button"
+                class="btn primary"
+                data-first
+                onClick={() => setEdited({ shortcut: '', text: '' })}
+              >
                 {t('personal_reply.new')}
               </button>
             </p>
@@ -75,8 +80,8 @@ function CannedList({ replies, onEdit }: { replies: readonly Reply[]; onEdit: (r
             aria-label={t('personal_reply.edit_named', { name: reply.shortcut })}
             onClick={() => onEdit(reply)}
           >
-            <code class="cut">/{reply.shortcut}</code>
-            <span class="cut" dir="auto">
+            <code class="truncate">/{reply.shortcut}</code>
+            <span class="truncate" dir="auto">
               {toPlainText(reply.text, true).slice(0, 200)}
             </span>
             <Icon path={pen} size={16} />
@@ -125,7 +130,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
       <label class="field">
         <span>{t('personal_reply.shortcut')}</span>
         <input
-          class="in"
+          class="input"
           name="shortcut"
           data-first
           required
@@ -139,7 +144,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
       <label class="field">
         <span>{t('personal_reply.text')}</span>
         <textarea
-          class="in"
+          class="input"
           name="text"
           rows={6}
           required
@@ -157,11 +162,11 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
         })}
       </p>
       {problem && (
-        <p class="hint bad" role="alert">
+        <p class="hint error" role="alert">
           {t(problem)}
         </p>
       )}
-      <p class="form-do">
+      <p class="form-actions">
         {reply.shortcut && (
           <button
             type="button"
@@ -171,11 +176,11 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
             {t(isDeleting ? 'personal_reply.confirm_delete' : 'personal_reply.delete')}
           </button>
         )}
-        <span class="gap" />
+        <span class="spacer" />
         <button type="button" class="btn" onClick={onDone}>
           {t('cancel')}
         </button>
-        <button type="submit" class="btn main">
+        <button type="submit" class="btn primary">
           {t('composer.save')}
         </button>
       </p>

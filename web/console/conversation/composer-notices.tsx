@@ -12,12 +12,12 @@ export function TargetBar({ composer: { target, selectTarget }, name }: { compos
   const t = useWords()
   if (!target) return null
   return (
-    <p class="target">
-      <span class="cut">
+    <p class="reply-target">
+      <span class="truncate">
         {target.kind === 'edit' ? t('message.editing') : t('message.replying', { name })}
         {target.kind === 'answer' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
       </span>
-      <button type="button" class="ib small" aria-label={t('cancel')} onClick={() => selectTarget(null)}>
+      <button type="button" class="icon-button small" aria-label={t('cancel')} onClick={() => selectTarget(null)}>
         <Icon path={close} size={14} />
       </button>
     </p>
@@ -41,17 +41,22 @@ export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: Compos
   return (
     <>
       {composer.lostFiles.length > 0 && (
-        <p class="target" role="alert">
-          <span class="hint bad">
+        <p class="reply-target" role="alert">
+          <span class="hint error">
             {t('composer.lost_files', { names: composer.lostFiles.map(sanitizeName).join(', ') })}
           </span>
-          <button type="button" class="ib small" aria-label={t('composer.dismiss')} onClick={composer.dismissLostFiles}>
+          <button
+            type="button"
+            class="icon-button small"
+            aria-label={t('composer.dismiss')}
+            onClick={composer.dismissLostFiles}
+          >
             <Icon path={close} size={14} />
           </button>
         </p>
       )}
       {problems.filter(Boolean).map((text, at) => (
-        <p key={at} class="hint bad" role="alert">
+        <p key={at} class="hint error" role="alert">
           {text}
         </p>
       ))}

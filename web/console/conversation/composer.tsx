@@ -162,7 +162,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
 
   const form = (
     <form
-      class={`compose ${isNote ? 'private' : ''}`}
+      class={`composer ${isNote ? 'private' : ''}`}
       onSubmit={event => {
         event.preventDefault()
         submit()
@@ -185,7 +185,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       {assist.call?.status === 'running' && (
         <AssistPreview text={assist.call.text} onCancel={withFocus(assist.cancel)} />
       )}
-      <div class="modes">
+      <div class="composer-modes">
         {(composer.canReply || composer.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
             {t('composer.reply')}
@@ -194,7 +194,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         <button type="button" aria-pressed={isNote} onClick={() => screen.write('note')}>
           {t('composer.note')}
         </button>
-        {isNote && <span class="only-team cut">{t('composer.team_only')}</span>}
+        {isNote && <span class="team-only truncate">{t('composer.team_only')}</span>}
         <FormatBar
           onFormat={format => field.current && applyFormat(field.current, format)}
           hasPreview={hasPreview}
@@ -233,12 +233,12 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       />
       {hasPreview && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
-        <section class="compose-preview" aria-label={t('format.preview')} tabIndex={0}>
+        <section class="composer-preview" aria-label={t('format.preview')} tabIndex={0}>
           {text.trim() ? <Markdown text={text.trim()} isTyped /> : <p class="hint">{t('format.empty')}</p>}
         </section>
       )}
       {isNote && <MentionHint text={suggestions ? text.slice(0, suggestions.from) : text} people={people} />}
-      <p class="sr" role="status">
+      <p class="sr-only" role="status">
         {listed && t('composer.suggestion_count', { n: listed.choices.length })}
         {replies && ` ${t('composer.tab_hint')}`}
       </p>
@@ -247,7 +247,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         {canAttach && (
           <button
             type="button"
-            class="ib small"
+            class="icon-button small"
             aria-label={t('file.add')}
             onClick={() => files.pick('', false, () => field.current?.focus())}
           >
@@ -256,7 +256,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         )}
         <button
           type="button"
-          class="ib small"
+          class="icon-button small"
           aria-label={t('chat.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
@@ -266,7 +266,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         {!isNote && (
           <button
             type="button"
-            class={`ib small ${suggestions?.kind === 'canned' ? 'on' : ''}`}
+            class={`icon-button small ${suggestions?.kind === 'canned' ? 'active' : ''}`}
             aria-label={t('composer.canned')}
             onClick={() => {
               const isInWord = caret > 0 && !/\s/.test(text[caret - 1] ?? '')
@@ -277,7 +277,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           </button>
         )}
         {!isNote && (
-          <MenuButton icon={more} label={t('personal_reply.menu')} buttonClass="ib small">
+          <MenuButton icon={more} label={t('personal_reply.menu')} buttonClass="icon-button small">
             {() => (
               <>
                 <MenuItem icon={plus} isDisabled={!text.trim()} onPick={() => onCanned(text.trim())}>
@@ -291,7 +291,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           </MenuButton>
         )}
         <AssistMenu assist={assist} />
-        <span class="gap room-left" role="status">
+        <span class="spacer chars-left" role="status">
           {bytes > COUNTER_FROM_BYTES &&
             (bytes > TEXT_BYTES_MAX
               ? t('chat.chars_over', { n: bytes - TEXT_BYTES_MAX })
@@ -299,7 +299,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         </span>
         <button
           type="submit"
-          class={`btn small ${isNote ? 'add' : 'main'}`}
+          class={`btn small ${isNote ? 'add' : 'primary'}`}
           aria-disabled={isBlocked || (!canSend && !isUploading)}
         >
           {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')} <KeyHint of="↵" />
@@ -312,7 +312,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     <>
       {link && <ReplyWindow conversation={conversation} link={link} text={isNote ? '' : text} />}
       {form}
-      {files.isOver && <p class="drop">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
+      {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>
   )
 }

@@ -67,37 +67,37 @@ export function ConversationPane({ session, target = null }: { session: string; 
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (
-    <main class="talk" aria-label={t('conversation.label', { name })}>
+    <main class="conversation" aria-label={t('conversation.label', { name })}>
       <header class="bar">
-        <button type="button" class="ib on-phone" aria-label={t('back')} onClick={() => screen.select(null)}>
+        <button type="button" class="icon-button phone-only" aria-label={t('back')} onClick={() => screen.select(null)}>
           <Icon path={back} flips />
         </button>
-        <h2 class="cut" dir="auto" aria-level={isPhone() ? 1 : 2}>
+        <h2 class="truncate" dir="auto" aria-level={isPhone() ? 1 : 2}>
           {name}
         </h2>
         {line && <ChannelBadge channel={line.channel} account={state.view?.link?.account} />}
         <TeamTag session={session} />
         <SlaTag state={state} />
-        <span class="gap" />
+        <span class="spacer" />
         <ConversationActions state={state} />
       </header>
-      <div class="on-phone">
+      <div class="phone-only">
         <ConnectionBanner />
       </div>
       {refused && (
-        <p class="strip warn" role="alert">
+        <p class="banner warn" role="alert">
           {t(REFUSED[refused] ?? 'action.failed')}
         </p>
       )}
       <AssignmentBanner state={state} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
-      {state.isEncrypted === false && device.status !== 'none' && <p class="strip">{t('e2e.plain')}</p>}
+      {state.isEncrypted === false && device.status !== 'none' && <p class="banner">{t('e2e.plain')}</p>}
       {state.isGone ? (
         <p class="empty">{t('empty.not_found')}</p>
       ) : (
         <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
       )}
-      {isViewer && <p class="strip reading">{t('conversation.read_only')}</p>}
+      {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
       {!isViewer && isKnown && !isLocked && !state.isGone && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
@@ -111,7 +111,7 @@ function TeamTag({ session }: { session: string }) {
   // Subscribing renders the tag again when the team has loaded.
   useStore(lists)
   const team = lists.teamOf(session)
-  return team && <span class="tag cut on-wide">{team}</span>
+  return team && <span class="tag truncate wide-only">{team}</span>
 }
 
 const POLL_MS = 3000
@@ -137,7 +137,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
       {can('transfer') && isMine && (
         <button
           type="button"
-          class="ib on-wide"
+          class="icon-button wide-only"
           aria-label={t('action.transfer')}
           title={`${t('action.transfer')} (T)`}
           onClick={() => screen.open('transfer')}
@@ -148,7 +148,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
       {can('snooze') && (
         <button
           type="button"
-          class="ib on-wide"
+          class="icon-button wide-only"
           aria-label={t('action.snooze')}
           title={`${t('action.snooze')} (S)`}
           onClick={() => screen.open('snooze')}
@@ -189,7 +189,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
         )}
       </MenuButton>
       {can('transfer') && !isMine && (
-        <button type="button" class="btn on-wide" title="T" onClick={() => screen.open('transfer')}>
+        <button type="button" class="btn wide-only" title="T" onClick={() => screen.open('transfer')}>
           <Icon path={pass} size={16} flips />
           {t('conversation_header.assign')}
         </button>
@@ -197,25 +197,25 @@ function ConversationActions({ state }: { state: ConversationState }) {
       {can('resolve') && (
         <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
           <Icon path={check} size={16} />
-          <span class="word">{t('action.resolve')}</span>
+          <span class="button-label">{t('action.resolve')}</span>
         </button>
       )}
       {can('take') && (
         <button type="button" class="btn" onClick={() => void screen.take()}>
           <Icon path={inbox} size={16} />
-          <span class="word">{t('action.assign_to_me')}</span>
+          <span class="button-label">{t('action.assign_to_me')}</span>
         </button>
       )}
       {can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.startConversation()}>
           <Icon path={pen} size={16} />
-          <span class="word">{t('action.start_conversation')}</span>
+          <span class="button-label">{t('action.start_conversation')}</span>
         </button>
       )}
       {can('reopen') && !can('begin') && (
         <button type="button" class="btn" onClick={() => void screen.reopen()}>
           <Icon path={undo} size={16} />
-          <span class="word">{t('action.reopen')}</span>
+          <span class="button-label">{t('action.reopen')}</span>
         </button>
       )}
     </>
@@ -227,7 +227,7 @@ export function NoConversation() {
   const t = useWords()
   usePreload()
   return (
-    <main class="talk no-talk">
+    <main class="conversation no-conversation">
       <div class="empty">
         <Icon path={deskIcon} />
         <h2>{t('empty.no_selection')}</h2>

@@ -36,7 +36,7 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
         <button
           key={format.label}
           type="button"
-          class="ib small"
+          class="icon-button small"
           tabIndex={at === current ? 0 : -1}
           aria-label={t(format.label)}
           title={`${t(format.label)} (${keyLabels(format.keys).join(' ')})`}
@@ -47,7 +47,7 @@ export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
       ))}
       <button
         type="button"
-        class={`ib small ${hasPreview ? 'on' : ''}`}
+        class={`icon-button small ${hasPreview ? 'active' : ''}`}
         tabIndex={current === FORMATS.length ? 0 : -1}
         aria-label={t('format.preview')}
         title={t('format.preview')}

@@ -29,7 +29,7 @@ export function HandoffCard({
   return (
     <li class="note handoff-card">
       <BotAvatar size={24} />
-      <div class="note-lines">
+      <div class="note-body">
         <p>
           <b dir="auto">{botName(bot)}</b>{' '}
           <small>

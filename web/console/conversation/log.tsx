@@ -53,7 +53,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
       status={visitorDraft !== null && t('conversation.visitor_typing')}
       jumpLabel={t('conversation.new_messages')}
     >
-      {state.view && items.length === 0 && <li class="sys">{t('conversation.empty')}</li>}
+      {state.view && items.length === 0 && <li class="activity">{t('conversation.empty')}</li>}
       {rows.map(row =>
         row.kind === 'day' ? (
           <li key={row.key} class="day">
@@ -88,14 +88,14 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
         ),
       )}
       {botDraft && (
-        <li class="said me is-draft" aria-hidden="true" inert>
-          <div class="m">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>
+        <li class="message me is-draft" aria-hidden="true" inert>
+          <div class="message-bubble">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>
           <p class="meta">{t('conversation.typing_named', { name: botName(botDraft.bot) })}</p>
         </li>
       )}
       {visitorDraft !== null && (
-        <li class="said they is-draft" aria-hidden="true">
-          <div class="m">
+        <li class="message they is-draft" aria-hidden="true">
+          <div class="message-bubble">
             {visitorDraft ? <RichText text={visitorDraft} /> : '…'}
             <i class="caret" />
           </div>

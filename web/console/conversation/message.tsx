@@ -49,7 +49,7 @@ export const Message = memo((props: MessageProps) => {
   const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, t)
   const at = timeFormats(t.locale).clock(item.at)
-  const sr = <span class="sr">{`${name}, ${at}: `}</span>
+  const sr = <span class="sr-only">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     const { conversation, people, me } = props
     return (
@@ -69,12 +69,12 @@ export const Message = memo((props: MessageProps) => {
   return (
     <li
       id={`said-${item.seq}`}
-      class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isFound ? 'found' : ''}`}
+      class={`message ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isFound ? 'highlighted' : ''}`}
       aria-current={isFound || undefined}
     >
       {sr}
       {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
-      <div class="parts" title={at} onClick={openMenuByTap}>
+      <div class="message-parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
         {item.seq !== null && !item.isRecalled && item.kind === 'message' && props.canWrite && (
           <MessageMenu
@@ -114,19 +114,19 @@ function authorName({ item, people, me, visitor }: MessageProps, t: ConsoleTrans
 
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
   const t = useWords()
-  if (item.isRecalled) return <p class="m is-recalled">{t('chat.recalled')}</p>
-  if (item.encryption === 'unreadable') return <p class="m is-recalled">{t('e2e.unreadable')}</p>
+  if (item.isRecalled) return <p class="message-bubble is-recalled">{t('chat.recalled')}</p>
+  if (item.encryption === 'unreadable') return <p class="message-bubble is-recalled">{t('e2e.unreadable')}</p>
   return (
     <>
       {item.files.length > 0 && (
-        <div class="shots">
+        <div class="attachments">
           {item.files.map(file => (
             <FileView key={file.id} file={file} />
           ))}
         </div>
       )}
       {item.text && (
-        <div class={isEmojiOnly(item.text) && !quoted ? 'large-emoji' : 'm'}>
+        <div class={isEmojiOnly(item.text) && !quoted ? 'large-emoji' : 'message-bubble'}>
           {quoted && (
             <blockquote class="quote" dir="auto">
               {quoted.slice(0, 200)}
@@ -242,7 +242,7 @@ function Reactions({
           onClick={() => conversation.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
         >
           {emoji}
-          {byAgent && byVisitor && <span class="num"> 2</span>}
+          {byAgent && byVisitor && <span class="numeric"> 2</span>}
         </button>
       ))}
     </p>
@@ -255,7 +255,7 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
   if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.conversation} />
   if (item.delivery === 'sending') {
     return (
-      <p class="meta comes-late">
+      <p class="meta delayed">
         <Icon path={clock} size={14} />
         {t('chat.sending')}
       </p>

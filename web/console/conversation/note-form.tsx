@@ -56,7 +56,7 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
       {isEdit && (
         <textarea
           ref={field}
-          class="in"
+          class="input"
           dir="auto"
           aria-label={t('note.edit')}
           defaultValue={item.text}
@@ -68,7 +68,7 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
           }}
         />
       )}
-      <span class={`gap hint ${problem ? 'bad' : ''}`} role="alert">
+      <span class={`spacer hint ${problem ? 'error' : ''}`} role="alert">
         {problem ? t(problem) : !isEdit && t('note.delete_confirm')}
       </span>
       <button ref={cancel} type="button" class="btn small" onClick={onDone}>

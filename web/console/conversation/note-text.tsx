@@ -17,7 +17,7 @@ export function NoteText({ text, people, mentions }: NoteTextProps) {
     const found = findMentions(plain, people).filter(({ person }) => person && mentions.includes(person.agent))
     const parts = found.map(({ from, to }, at) => [
       plain.slice(found[at - 1]?.to ?? 0, from),
-      <span key={from} class="at-name">
+      <span key={from} class="mention-name">
         {plain.slice(from, to)}
       </span>,
     ])

@@ -37,9 +37,9 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
     setAction(null)
   }
   return (
-    <li ref={root} tabIndex={-1} class={`note ${isFound ? 'found' : ''}`} aria-current={isFound || undefined}>
+    <li ref={root} tabIndex={-1} class={`note ${isFound ? 'highlighted' : ''}`} aria-current={isFound || undefined}>
       {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
-      <div class="note-lines">
+      <div class="note-body">
         <p>
           <b dir="auto">{author}</b>{' '}
           <small>
@@ -54,7 +54,7 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
           <NoteText text={item.text} people={people} mentions={item.mentions} />
         )}
         {item.files.length > 0 && (
-          <div class="shots">
+          <div class="attachments">
             {item.files.map(file => (
               <FileView key={file.id} file={file} />
             ))}
@@ -63,11 +63,11 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         {action && canChange && (
           <NoteForm item={item} conversation={conversation} isEdit={action === 'edit'} onDone={done} />
         )}
-        {item.delivery === 'sending' && <small class="comes-late">{t('chat.sending')}</small>}
+        {item.delivery === 'sending' && <small class="delayed">{t('chat.sending')}</small>}
         {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}
       </div>
       {canChange && !action && (
-        <MenuButton label={t('note.actions')} icon={more} buttonClass="ib small">
+        <MenuButton label={t('note.actions')} icon={more} buttonClass="icon-button small">
           {() => (
             <>
               {!item.encryption && !isPlain && (

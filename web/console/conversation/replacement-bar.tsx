@@ -11,12 +11,12 @@ export function ReplacementBar({ replacement, onUndo }: { replacement: Replaceme
   if (!current || (!canUndo && current.sources.length === 0)) return null
   return (
     <p class="replacement">
-      <span class="gap" role="status">
+      <span class="spacer" role="status">
         {current.sources.length > 0 ? `${t('composer.sources')} ` : t('composer.replaced')}
         <EntryLinks entries={current.sources} />
       </span>
       {canUndo && (
-        <button type="button" class="btn bare small" onClick={onUndo}>
+        <button type="button" class="btn ghost small" onClick={onUndo}>
           <Icon path={undo} size={14} />
           {t('action.undo')}
         </button>

@@ -44,7 +44,9 @@ function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_m
       title={t(`conversation_header.${sla.target}`, { time: formatFutureTime(sla.due_ms, t) })}
     >
       <Icon path={clock} size={14} />
-      <span class="cut">{t(isBreached ? 'conversation_header.overdue' : 'conversation_header.due', { time })}</span>
+      <span class="truncate">
+        {t(isBreached ? 'conversation_header.overdue' : 'conversation_header.due', { time })}
+      </span>
     </span>
   )
 }

@@ -18,11 +18,11 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
   return (
     <div class="suggested-replies">
       <p class="suggested-title">
-        <span class="gap">{t('composer.suggested')}</span>
+        <span class="spacer">{t('composer.suggested')}</span>
         <span class="suggested-key" aria-hidden="true">
           <kbd>Tab</kbd> {t('composer.key_insert')}
         </span>
-        <button type="button" class="ib small" aria-label={t('composer.hide_suggested')} onClick={onHide}>
+        <button type="button" class="icon-button small" aria-label={t('composer.hide_suggested')} onClick={onHide}>
           <Icon path={close} size={14} />
         </button>
       </p>
@@ -33,17 +33,17 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
           <div
             key={reply.entry}
             id={`suggestion-${at}`}
-            class={`option ${at === replies.at ? 'on' : ''}`}
+            class={`option ${at === replies.at ? 'active' : ''}`}
             role="option"
             aria-selected={at === replies.at}
             title={toPlainText(reply.answer)}
             onPointerDown={event => event.preventDefault()}
             onClick={() => onPick(reply)}
           >
-            <b class="cut" dir="auto">
+            <b class="truncate" dir="auto">
               {sanitizeName(reply.entry)}
             </b>
-            <span class="cut" dir="auto">
+            <span class="truncate" dir="auto">
               {toPlainText(reply.answer).slice(0, 200)}
             </span>
           </div>

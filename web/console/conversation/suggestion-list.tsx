@@ -34,7 +34,7 @@ export function SuggestionList({
   }
   return (
     <div class="suggestions">
-      {suggestions.choices.length === 0 && <p class="none">{t('composer.no_matches')}</p>}
+      {suggestions.choices.length === 0 && <p class="no-matches">{t('composer.no_matches')}</p>}
       {suggestions.choices.length > 0 && (
         <div role="listbox" id="suggestions" aria-label={t(TITLES[suggestions.kind])}>
           {suggestions.choices.map((choice, at) => (
@@ -43,7 +43,7 @@ export function SuggestionList({
             <div
               key={choice.key}
               id={`suggestion-${at}`}
-              class={`option ${suggestions.kind} ${at === suggestions.at ? 'on' : ''}`}
+              class={`option ${suggestions.kind} ${at === suggestions.at ? 'active' : ''}`}
               role="option"
               aria-selected={at === suggestions.at}
               onPointerDown={event => event.preventDefault()}
@@ -52,7 +52,7 @@ export function SuggestionList({
               {choice.person ? (
                 <AgentAvatar agent={choice.person.agent} size={20} />
               ) : (
-                <code class="cut">
+                <code class="truncate">
                   {suggestions.kind === 'canned' ? '/' : '\\'}
                   <Highlight text={choice.name} query={suggestions.query} />
                 </code>
@@ -60,7 +60,7 @@ export function SuggestionList({
               {choice.macro ? (
                 <MacroSteps macro={choice.macro} />
               ) : (
-                <span class="cut" dir="auto">
+                <span class="truncate" dir="auto">
                   {choice.person ? choice.name : <CannedText text={choice.text} />}
                 </span>
               )}
@@ -74,7 +74,7 @@ export function SuggestionList({
           <kbd>Esc</kbd>
           {t('composer.key_close')}
         </span>
-        <span class="gap" />
+        <span class="spacer" />
         {suggestions.kind === 'canned' && suggestions.canRunMacros && (
           <span>{t('composer.macros_hint', { key: '\\' })}</span>
         )}
@@ -90,7 +90,7 @@ function CannedText({ text }: { text: string }) {
   return (
     <>
       {plain.slice(0, unfilled.from)}
-      <span class="unfilled">{unfilled.variable}</span>
+      <span class="missing-variable">{unfilled.variable}</span>
       {plain.slice(unfilled.to)}
     </>
   )
@@ -113,7 +113,7 @@ function MacroSteps({ macro }: { macro: MacroView }) {
   return (
     <span class="macro-steps">
       {macro.actions.flatMap(Object.entries).map((step, at) => (
-        <span key={at} class="cut" dir="auto">
+        <span key={at} class="truncate" dir="auto">
           {describe(step)}
         </span>
       ))}

@@ -15,7 +15,7 @@ export function Translation({ session, text, onClose }: { session: string; text:
         <AssistError detail={call.detail} />
       ) : (
         // The key replaces the element at the end, so that screen readers announce the translation once.
-        <p key={call?.status} class="m" aria-hidden={isRunning}>
+        <p key={call?.status} class="message-bubble" aria-hidden={isRunning}>
           <span class="text" dir="auto">
             {call?.text || '…'}
           </span>

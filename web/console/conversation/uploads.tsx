@@ -34,10 +34,10 @@ export function Uploads(props: {
         const preview = props.previews.get(upload.key)
         const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
         return (
-          <li key={upload.key} class={upload.failure ? 'is-bad' : ''}>
+          <li key={upload.key} class={upload.failure ? 'has-error' : ''}>
             {preview ? <img src={preview} alt="" /> : <Icon path={IMAGE.test(name) ? image : file} size={16} />}
-            <span class="upload-lines">
-              <span class="cut" dir="auto">
+            <span class="upload-info">
+              <span class="truncate" dir="auto">
                 {name}
               </span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
@@ -51,7 +51,7 @@ export function Uploads(props: {
             </span>
             <button
               type="button"
-              class="ib small"
+              class="icon-button small"
               aria-label={t(upload.state === 'done' ? 'file.remove' : 'file.cancel', { name })}
               onClick={() => props.conversation.cancelUpload(upload.key)}
             >

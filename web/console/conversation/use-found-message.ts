@@ -23,7 +23,7 @@ export function useFoundMessage(
   }, [conversation, target])
   // Runs after every render, because the message can appear a render later than its seq.
   useLayoutEffect(() => {
-    const element = shown.current !== found && scroll.log.current?.querySelector('.found')
+    const element = shown.current !== found && scroll.log.current?.querySelector('.highlighted')
     if (!element) return
     shown.current = found
     // Scroll events arrive later. Reporting both positions now keeps the next render from jumping back to the end.

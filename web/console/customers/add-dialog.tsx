@@ -19,7 +19,7 @@ export function AddDialog({ onAdded, onClose }: { onAdded: (session: string) => 
         <label key={field} class="field">
           <span>{t(`contact.${field}`)}</span>
           <input
-            class="in"
+            class="input"
             name={field}
             inputMode={INPUT_MODES[field]}
             maxLength={VALUE_BYTES_MAX}

@@ -47,7 +47,7 @@ export function ConversationHistory({ session, title, empty }: Props) {
   if (!view) return null
   const all = summarize(items)
   const date = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short' })
-  if (all.length === 0 && !hasEarlier) return empty ? <p class="quiet">{empty}</p> : null
+  if (all.length === 0 && !hasEarlier) return empty ? <p class="muted">{empty}</p> : null
   return (
     <>
       {title && <h3 class="hint">{title}</h3>}
@@ -57,12 +57,12 @@ export function ConversationHistory({ session, title, empty }: Props) {
           return (
             <li key={seq}>
               <a href={`#all/${session}/${seq}`}>
-                <span class="cut" dir="auto">
+                <span class="truncate" dir="auto">
                   {sanitizeName(text.slice(0, PREVIEW_CHARS_MAX))}
                 </span>
                 {score !== null && <span class="tag">{t('inbox.rated', { n: score })}</span>}
                 <span class={state === 'closed' ? 'tag' : 'tag ok'}>{stateName(state, t)}</span>
-                <span class="hint num">{date.format(at)}</span>
+                <span class="hint numeric">{date.format(at)}</span>
               </a>
             </li>
           )

@@ -38,13 +38,13 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   return (
     <div class="customers">
       <header class="bar">
-        <button type="button" class="ib" aria-label={t('customers.back')} onClick={() => onSelect(null)}>
+        <button type="button" class="icon-button" aria-label={t('customers.back')} onClick={() => onSelect(null)}>
           <Icon path={back} flips />
         </button>
-        <h1 class="cut" dir="auto">
+        <h1 class="truncate" dir="auto">
           {view ? visitorName({ session, name: nameOf(view) }, session, t) : t('inbox.customers')}
         </h1>
-        <span class="gap" />
+        <span class="spacer" />
         {view && (
           <button type="button" class="btn" onClick={() => onOpenConversation(session)}>
             {t('customers.open')}
@@ -54,7 +54,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
       {state.isGone && <p class="empty">{t('customers.not_found')}</p>}
       {view && (
         <div class="customer">
-          <div class="who">
+          <div class="visitor-panel">
             <Profile
               view={view}
               isOnline={online !== null}

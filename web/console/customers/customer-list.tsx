@@ -41,7 +41,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
     return isHidden ? reload : undefined
   }, [isHidden])
   const dialogButton = (name: NonNullable<typeof dialog>, text: string) => (
-    <button type="button" class={name === 'add' ? 'btn main' : 'btn'} onClick={() => setDialog(name)}>
+    <button type="button" class={name === 'add' ? 'btn primary' : 'btn'} onClick={() => setDialog(name)}>
       {text}
     </button>
   )
@@ -53,7 +53,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
       </header>
       <div class="customer-tools">
         <input
-          class="in"
+          class="input"
           type="search"
           aria-label={t('customers.search')}
           placeholder={t('customers.search')}
@@ -69,7 +69,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
         {mailboxes.length > 0 && dialogButton('email', t('email.new'))}
         {canAdd && dialogButton('add', t('customers.add'))}
       </div>
-      <div role="status">{results.isPartial && <p class="strip warn">{t('customers.partial')}</p>}</div>
+      <div role="status">{results.isPartial && <p class="banner warn">{t('customers.partial')}</p>}</div>
       <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
         {results.customers.length > 0 ? (
           <CustomerTable customers={results.customers} />
@@ -124,7 +124,7 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
             <td>
               <a href={`#customers/${customer.session}`}>
                 <CustomerAvatar customer={customer} />
-                <span class="cut" dir="auto">
+                <span class="truncate" dir="auto">
                   {customerName(customer, t)}
                 </span>
                 {customer.identified && <span class="tag ok">{t('visitor.verified')}</span>}
@@ -132,9 +132,9 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
               </a>
             </td>
             <td>{sanitizeName(customer.email ?? '')}</td>
-            <td class="num">{sanitizeName(customer.phone ?? '')}</td>
-            <td class="num">{customer.conversations}</td>
-            <td class="num">{formatTimestamp(customer.at_ms, now, t)}</td>
+            <td class="numeric">{sanitizeName(customer.phone ?? '')}</td>
+            <td class="numeric">{customer.conversations}</td>
+            <td class="numeric">{formatTimestamp(customer.at_ms, now, t)}</td>
           </tr>
         ))}
       </tbody>
@@ -184,8 +184,8 @@ function Pager(props: { results: Results; cursors: readonly string[]; onChange(c
   )
   return (
     <div class="customer-pager">
-      <p class="gap quiet num" role="status">
-        {isLoading && <span class="comes-late">{t('customers.searching')}</span>}
+      <p class="spacer muted numeric" role="status">
+        {isLoading && <span class="delayed">{t('customers.searching')}</span>}
         {!isLoading && length > 0 && t('customers.range', { from: skipped + 1, to: skipped + length })}
       </p>
       {button(t('customers.previous'), previous)}

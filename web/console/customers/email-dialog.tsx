@@ -40,15 +40,15 @@ export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onCl
     <FormDialog title={t('email.new')} action={t('email.write')} onSubmit={start} onClose={onClose}>
       <label class="field">
         <span>{t('email.to')}</span>
-        <input class="in" name="to" inputMode="email" required autocomplete="off" data-first />
+        <input class="input" name="to" inputMode="email" required autocomplete="off" data-first />
       </label>
       <label class="field">
         <span>{t('email.subject')}</span>
-        <input class="in" name="subject" maxLength={SUBJECT_MAX} required autocomplete="off" dir="auto" />
+        <input class="input" name="subject" maxLength={SUBJECT_MAX} required autocomplete="off" dir="auto" />
       </label>
       <label class="field">
         <span>{t('email.from')}</span>
-        <select class="in" name="from">
+        <select class="input" name="from">
           {mailboxes.map(({ name, address }) => (
             <option key={name} value={name}>
               {address}

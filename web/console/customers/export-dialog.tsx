@@ -29,14 +29,14 @@ export function ExportDialog({ query, onClose }: { query: string; onClose: () =>
       <div class="form">
         {query && <p>{t('export.filtered_hint', { text: query })}</p>}
         {isRunning && (
-          <label class="transfer-progress num">
+          <label class="transfer-progress numeric">
             {t('export.progress', { n: count })}
             <progress />
           </label>
         )}
         <p role="status">{isDone && t('export.done', { n: count })}</p>
         <ProblemAlert problem={problem} />
-        <p class="form-do">
+        <p class="form-actions">
           <button type="button" class="btn" data-first onClick={onClose}>
             {t(isRunning ? 'cancel' : 'close')}
           </button>

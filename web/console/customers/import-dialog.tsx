@@ -49,7 +49,7 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
           </>
         )}
         {isRunning && (
-          <label class="transfer-progress num">
+          <label class="transfer-progress numeric">
             {t('import.progress', { n: processed, all })}
             <progress value={processed} max={all} />
           </label>
@@ -58,12 +58,12 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
         <ProblemAlert problem={problem ?? readProblem} />
         {file && <RejectedRows file={file} refused={rejected} />}
       </div>
-      <p class="form-do import-actions">
+      <p class="form-actions import-actions">
         {/* The same button in every status, so that it keeps the focus. */}
         {all > 0 && (
           <button
             type="button"
-            class={isRunning ? 'btn' : 'btn main'}
+            class={isRunning ? 'btn' : 'btn primary'}
             onClick={() => (isRunning || status === 'done' ? stopOrClose() : void importer.run())}
           >
             {isRunning && t('import.stop')}
@@ -118,7 +118,7 @@ function EncodingField({ value, onChange }: { value: Encoding; onChange: (encodi
   return (
     <label class="import-encoding">
       <span class="label">{t('csv.encoding')}</span>
-      <select class="in" value={value} onChange={event => onChange(event.currentTarget.value as Encoding)}>
+      <select class="input" value={value} onChange={event => onChange(event.currentTarget.value as Encoding)}>
         {ENCODINGS.map(encoding => (
           <option key={encoding} value={encoding}>
             {encoding.toUpperCase()}

@@ -53,7 +53,7 @@ export function RejectedRows({ file, refused }: { file: ImportFile; refused: rea
   if (!first) return null
   if (first.row === null) {
     return (
-      <p class="alarm" role="alert">
+      <p class="alert" role="alert">
         {t(first.text, first.placeholders)}
       </p>
     )
@@ -76,7 +76,7 @@ export function RejectedRows({ file, refused }: { file: ImportFile; refused: rea
         {t('import.download')}
       </button>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
-      <ul class="faults" aria-label={title} tabIndex={0}>
+      <ul class="import-errors" aria-label={title} tabIndex={0}>
         {all.slice(0, REJECTED_SHOWN_MAX).map(({ row, text, placeholders }) => (
           <li key={row}>
             <b>{t('csv.row', { n: row ?? 0 })}</b> {t(text, placeholders)}

@@ -72,7 +72,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
       onClose={onClose}
     >
       {options.length === 0 && !isPartial && <p class="empty">{t(empty)}</p>}
-      <div role="status">{isPartial && <p class="strip warn">{t('customers.partial')}</p>}</div>
+      <div role="status">{isPartial && <p class="banner warn">{t('customers.partial')}</p>}</div>
       <ProblemAlert problem={problem} />
     </Picker>
   )
@@ -143,7 +143,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
           {t('merge.swap')}
         </button>
       </p>
-      <p class={obstacle ? 'alarm' : ''} role="status">
+      <p class={obstacle ? 'alert' : ''} role="status">
         {obstacle ? t(obstacle, { name: customerName(removed, t) }) : t('merge.warning')}
       </p>
     </FormDialog>

@@ -37,12 +37,12 @@ export function AccountDialog() {
     <Modal label={t('profile.title')} class="sheet small-sheet">
       <header class="bar">
         <h2>{t('profile.title')}</h2>
-        <span class="gap" />
-        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
+        <span class="spacer" />
+        <button type="button" class="icon-button" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
-      <div class="you">
+      <div class="profile">
         {me.role !== 'viewer' && <Profile />}
         {me.role !== 'viewer' && <BrowserNotifications />}
         <AgentEmail />
@@ -60,7 +60,7 @@ type SaveResult = { is: 'done' | 'bad'; text: ConsoleKey } | null
 function Outcome({ result }: { result: SaveResult }) {
   const t = useWords()
   return (
-    <p class={`hint ${result?.is === 'bad' ? 'bad' : ''}`} role={result?.is === 'bad' ? 'alert' : 'status'}>
+    <p class={`hint ${result?.is === 'bad' ? 'error' : ''}`} role={result?.is === 'bad' ? 'alert' : 'status'}>
       {result && t(result.text)}
     </p>
   )
@@ -87,13 +87,13 @@ function Profile() {
   const setPicture = (picture: Blob) => change('me/picture', picture, 'profile.invalid_photo')
   return (
     <section>
-      <div class="you-picture">
+      <div class="profile-picture">
         <AgentAvatar agent={me.agent} size={44} />
         <button type="button" class="btn small" onClick={() => file.current?.click()}>
           {t('profile.upload_photo')}
         </button>
         {profile?.picture && (
-          <button type="button" class="btn bare small" onClick={() => void setPicture(new Blob())}>
+          <button type="button" class="btn ghost small" onClick={() => void setPicture(new Blob())}>
             {t('profile.remove_photo')}
           </button>
         )}
@@ -110,7 +110,7 @@ function Profile() {
         />
       </div>
       <form
-        class="you-name"
+        class="profile-name"
         onSubmit={event => {
           event.preventDefault()
           const name = String(new FormData(event.currentTarget).get('name')).trim()
@@ -120,7 +120,7 @@ function Profile() {
         <label class="field">
           <span>{t('profile.display_name')}</span>
           <input
-            class="in"
+            class="input"
             name="name"
             data-first
             maxLength={60}
@@ -220,11 +220,11 @@ function Password() {
       <input type="text" name="name" autocomplete="username" defaultValue={desk.account.name} hidden />
       <label class="field">
         <span>{t('profile.current_password')}</span>
-        <input class="in" type="password" name="old" autocomplete="current-password" required />
+        <input class="input" type="password" name="old" autocomplete="current-password" required />
       </label>
       <label class="field">
         <span>{t('profile.new_password')}</span>
-        <input class="in" type="password" name="next" autocomplete="new-password" minLength={8} required />
+        <input class="input" type="password" name="next" autocomplete="new-password" minLength={8} required />
       </label>
       <p class="hint">{t('profile.new_password_hint')}</p>
       <Outcome result={result} />
@@ -258,7 +258,7 @@ function Logins() {
           <Login key={each.login} login={each}>
             <button
               type="button"
-              class="btn bare small"
+              class="btn ghost small"
               aria-label={t('profile.sign_out_named', { name: deviceName(each.device) })}
               onClick={() => void end([each])}
             >
@@ -281,10 +281,10 @@ function Login({ login, children }: { login: LoginView; children: ComponentChild
   const at = login.used_ms ?? login.created_ms
   return (
     <li>
-      <span class="cut" dir="auto">
+      <span class="truncate" dir="auto">
         {deviceName(login.device) || t('profile.unknown_device')}
       </span>
-      <span class="quiet">
+      <span class="muted">
         {login.current ? t('profile.this_device') : at && timeFormats(t.locale).ago(at, t('now'))}
       </span>
       {!login.current && children}

@@ -44,7 +44,7 @@ function LabelsOf({ session }: { session: string }) {
       icon: on.includes(label) ? check : tag,
       hint: (
         <>
-          <span class="cut">{labels.find(each => each.label === label)?.about}</span>
+          <span class="truncate">{labels.find(each => each.label === label)?.about}</span>
           <LabelDot label={label} />
         </>
       ),

@@ -28,8 +28,8 @@ export function SaveView() {
     <Modal label={t('view.save')} class="sheet small-sheet">
       <header class="bar">
         <h2>{t('view.save')}</h2>
-        <span class="gap" />
-        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
+        <span class="spacer" />
+        <button type="button" class="icon-button" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
@@ -40,13 +40,13 @@ export function SaveView() {
           void save(event.currentTarget)
         }}
       >
-        <p class="quiet" dir="auto">
+        <p class="muted" dir="auto">
           {chipTexts.join(' · ')}
         </p>
         <label class="field">
           <span>{t('view.name')}</span>
           <input
-            class="in"
+            class="input"
             name="name"
             data-first
             required
@@ -58,8 +58,8 @@ export function SaveView() {
           />
         </label>
         {me.role !== 'agent' && (
-          <fieldset class="either">
-            <legend class="sr">{t('view.visibility')}</legend>
+          <fieldset class="radio-group">
+            <legend class="sr-only">{t('view.visibility')}</legend>
             <label>
               <input type="radio" name="whose" value="mine" defaultChecked />
               {t('view.only_me')}
@@ -71,12 +71,12 @@ export function SaveView() {
           </fieldset>
         )}
         {isRefused && (
-          <p class="hint bad" role="alert">
+          <p class="hint error" role="alert">
             {t('view.save_failed')}
           </p>
         )}
-        <p class="form-do">
-          <button type="submit" class="btn main">
+        <p class="form-actions">
+          <button type="submit" class="btn primary">
             {t('view.submit')}
           </button>
         </p>

@@ -31,8 +31,8 @@ export function ShortcutsDialog() {
     <Modal label={t('shortcuts.title')} class="sheet">
       <header class="bar">
         <h2>{t('shortcuts.title')}</h2>
-        <span class="gap" />
-        <button type="button" class="ib" aria-label={t('close')} onClick={() => screen.open(null)}>
+        <span class="spacer" />
+        <button type="button" class="icon-button" aria-label={t('close')} onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>
@@ -53,7 +53,7 @@ export function ShortcutsDialog() {
           rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keyLabels(keys)] as const)]}
         />
       </div>
-      <label class="single">
+      <label class="single-key-toggle">
         <input
           type="checkbox"
           checked={isOn}

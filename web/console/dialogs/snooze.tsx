@@ -44,7 +44,7 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
       groups={[{ options: options.filter(({ text }) => matchesQuery(text, query)) }]}
     >
       <form
-        class="below-options own-time"
+        class="picker-footer custom-time"
         onSubmit={event => {
           event.preventDefault()
           const at = new Date(String(new FormData(event.currentTarget).get('at'))).getTime()
@@ -56,7 +56,7 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
       >
         <label>
           <span>{t('snooze.custom')}</span>
-          <input class="in" type="datetime-local" name="at" required min={localTime(now)} />
+          <input class="input" type="datetime-local" name="at" required min={localTime(now)} />
         </label>
         <button type="submit" class="btn">
           {t('snooze.submit')}

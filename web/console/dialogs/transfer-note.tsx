@@ -23,9 +23,9 @@ export function TransferNote({ session, note, canSummarize, onChange }: Transfer
     if (hasAssist && !hasTyped.current) void start({ task: 'summary' }, onChange)
   }, [hasAssist])
   return (
-    <div class="below-options">
+    <div class="picker-footer">
       <textarea
-        class="in"
+        class="input"
         rows={hasAssist ? 4 : 2}
         dir="auto"
         aria-label={t('transfer.note')}

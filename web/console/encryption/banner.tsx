@@ -17,9 +17,9 @@ export function EncryptionBanner({ state, isLocked }: { state: ConversationState
     (canInvite && 'device.invitation') ||
     (!hasKey && 'device.no_visitor_key')
   return (
-    <p class={`strip ${warning ? 'warn' : ''}`} role="status">
+    <p class={`banner ${warning ? 'warn' : ''}`} role="status">
       <Icon path={warning ? warn : lock} size={16} />
-      <span class="gap">{t(warning || 'e2e.on')}</span>
+      <span class="spacer">{t(warning || 'e2e.on')}</span>
       {unacceptedKey && !isLocked && (
         <button
           type="button"

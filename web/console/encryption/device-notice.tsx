@@ -20,7 +20,7 @@ export function DeviceNotice() {
       .catch(error => setProblem(error instanceof ApiError && error.status === 409 ? 'device.too_many' : 'end.later'))
   }
   return (
-    <div class="strip warn stacked" role="status">
+    <div class="banner warn stacked" role="status">
       <p>{t(`device.${status}`)}</p>
       {fingerprint && <code class="device-fingerprint">{fingerprint}</code>}
       {(status === 'unregistered' || status === 'changed') && (

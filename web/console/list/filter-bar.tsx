@@ -26,20 +26,20 @@ export function FilterBar() {
           aria-label={t('filter.remove', { name: text })}
           onClick={() => screen.applyFilters(withoutFilters(filters, names))}
         >
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {text}
           </span>
           <Icon path={close} size={14} />
         </button>
       ))}
-      <span class="gap" />
+      <span class="spacer" />
       {!known && !filters.sla && me.role !== 'viewer' && (
-        <button type="button" class="btn bare small" onClick={() => screen.open('view')}>
+        <button type="button" class="btn ghost small" onClick={() => screen.open('view')}>
           {t('view.save')}
         </button>
       )}
       {canRemove && (
-        <button type="button" class="btn bare small" onClick={() => void screen.removeView(known)}>
+        <button type="button" class="btn ghost small" onClick={() => void screen.removeView(known)}>
           {t('view.remove')}
         </button>
       )}

@@ -41,24 +41,24 @@ export function ConversationList() {
       <header class="bar">
         <button
           type="button"
-          class="ib to-side"
+          class="icon-button sidebar-toggle"
           aria-label={t('inbox.show_views')}
           onClick={() => screen.showCover('side')}
         >
           <Icon path={menu} />
         </button>
-        <h1 class="cut" dir="auto">
+        <h1 class="truncate" dir="auto">
           {title}
         </h1>
-        <span class="gap" />
+        <span class="spacer" />
         {canOrder && (
           <MenuRoot
             class="list-order"
-            buttonClass="btn bare small"
+            buttonClass="btn ghost small"
             label={t('inbox.sort', { order: t(ORDERS[order]) })}
             button={
               <>
-                <span class="cut">{t(ORDERS[order])}</span>
+                <span class="truncate">{t(ORDERS[order])}</span>
                 <Icon path={down} size={14} />
               </>
             }
@@ -74,14 +74,19 @@ export function ConversationList() {
         )}
         <button
           type="button"
-          class="ib"
+          class="icon-button"
           aria-label={t('filter.title')}
           title={`${t('filter.title')} (F)`}
           onClick={() => screen.open('filter')}
         >
           <Icon path={filter} />
         </button>
-        <button type="button" class="ib on-phone" aria-label={t('inbox.search')} onClick={() => screen.open('palette')}>
+        <button
+          type="button"
+          class="icon-button phone-only"
+          aria-label={t('inbox.search')}
+          onClick={() => screen.open('palette')}
+        >
           <Icon path={search} />
         </button>
       </header>
@@ -92,8 +97,8 @@ export function ConversationList() {
       {hasSiteKeys && <DeviceNotice />}
       <InstallHint />
       {hasMissed && (
-        <p class="strip warn" role="status">
-          <span class="gap">{t('seat.missed')}</span>
+        <p class="banner warn" role="status">
+          <span class="spacer">{t('seat.missed')}</span>
           <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>
             {t('seat.go_online')}
           </button>
@@ -102,7 +107,7 @@ export function ConversationList() {
       {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} moreCount={offers.length - 1} />}
       <Rows key={view} title={title} />
       {/* Below the rows, so that they do not move under the pointer. */}
-      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{t('seat.at_capacity')}</p>}
+      {isFull && site.queued > 0 && view === 'mine' && <p class="banner">{t('seat.at_capacity')}</p>}
       <SlaWarning />
       <BulkPanel />
     </section>

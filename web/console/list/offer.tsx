@@ -25,14 +25,14 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
   const name = visitorName(line, offer.session, t)
   return (
     <section class="offer" aria-label={t('offer.title', { name })}>
-      <p class="sr" role="alert">
+      <p class="sr-only" role="alert">
         {line && t('offer.announcement', { name })}
       </p>
-      <p class="sr" role="status">
+      <p class="sr-only" role="status">
         {left <= LAST_SECONDS && left > 0 && t('offer.seconds_left', { n: LAST_SECONDS })}
       </p>
-      <div class="offer-top">
-        <span class="ring" aria-hidden="true">
+      <div class="offer-header">
+        <span class="countdown" aria-hidden="true">
           <svg viewBox="0 0 32 32" aria-hidden="true">
             <circle cx="16" cy="16" r="14" />
             <circle
@@ -45,11 +45,11 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
           </svg>
           {left}
         </span>
-        <div class="offer-who">
-          <h2 class="cut" dir="auto">
+        <div class="offer-visitor">
+          <h2 class="truncate" dir="auto">
             {t('offer.title', { name })}
           </h2>
-          <p class="cut">
+          <p class="truncate">
             {[
               screen.lists.teamOf(offer.session),
               line?.waitsSince && t('inbox.waiting_for', { time: formatWait(line.waitsSince, now, t) }),
@@ -61,12 +61,12 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
         </div>
       </div>
       {line?.lastQuestion && (
-        <p class="offer-words" dir="auto">
+        <p class="offer-preview" dir="auto">
           {line.lastQuestion.slice(0, PREVIEW_CHARS_MAX)}
         </p>
       )}
-      <div class="offer-do">
-        <button type="button" class="btn main" onClick={() => void screen.accept()}>
+      <div class="offer-actions">
+        <button type="button" class="btn primary" onClick={() => void screen.accept()}>
           {t('offer.accept')} <KeyHint of="A" />
         </button>
         <button type="button" class="btn" onClick={() => screen.decline()}>

@@ -18,13 +18,13 @@ export function RowDetails({ line }: { line: InboxRow }) {
   const owner = [state === 'closed' && t('state.closed'), agent, team].filter(Boolean).join(' · ')
   return (
     <span class="row-details">
-      <span class="cut" dir="auto" title={owner}>
+      <span class="truncate" dir="auto" title={owner}>
         {owner}
       </span>
       {labels.slice(0, LABELS_SHOWN_MAX).map(label => (
         <span key={label} class="tag">
           <LabelDot label={label} />
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {sanitizeName(label)}
           </span>
         </span>

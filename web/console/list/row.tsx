@@ -59,7 +59,7 @@ export const Row = memo((props: RowProps) => {
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
       id={`row-${session}`}
-      class={`row ${isChosen ? 'on' : ''} ${isNew ? 'new' : ''} ${isDone ? 'done' : ''} ${isGone ? 'gone' : ''} ${isCheckable ? 'checkable' : ''}`}
+      class={`row ${isChosen ? 'active' : ''} ${isNew ? 'new' : ''} ${isDone ? 'done' : ''} ${isGone ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
       role="option"
       aria-selected={isChosen}
       aria-checked={isCheckable ? isChecked : undefined}
@@ -73,16 +73,16 @@ export const Row = memo((props: RowProps) => {
           <span>{isChecked && <Icon path={check} size={14} />}</span>
         </span>
       )}
-      <b class="cut" dir="auto">
+      <b class="truncate" dir="auto">
         {name}
       </b>
       <span
-        class={`at ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
+        class={`row-time ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
         title={sla ? t(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, t, now) }) : undefined}
       >
         {sla ? formatSla(sla.due_ms, now, t) : timeOf(entry, since, isDone, now, t)}
       </span>
-      <span class="words cut" dir="auto">
+      <span class="row-preview truncate" dir="auto">
         {hit ? (
           <Snippet parts={hit.snippet} />
         ) : online ? (
@@ -93,8 +93,8 @@ export const Row = memo((props: RowProps) => {
           previewText(entry, people, me.agent, t)
         )}
       </span>
-      <span class="end">
-        {props.isOnline && <span class="sr">{t('visitor.online')}</span>}
+      <span class="row-badges">
+        {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
         {line && <ChannelBadge channel={line.channel} />}
         {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && (
           <span class="tag">{t('inbox.visitor_left')}</span>
@@ -103,10 +103,10 @@ export const Row = memo((props: RowProps) => {
         {isNew && line && (
           <span class="count">
             <span aria-hidden="true">{line.unread}</span>
-            <span class="sr">{t('inbox.unread', { n: line.unread })}</span>
+            <span class="sr-only">{t('inbox.unread', { n: line.unread })}</span>
           </span>
         )}
-        {(isDone || isRating) && line?.score && <span class="quiet">{t('inbox.rated', { n: line.score })}</span>}
+        {(isDone || isRating) && line?.score && <span class="muted">{t('inbox.rated', { n: line.score })}</span>}
       </span>
       {hasDetails && line && <RowDetails line={line} />}
     </div>
@@ -176,9 +176,9 @@ export function UndoRow({ undo }: { undo: Undo }) {
   const screen = useScreen()
   return (
     <div class="undo">
-      <span class="cut" role="status">
+      <span class="truncate" role="status">
         {t(`action.${undo.what}`)}
-        {undo.name && <span class="quiet"> · {undo.name}</span>}
+        {undo.name && <span class="muted"> · {undo.name}</span>}
       </span>
       <button type="button" class="btn small" onClick={() => screen.undo()}>
         <Icon path={undoIcon} size={14} />
@@ -192,13 +192,13 @@ export function UndoRow({ undo }: { undo: Undo }) {
 /** A placeholder for a row that has not loaded. */
 export function RowSkeleton() {
   return (
-    <div class="row shape">
-      <span class="av" />
+    <div class="row skeleton-row">
+      <span class="avatar" />
       <b>
         <i />
       </b>
       <span />
-      <span class="words">
+      <span class="row-preview">
         <i />
       </span>
     </div>

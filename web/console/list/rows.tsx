@@ -113,7 +113,7 @@ export function Rows({ title }: { title: string }) {
       {hasNone && lists.isLoaded && !lists.isPartial && !lists.hasFailed && <EmptyState />}
       {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
-        <p class="strip" role="status">
+        <p class="banner" role="status">
           {t('empty.load_failed')}
         </p>
       )}
@@ -122,7 +122,7 @@ export function Rows({ title }: { title: string }) {
         class={`rows ${hasDetails ? 'has-details' : ''} ${checked.size ? 'is-checking' : ''}`}
         onScroll={onScroll}
       >
-        <div class="probe" aria-hidden="true" ref={probe}>
+        <div class="row-measure" aria-hidden="true" ref={probe}>
           <RowSkeleton />
         </div>
         {rows.count > 0 && (
@@ -139,7 +139,7 @@ export function Rows({ title }: { title: string }) {
                   // Keying by index means that no element moves. Chromium can fail to repaint a moved element's new
                   // class.
                   key={at}
-                  class="place"
+                  class="row-slot"
                   role="presentation"
                   style={{ top: `${at * rowHeight}px`, height: `${rowHeight}px` }}
                 >
@@ -170,7 +170,7 @@ export function Rows({ title }: { title: string }) {
             </div>
             {undo && (
               <div
-                class="place"
+                class="row-slot"
                 style={{
                   top: `${rows.undoAt * rowHeight}px`,
                   height: `${rowHeight}px`,

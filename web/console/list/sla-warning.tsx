@@ -15,8 +15,8 @@ export function SlaWarning() {
   const [first] = atRisk.sort((a, b) => (a.sla?.due_ms ?? 0) - (b.sla?.due_ms ?? 0))
   if (!first) return null
   return (
-    <p class="strip warn sla-warning">
-      <span class="gap" role="status">
+    <p class="banner warn sla-warning">
+      <span class="spacer" role="status">
         {t('sla.warning', { n: atRisk.length })}
       </span>
       <button type="button" class="btn small" onClick={() => screen.selectAndFocus(first.session)}>

@@ -13,5 +13,5 @@ export function ListNotice() {
   // `Rows` reports a failure while the list is empty, and `ConnectionBanner` reports a lost connection.
   const isStale = hasFailed && entries.length > 0 && connection !== 'offline'
   const kind = isPartial ? missing : isStale ? 'stale' : null
-  return <div role="status">{kind && <p class="strip warn">{t(`outage.${kind}`)}</p>}</div>
+  return <div role="status">{kind && <p class="banner warn">{t(`outage.${kind}`)}</p>}</div>
 }

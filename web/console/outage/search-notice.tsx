@@ -11,10 +11,10 @@ export function SearchNotice({ status, onRetry }: { status: QuickSearchStatus; o
   }
   return (
     <div role="status">
-      {status === 'slow' && <p class="strip">{t('outage.search_slow')}</p>}
+      {status === 'slow' && <p class="banner">{t('outage.search_slow')}</p>}
       {(status === 'partial' || status === 'failed') && (
-        <p class="strip warn">
-          <span class="gap">{t(status === 'failed' ? 'outage.search_failed' : 'outage.results')}</span>
+        <p class="banner warn">
+          <span class="spacer">{t(status === 'failed' ? 'outage.search_failed' : 'outage.results')}</span>
           <button type="button" class="btn small" onClick={retry}>
             {t('retry')}
           </button>

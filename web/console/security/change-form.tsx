@@ -51,7 +51,7 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
         <label class="field">
           <span>{t('passkey.name')}</span>
           <input
-            class="in"
+            class="input"
             name="name"
             defaultValue={deviceName(navigator.userAgent)}
             maxLength={64}
@@ -63,14 +63,14 @@ export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProp
       {methods.has_password && !setup && (
         <label class="field">
           <span>{t('security.password')}</span>
-          <input class="in" type="password" name="password" autocomplete="current-password" required />
+          <input class="input" type="password" name="password" autocomplete="current-password" required />
         </label>
       )}
-      <p class="hint bad" role="alert">
+      <p class="hint error" role="alert">
         {error}
       </p>
       <p class="button-row">
-        <button type="submit" class="btn main" aria-disabled={isBusy}>
+        <button type="submit" class="btn primary" aria-disabled={isBusy}>
           {t(setup ? 'two_factor.verify' : change.kind === 'remove' ? 'security.confirm' : 'security.continue')}
         </button>
         <button type="button" class="btn" onClick={onCancel}>

@@ -67,7 +67,7 @@ interface RowProps {
 function Row({ name, state, isNested, children }: RowProps) {
   return (
     <li class={isNested ? 'method nested' : 'method'}>
-      <span class="gap">
+      <span class="spacer">
         <bdi>{name}</bdi>
         <small class="hint">{state}</small>
       </span>

@@ -34,7 +34,7 @@ export function Security({ methods, onChanged }: { methods: SignInMethods; onCha
         <>
           <h4>{t('recovery.save')}</h4>
           <RecoveryCodes codes={codes} />
-          <button type="button" class="btn main" onClick={() => close()}>
+          <button type="button" class="btn primary" onClick={() => close()}>
             {t('recovery.saved')}
           </button>
         </>

@@ -29,9 +29,9 @@ export function Sidebar() {
       return found && found.open + found.waiting
     })
   return (
-    <nav class="side" aria-label={t('inbox.views')}>
+    <nav class="sidebar" aria-label={t('inbox.views')}>
       <StatusMenu />
-      <button type="button" class="find" onClick={() => screen.open('palette')}>
+      <button type="button" class="search-button" onClick={() => screen.open('palette')}>
         <Icon path={search} size={16} />
         <span>{t('inbox.search')}</span>
         <kbd>{keyLabels('ctrl k').join(' ')}</kbd>
@@ -78,7 +78,7 @@ export function Sidebar() {
           {name}
         </NavItem>
       ))}
-      <span class="gap" />
+      <span class="spacer" />
       {isSupervisor(me.role) && (
         <NavItem view="team" icon={eye} count={null}>
           {t('inbox.team')}
@@ -111,11 +111,11 @@ function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
   const current = useStore(screen.lists).view
   const isOn = (useStore(screen).page?.name ?? current) === view
   const open = () => (isPage(view) ? screen.openPage(view) : screen.openView(view))
-  const kind = isNew ? 'count' : isHot && count?.value ? 'num hot' : 'num'
+  const kind = isNew ? 'count' : isHot && count?.value ? 'numeric urgent' : 'numeric'
   return (
-    <button type="button" class={`nav ${isOn ? 'on' : ''}`} aria-current={isOn} onClick={open}>
+    <button type="button" class={`nav-item ${isOn ? 'active' : ''}`} aria-current={isOn} onClick={open}>
       <Icon path={icon} size={16} />
-      <span class="cut" dir="auto">
+      <span class="truncate" dir="auto">
         {children}
       </span>
       {count && <CountBadge count={count} class={kind} />}
@@ -129,12 +129,12 @@ const MARKS_MAX = 12
 function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
   const t = useWords()
   return (
-    <div class="room">
+    <div class="capacity">
       <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.capacity', { n: open, all: capacity })}</span>
       {capacity <= MARKS_MAX && (
-        <span class="marks" aria-hidden="true">
+        <span class="capacity-slots" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (
-            <i key={at} class={at < open ? 'on' : ''} />
+            <i key={at} class={at < open ? 'active' : ''} />
           ))}
         </span>
       )}

@@ -24,18 +24,18 @@ export function StatusMenu() {
   return (
     <MenuRoot
       class="seat"
-      buttonClass="self"
+      buttonClass="current-user"
       label={t('seat.label', { state })}
       button={
         <>
-          <span class="face">
+          <span class="user-avatar">
             <AgentAvatar agent={me.agent} size={24} />
             {!isViewer && <span class={`dot ${seat}`} />}
           </span>
-          <span class="cut" dir="auto">
+          <span class="truncate" dir="auto">
             {me.name}
           </span>
-          <span class="quiet state">{state}</span>
+          <span class="muted state">{state}</span>
           <Icon path={down} size={14} />
         </>
       }

@@ -32,18 +32,18 @@ export function Tabs() {
         <button
           type="button"
           key={place}
-          class={view === place ? 'on' : ''}
+          class={view === place ? 'active' : ''}
           aria-current={view === place}
           onClick={() => screen.openView(place)}
         >
           <Icon path={icon} />
-          <span class="cut">{t(name)}</span>
+          <span class="truncate">{t(name)}</span>
           {counts[place] && <CountBadge count={counts[place]} class="count" />}
         </button>
       ))}
       <button type="button" onClick={() => screen.showCover('side')}>
         <Icon path={more} />
-        <span class="cut">{t('more')}</span>
+        <span class="truncate">{t('more')}</span>
       </button>
     </nav>
   )

@@ -14,9 +14,9 @@ async function show(state: string): Promise<Page> {
   return page
 }
 const heading = (page: Page) => page.locator('main h2').first()
-const messageTexts = (page: Page) => page.locator('.said .m .text').allTextContents()
-const field = (page: Page) => page.locator('.compose textarea')
-const focusedField = (page: Page) => page.locator('.compose textarea:focus')
+const messageTexts = (page: Page) => page.locator('.message .message-bubble .text').allTextContents()
+const field = (page: Page) => page.locator('.composer textarea')
+const focusedField = (page: Page) => page.locator('.composer textarea:focus')
 
 it('an agent accepts, replies, adds a note, resolves and undoes by keyboard', async () => {
   const page = await show('mine')
@@ -122,7 +122,7 @@ it('Enter does not send while an input method is composing', async () => {
 })
 
 it('a canned reply is found by prefix and inserted at the caret', async () => {
-  const page = await show('talk')
+  const page = await show('conversation')
   await page.locator('#suggestion-2').waitFor()
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('ArrowDown')
@@ -179,7 +179,7 @@ it('a row that leaves the list keeps its place while the mouse is over it', asyn
     const { site } = window as unknown as { site: import('../testing/fake-site.ts').FakeSite }
     site.assign('wait1', 'a2')
   })
-  await expect.poll(() => page.locator('.row.gone').count()).toBe(1)
+  await expect.poll(() => page.locator('.row.removed').count()).toBe(1)
   expect(await rows.nth(3).getAttribute('id')).toBe('row-wait3')
   await page.mouse.move(800, 400)
   await expect.poll(() => rows.nth(3).getAttribute('id')).toBe('row-wait4')
@@ -210,11 +210,11 @@ it('chosen, dropped and pasted files are sent with the reply', async () => {
     text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: transferOf('three.txt'), ...options }))
   })
   await expect
-    .poll(() => page.locator('.uploads li .cut').allTextContents())
+    .poll(() => page.locator('.uploads li .truncate').allTextContents())
     .toEqual(['one.txt', 'two.txt', 'three.txt'])
   await page.getByRole('button', { name: 'Remove two.txt' }).click()
   await field(page).press('Enter')
-  await expect.poll(() => page.locator('.said .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
+  await expect.poll(() => page.locator('.message .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
 })
 
 /** Measures the long tasks during scrolling, and the median time from a click to the open conversation. */
@@ -243,7 +243,7 @@ const measure = (page: Page) =>
   })
 
 it('a list of 10,000 conversations renders only the visible rows', async () => {
-  const page = await show('many')
+  const page = await show('long-list')
   const rows = page.locator('.options .row')
   await page.locator('.rows').evaluate(list => list.scrollBy(0, 40_000))
   await expect.poll(() => rows.count()).toBeLessThan(60)
@@ -253,7 +253,7 @@ it('a list of 10,000 conversations renders only the visible rows', async () => {
 
 // Timings are unreliable under load, so this runs only with MEASURE=1.
 it.runIf(process.env.MEASURE)('measures a list of 10,000 conversations', async () => {
-  const page = await show('many')
+  const page = await show('long-list')
   for (let turn = 0; turn < 4; turn++) {
     const { opened, long } = await measure(page)
     console.log(`opened after ${opened.toFixed()} ms; tasks above 50 ms while scrolling: ${long.length}`)

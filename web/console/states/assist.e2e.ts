@@ -17,7 +17,7 @@ async function show(state: string): Promise<Page> {
   await screens.show(page, { state })
   return page
 }
-const field = (page: Page) => page.locator('.compose textarea')
+const field = (page: Page) => page.locator('.composer textarea')
 const suggested = (page: Page) => page.getByRole('listbox', { name: 'Suggested replies' })
 const bodiesOf = (page: Page, route: string) =>
   page.evaluate(end => site.requests.filter(({ path }) => path.endsWith(end)).map(({ body }) => body), route)

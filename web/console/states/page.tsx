@@ -1,4 +1,4 @@
-// A preview of the console on an in-memory site: `states.html?state=talk&theme=dark&locale=zh-CN`. Without a state, it
+// A preview of the console on an in-memory site: `states.html?state=conversation&theme=dark&locale=zh-CN`. Without a state, it
 // links to all of them. Tests use it for screenshots and accessibility checks. It is not shipped.
 import { render } from 'preact'
 import { memoryStore } from '../../protocol/store.ts'

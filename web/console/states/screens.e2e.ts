@@ -20,7 +20,7 @@ afterAll(() => screens?.stop())
 const WIDE = { viewport: { width: 1440, height: 900 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
 /** `many` is skipped, because it is slow and differs only in its content. */
-const names = ['login', ...Object.keys(states).filter(name => name !== 'many')]
+const names = ['login', ...Object.keys(states).filter(name => name !== 'long-list')]
 
 it.each(WIDE_VARIANTS)('no screen has an axe violation (%s, %s)', async (theme, locale) => {
   expect(await screens.checkStates(names, { ...WIDE, shown: { theme, locale } }, axeViolations)).toEqual({})

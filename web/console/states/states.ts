@@ -228,7 +228,7 @@ function withEntries(site: FakeSite) {
 }
 
 /** Simulates typing into a field. */
-async function type(text: string, into = '.compose textarea') {
+async function type(text: string, into = '.composer textarea') {
   const element = document.querySelector<HTMLTextAreaElement>(into)
   if (!element) return
   element.focus()
@@ -273,7 +273,7 @@ const DRAFT = { text: 'Thanks for the photo! We will send you a new pole today, 
 const SUMMARY = { text: 'A tent pole from order 10-2418 arrived cracked. Wren has sent a photo and wants a new pole.' }
 
 async function translateMessage() {
-  ;(await until('.said.they:last-child .message-menu > button')).click()
+  ;(await until('.message.they:last-child .message-menu > button')).click()
   ;(await until('.menu [role=menuitem]:last-child')).click()
 }
 
@@ -297,7 +297,7 @@ const checked = (more: (screen: Screen, site: FakeSite) => unknown): State => ({
 export const states: Record<string, State> = {
   ...channelStates,
   mine: { site: offered },
-  talk: {
+  conversation: {
     site: offered,
     async act(screen, site) {
       screen.select('wren')
@@ -326,18 +326,18 @@ export const states: Record<string, State> = {
   'palette-found': onWren(async screen => {
     screen.open('palette')
     await pause(100)
-    await type('wren', '.asked input')
+    await type('wren', '.picker-search input')
     await pause(400)
   }),
   transfer: withDialog('transfer'),
   snooze: withDialog('snooze'),
   labels: withDialog('labels'),
-  keys: withDialog('keys'),
+  shortcuts: withDialog('keys'),
   attributes: onWren(async () => {
     await pause(100)
-    document.querySelector<HTMLElement>('.who h3 button')?.click()
+    document.querySelector<HTMLElement>('.visitor-panel h3 button')?.click()
   }),
-  you: {
+  profile: {
     site(site) {
       morning(site)
       site.profiles = [{ agent: 'a1', name: 'Fern', picture: null }]
@@ -402,10 +402,10 @@ export const states: Record<string, State> = {
     },
     act: screen => screen.openView('all'),
   },
-  found: list('filter:q=tracking'),
+  'search-results': list('filter:q=tracking'),
   queued: { site: morning, act: screen => screen.select('wait0') },
   closed: { site: morning, act: screen => screen.select('juni') },
-  theirs: {
+  'assigned-to-teammate': {
     site(site) {
       supervised(morning)(site)
       site.visitor('4f2d', 'Great. And who pays the customs?', minutes(4))
@@ -479,10 +479,10 @@ export const states: Record<string, State> = {
       site.updateSeat({ state: 'away', offers: [] })
     },
   },
-  gone: { site: morning, act: screen => screen.select('nobody') },
-  side: onWren(screen => screen.showCover('side')),
+  'not-found': { site: morning, act: screen => screen.select('nobody') },
+  sidebar: onWren(screen => screen.showCover('side')),
   visitor: onWren(screen => screen.showCover('visitor')),
-  many: {
+  'long-list': {
     site(site) {
       people(site)
       for (let at = 0; at < 10_000; at++) {

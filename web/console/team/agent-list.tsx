@@ -17,11 +17,11 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
   const toggle = useCallback((agent: string) => setExpanded(before => (before === agent ? null : agent)), [])
   const shown = agents.filter(({ name }) => matchesQuery(name, query))
   return (
-    <section class="live-card" aria-label={t('team_overview.agents')}>
-      <div class="live-head">
+    <section class="overview-card" aria-label={t('team_overview.agents')}>
+      <div class="overview-header">
         <h2>{t('team_overview.agents')}</h2>
         <input
-          class="in"
+          class="input"
           type="search"
           aria-label={t('team_overview.search')}
           placeholder={t('team_overview.search')}
@@ -29,13 +29,13 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
           onInput={event => setQuery(event.currentTarget.value)}
         />
       </div>
-      <p class="live-legend hint">
+      <p class="overview-legend hint">
         {STATUSES.map(status => {
           const count = agents.filter(each => each.status === status).length
           return count > 0 && <StatusLabel key={status} status={status} count={count} />
         })}
       </p>
-      {shown.length === 0 && <p class="live-empty quiet">{t('team_overview.no_agents')}</p>}
+      {shown.length === 0 && <p class="overview-empty muted">{t('team_overview.no_agents')}</p>}
       <ul>
         {shown.map(agent => (
           <li key={agent.agent}>
@@ -51,7 +51,7 @@ export function AgentList({ agents, revision }: { agents: readonly Agent[]; revi
 function StatusLabel({ status, count }: { status: Status; count?: number }) {
   const t = useTeamWords()
   return (
-    <span class={`live-status is-${status}`}>
+    <span class={`overview-status is-${status}`}>
       <span class={`dot ${status}`} />
       {t(status === 'offline' || status === 'unreachable' ? `team_overview.${status}` : `seat.${status}`)} {count}
     </span>
@@ -62,16 +62,16 @@ const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: s
   const { agent, name, picture, status, open, capacity } = props
   const t = useTeamWords()
   return (
-    <button type="button" class="live-agent" aria-expanded={props.isExpanded} onClick={() => props.onToggle(agent)}>
+    <button type="button" class="overview-agent" aria-expanded={props.isExpanded} onClick={() => props.onToggle(agent)}>
       <Avatar name={name} id={agent} picture={picture} size={24} />
-      <span class="cut" dir="auto">
+      <span class="truncate" dir="auto">
         {name}
       </span>
       <StatusLabel status={status} />
-      <span class={`live-load ${open >= capacity ? 'is-full' : ''}`}>
+      <span class={`overview-load ${open >= capacity ? 'is-full' : ''}`}>
         <span style={{ width: `${Math.min(100, (100 * open) / Math.max(1, capacity))}%` }} />
       </span>
-      <span class="num">{t('transfer.capacity', { n: open, all: capacity })}</span>
+      <span class="numeric">{t('transfer.capacity', { n: open, all: capacity })}</span>
       <Icon path={down} size={14} />
     </button>
   )
@@ -81,8 +81,8 @@ function AgentConversations({ agent, status, revision }: Agent & { revision: num
   const t = useTeamWords()
   const list = useLiveList({ state: 'open', agent }, revision)
   return (
-    <div class="live-nested">
-      {status === 'unreachable' && <p class="strip warn">{t('team_overview.unreachable_hint')}</p>}
+    <div class="overview-nested">
+      {status === 'unreachable' && <p class="banner warn">{t('team_overview.unreachable_hint')}</p>}
       <ConversationRows list={list} empty={t('team_overview.no_open')} />
     </div>
   )

@@ -26,7 +26,7 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
   const now = useServerNow()
   const { lines, total, query, isStale } = list
   if (!lines) return null
-  if (lines.length === 0) return <p class="live-empty quiet">{isStale ? t('empty.load_failed') : empty}</p>
+  if (lines.length === 0) return <p class="overview-empty muted">{isStale ? t('empty.load_failed') : empty}</p>
   return (
     <>
       <ul>
@@ -35,7 +35,7 @@ export function ConversationRows({ list, empty }: { list: LiveList; empty: strin
         ))}
       </ul>
       {total > lines.length && (
-        <a class="live-more" href={`#${encodeURIComponent(`filter:${query}`)}`}>
+        <a class="overview-more" href={`#${encodeURIComponent(`filter:${query}`)}`}>
           {t('team_overview.view_all', { n: total })}
         </a>
       )}
@@ -56,10 +56,10 @@ function Row({ line, now }: { line: Line; now: number }) {
     since !== null && t('inbox.waiting_for', { time: formatWait(since, now, t) }),
   ]
   return (
-    <li class="live-row">
-      <button type="button" class="live-open" onClick={() => actions?.open(session)}>
-        <span class="live-name">
-          <b class="cut" dir="auto">
+    <li class="overview-row">
+      <button type="button" class="overview-open" onClick={() => actions?.open(session)}>
+        <span class="overview-name">
+          <b class="truncate" dir="auto">
             {name}
           </b>
           {line.left_ms && <span class="tag">{t('team_overview.visitor_left')}</span>}
@@ -70,10 +70,10 @@ function Row({ line, now }: { line: Line; now: number }) {
             <span class="tag warn">{t('team_overview.due', { time: formatWait(now, sla.due_ms, t) })}</span>
           )}
         </span>
-        <span class="cut" dir="auto">
+        <span class="truncate" dir="auto">
           {sanitizeName(line.text)}
         </span>
-        <span class="cut hint">{facts.filter(Boolean).join(' · ')}</span>
+        <span class="truncate hint">{facts.filter(Boolean).join(' · ')}</span>
       </button>
       <button
         type="button"

@@ -45,10 +45,10 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
     <RowActionsContext.Provider value={actions}>
       <header class="bar">
         <h1>{t('inbox.team')}</h1>
-        <span class="gap" />
+        <span class="spacer" />
         {teams.length > 0 && (
           <select
-            class="in live-filter"
+            class="input overview-filter"
             aria-label={t('team_overview.filter')}
             value={team}
             onChange={event => {
@@ -65,10 +65,12 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
           </select>
         )}
       </header>
-      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{t('team_overview.stale')}</p>}</div>
-      <div class="live">
+      <div role="status">
+        {(queue.isStale || risk.isStale) && <p class="banner warn">{t('team_overview.stale')}</p>}
+      </div>
+      <div class="overview">
         <Summary agents={agents} queue={queue} risk={risk} />
-        <div class="live-lists">
+        <div class="overview-lists">
           <ListCard title={t('team_overview.at_risk')} list={risk} empty={t('team_overview.no_risk')} />
           <ListCard title={t('inbox.waiting')} list={queue} empty={t('empty.waiting')} />
         </div>
@@ -117,11 +119,11 @@ function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: Liv
     [t('team_overview.at_risk'), count(risk)],
   ] as const
   return (
-    <dl class="live-figures">
+    <dl class="overview-stats">
       {metrics.map(([title, value]) => (
-        <div key={title} class="live-card">
+        <div key={title} class="overview-card">
           <dt class="hint">{title}</dt>
-          <dd class="num">{value}</dd>
+          <dd class="numeric">{value}</dd>
         </div>
       ))}
     </dl>
@@ -130,8 +132,8 @@ function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: Liv
 
 function ListCard({ title, list, empty }: { title: string; list: LiveList; empty: string }) {
   return (
-    <section class="live-card" aria-label={title}>
-      <div class="live-head">
+    <section class="overview-card" aria-label={title}>
+      <div class="overview-header">
         <h2>{title}</h2>
       </div>
       <ConversationRows list={list} empty={empty} />

@@ -56,7 +56,7 @@ export function BlockButton({ session, name, until }: { session: string; name: s
           <p>{t('block.warning')}</p>
           <label class="field">
             <span>{t('block.duration')}</span>
-            <select class="in" name="days" data-first>
+            <select class="input" name="days" data-first>
               <option value="">{t('block.forever')}</option>
               {DAYS.map(days => (
                 <option key={days} value={days}>

@@ -58,7 +58,7 @@ export function ContactField({ session, field, value, children }: Props) {
       <div class="contact-edit">
         <input
           ref={setControl}
-          class="in"
+          class="input"
           type="text"
           inputMode={INPUT_MODES[field]}
           aria-label={t(`contact.${field}`)}
@@ -77,7 +77,7 @@ export function ContactField({ session, field, value, children }: Props) {
           }}
         />
         {problem && (
-          <p class="hint bad" role="alert">
+          <p class="hint error" role="alert">
             {t(problem.text)} {problem.detail}
           </p>
         )}
@@ -87,7 +87,7 @@ export function ContactField({ session, field, value, children }: Props) {
   const edit = { type: 'button', ref: setControl, onClick: () => setEditing(true) } as const
   if (!value && field !== 'name') {
     return canEdit ? (
-      <button {...edit} class="contact-add quiet">
+      <button {...edit} class="contact-add muted">
         {t(`contact.add_${field}`)}
       </button>
     ) : null
@@ -96,7 +96,7 @@ export function ContactField({ session, field, value, children }: Props) {
     <div class="contact">
       {children}
       {canEdit && (
-        <button {...edit} class="ib" aria-label={t(`contact.edit_${field}`)}>
+        <button {...edit} class="icon-button" aria-label={t(`contact.edit_${field}`)}>
           <Icon path={pen} size={14} />
         </button>
       )}

@@ -31,7 +31,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
       <h3>
         {t('visitor.details')}
         {canEdit && !isEditing && (
-          <button type="button" class="quiet" onClick={() => setEditing(true)}>
+          <button type="button" class="muted" onClick={() => setEditing(true)}>
             {t('visitor.edit')}
           </button>
         )}
@@ -44,7 +44,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
           onClose={() => setEditing(false)}
         />
       ) : rows.length > 0 ? (
-        <dl class="kv">
+        <dl class="detail-list">
           {rows.map(([name, value]) => (
             <div key={`${name} ${value}`}>
               <dt dir="auto" title={name}>
@@ -55,7 +55,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
           ))}
         </dl>
       ) : (
-        <p class="quiet">{t('visitor.no_details')}</p>
+        <p class="muted">{t('visitor.no_details')}</p>
       )}
     </section>
   )
@@ -161,19 +161,19 @@ function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
         .map(attribute => (
           // biome-ignore lint/a11y/noLabelWithoutControl: `Value` renders the control
           <label key={`${attribute.whose} ${attribute.name}`}>
-            <span class="cut" dir="auto">
+            <span class="truncate" dir="auto">
               {titleOf(attribute)}
             </span>
             <Value attribute={attribute} value={view.attributes[attribute.whose][attribute.name] ?? ''} />
           </label>
         ))}
       {isRefused && (
-        <p class="hint bad" role="alert">
+        <p class="hint error" role="alert">
           {t('visitor.invalid_value')}
         </p>
       )}
-      <p class="do">
-        <button type="button" class="btn bare small" onClick={onClose}>
+      <p class="attribute-actions">
+        <button type="button" class="btn ghost small" onClick={onClose}>
           {t('cancel')}
         </button>
         <button type="submit" class="btn small">
@@ -202,7 +202,7 @@ function Value({ attribute: { whose, name, type, options }, value }: { attribute
             ['false', t('visitor.no')],
           ]
     return (
-      <select class="in" name={field} defaultValue={value}>
+      <select class="input" name={field} defaultValue={value}>
         <option value="" />
         {choices.map(([each, shown]) => (
           <option key={each} value={each} selected={each === value}>
@@ -212,7 +212,7 @@ function Value({ attribute: { whose, name, type, options }, value }: { attribute
       </select>
     )
   }
-  if (type === 'date') return <input class="in" type="date" name={field} defaultValue={value} />
-  if (type === 'number') return <input class="in" type="number" step="any" name={field} defaultValue={value} />
-  return <input class="in" type="text" name={field} defaultValue={value} dir="auto" />
+  if (type === 'date') return <input class="input" type="date" name={field} defaultValue={value} />
+  if (type === 'number') return <input class="input" type="number" step="any" name={field} defaultValue={value} />
+  return <input class="input" type="text" name={field} defaultValue={value} dir="auto" />
 }

@@ -19,9 +19,9 @@ export function Dialog({ title, isWide, onClose, children }: DialogProps) {
   return (
     <Modal label={title} class={isWide ? 'sheet' : 'sheet small-sheet'} onClose={onClose}>
       <div class="bar">
-        <h2 class="cut">{title}</h2>
-        <span class="gap" />
-        <button type="button" class="ib" aria-label={t('close')} onClick={onClose}>
+        <h2 class="truncate">{title}</h2>
+        <span class="spacer" />
+        <button type="button" class="icon-button" aria-label={t('close')} onClick={onClose}>
           <Icon path={close} />
         </button>
       </div>
@@ -56,12 +56,12 @@ export function FormDialog({ action, isDanger, onSubmit, children, ...dialog }: 
       >
         {children}
         <ProblemAlert problem={problem} />
-        <p class="form-do">
+        <p class="form-actions">
           <button type="button" class="btn" data-first onClick={dialog.onClose}>
             {t('cancel')}
           </button>
           {action && (
-            <button type="submit" class={isDanger ? 'btn danger' : 'btn main'}>
+            <button type="submit" class={isDanger ? 'btn danger' : 'btn primary'}>
               {action}
             </button>
           )}

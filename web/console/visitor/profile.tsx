@@ -35,11 +35,11 @@ export function Profile({ view, isOnline, corner, tags, actions }: Props) {
   const name = visitorName({ session, name: nameOf(view) }, session, t)
   return (
     <section>
-      <div class="id">
+      <div class="identity">
         <Avatar name={nameOf(view) ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={isOnline} />
-        <div class="id-lines">
+        <div class="identity-text">
           <ContactField session={session} field="name" value={factOf(view, 'name')}>
-            <h2 class="cut" dir="auto">
+            <h2 class="truncate" dir="auto">
               {name}
             </h2>
           </ContactField>
@@ -47,7 +47,7 @@ export function Profile({ view, isOnline, corner, tags, actions }: Props) {
             const value = factOf(view, field)
             return (
               <ContactField key={field} session={session} field={field} value={value}>
-                <p class="quiet cut" dir="auto" title={value ?? ''}>
+                <p class="muted truncate" dir="auto" title={value ?? ''}>
                   {sanitizeName(value ?? '')}
                 </p>
               </ContactField>

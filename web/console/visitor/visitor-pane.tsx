@@ -28,12 +28,17 @@ export function VisitorPane({ session }: { session: string }) {
   const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
-    <aside class="who" aria-label={t('visitor.title')}>
+    <aside class="visitor-panel" aria-label={t('visitor.title')}>
       <Profile
         view={view}
         isOnline={Boolean(online)}
         corner={
-          <button type="button" class="ib small uncover" aria-label={t('close')} onClick={() => screen.showCover(null)}>
+          <button
+            type="button"
+            class="icon-button small close-panel"
+            aria-label={t('close')}
+            onClick={() => screen.showCover(null)}
+          >
             <Icon path={close} size={16} />
           </button>
         }
@@ -42,7 +47,7 @@ export function VisitorPane({ session }: { session: string }) {
             {view.labels.map(label => (
               <span key={label} class="tag" dir="auto">
                 <LabelDot label={label} />
-                <span class="cut">{sanitizeName(label)}</span>
+                <span class="truncate">{sanitizeName(label)}</span>
               </span>
             ))}
             {canLabel && (
@@ -63,14 +68,14 @@ export function VisitorPane({ session }: { session: string }) {
       {(past.length > 0 || state.hasEarlier) && (
         <section>
           <h3>{t('visitor.previous_conversations')}</h3>
-          <ul class="past">
+          <ul class="past-conversations">
             {past.map(({ seq, at, text, score }) => (
               <li key={seq}>
                 <button type="button" onClick={() => showMessage(seq)}>
-                  <span class="cut" dir="auto">
+                  <span class="truncate" dir="auto">
                     {text.slice(0, 200)}
                   </span>
-                  <span class="quiet num">
+                  <span class="muted numeric">
                     {score !== null && `${t('inbox.rated', { n: score })} · `}
                     {timeFormats(t.locale).ago(at, t('now'))}
                   </span>
@@ -79,7 +84,7 @@ export function VisitorPane({ session }: { session: string }) {
             ))}
           </ul>
           {state.hasEarlier && (
-            <button type="button" class="btn bare small" onClick={() => void conversation.loadEarlier()}>
+            <button type="button" class="btn ghost small" onClick={() => void conversation.loadEarlier()}>
               {t('visitor.show_more')}
             </button>
           )}
@@ -100,7 +105,7 @@ function Pages({ online }: { online: OnlineView | null }) {
   if (!online) {
     return (
       <section>
-        <h3 class="quiet">{t('visitor.offline')}</h3>
+        <h3 class="muted">{t('visitor.offline')}</h3>
       </section>
     )
   }
@@ -110,23 +115,29 @@ function Pages({ online }: { online: OnlineView | null }) {
     <section>
       <h3>
         {t('visitor.online')}
-        {visits && <span class="quiet">{t('visitor.visit_number', { n: visits })}</span>}
+        {visits && <span class="muted">{t('visitor.visit_number', { n: visits })}</span>}
       </h3>
-      <ol class="trail">
+      <ol class="page-history">
         {trail
           .slice(-PAGES_MAX)
           .reverse()
           .map(({ url, title, at_ms }, at) => (
-            <li key={`${at_ms} ${url}`} class={at === 0 ? 'now' : ''}>
-              <a class="cut" href={safeHref(url) ?? undefined} target="_blank" rel="noopener noreferrer" dir="auto">
+            <li key={`${at_ms} ${url}`} class={at === 0 ? 'current' : ''}>
+              <a
+                class="truncate"
+                href={safeHref(url) ?? undefined}
+                target="_blank"
+                rel="noopener noreferrer"
+                dir="auto"
+              >
                 {sanitizeName(title) || url}
               </a>
-              <span class="num">{formatTimestamp(at_ms, now, t)}</span>
+              <span class="numeric">{formatTimestamp(at_ms, now, t)}</span>
             </li>
           ))}
         {from && (
           <li>
-            <span class="cut">{t('visitor.referrer', { place: from })}</span>
+            <span class="truncate">{t('visitor.referrer', { place: from })}</span>
           </li>
         )}
       </ol>

@@ -27,12 +27,12 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
   const groups = [...new Set(shown.map(({ group }) => group))]
   return (
     <div class="api">
-      <p class="about" lang="en">
+      <p class="description" lang="en">
         {document.info.description}
       </p>
-      <div class="api-find">
+      <div class="api-search">
         <input
-          class="in"
+          class="input"
           type="search"
           aria-label={t('api.search')}
           placeholder={t('api.search')}
@@ -74,7 +74,7 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
       <summary>
         <span class={`method ${route.method.toLowerCase()}`}>{route.method}</span>
         <code>{route.path}</code>
-        <span class="quiet">{route.summary}</span>
+        <span class="muted">{route.summary}</span>
       </summary>
       {isOpen && (
         <div class="api-route">
@@ -82,7 +82,7 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
           {fields.length > 0 && <Fields title={t('api.body')} fields={fields} />}
           <TryRequest route={route} schemas={schemas} base={base} send={send} />
           <h3 lang={t.language}>{t('api.responses')}</h3>
-          <dl class="api-answers">
+          <dl class="api-responses">
             {route.responses.map(([status, meaning]) => (
               <div key={status}>
                 <dt>{status}</dt>
@@ -105,7 +105,7 @@ function Fields({ title, fields }: { title: string; fields: readonly Field[] }) 
         {fields.map(({ name, type, isRequired, description }) => (
           <div key={name}>
             <dt>
-              <code>{name}</code> <span class="quiet">{type}</span>{' '}
+              <code>{name}</code> <span class="muted">{type}</span>{' '}
               {isRequired && (
                 <span class="tag" lang={t.language}>
                   {t('api.required')}

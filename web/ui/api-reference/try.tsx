@@ -66,7 +66,7 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
           </label>
           <textarea
             id={bodyId}
-            class="in"
+            class="input"
             dir="ltr"
             spellcheck={false}
             rows={Math.min(16, body.split('\n').length + 1)}
@@ -80,16 +80,16 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
         <p lang={t.language}>{t('api.file_body_hint')}</p>
       ) : (
         <p class="api-send" lang={t.language}>
-          <button type="submit" class="btn main" aria-disabled={isSending}>
+          <button type="submit" class="btn primary" aria-disabled={isSending}>
             {t('api.send')}
           </button>
-          {route.method !== 'GET' && <span class="quiet">{t('api.live_warning')}</span>}
+          {route.method !== 'GET' && <span class="muted">{t('api.live_warning')}</span>}
         </p>
       )}
       <output>
         {response && (
           <>
-            <b class={response.status < 400 ? '' : 'is-bad'}>{response.status}</b>
+            <b class={response.status < 400 ? '' : 'has-error'}>{response.status}</b>
             {/* biome-ignore lint/a11y/noNoninteractiveTabindex: long responses must be scrollable by keyboard. */}
             {response.text && <pre tabIndex={0}>{response.text}</pre>}
           </>
@@ -110,7 +110,7 @@ interface InputProps {
 
 function Input({ parameter: { name, required = false, schema }, about, value, onText }: InputProps) {
   const id = useId()
-  const shared = { id, class: 'in', value, required, 'aria-describedby': `${id}-about` }
+  const shared = { id, class: 'input', value, required, 'aria-describedby': `${id}-about` }
   return (
     <div class="field">
       <label for={id}>{name}</label>

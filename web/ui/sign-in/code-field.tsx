@@ -9,7 +9,7 @@ export function CodeField() {
   return (
     <label class="field">
       <span>{t('totp.code')}</span>
-      <input ref={input} class="in" name="code" autocomplete="one-time-code" inputMode="numeric" required />
+      <input ref={input} class="input" name="code" autocomplete="one-time-code" inputMode="numeric" required />
     </label>
   )
 }

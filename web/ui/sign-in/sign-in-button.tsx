@@ -17,10 +17,10 @@ export function SignInButton({ label, onClick }: { label: string; onClick: () =>
   return (
     <>
       <button type="button" class="btn" onClick={() => void run()}>
-        <span class="cut">{label}</span>
+        <span class="truncate">{label}</span>
       </button>
       {error && (
-        <p class="hint bad" role="alert">
+        <p class="hint error" role="alert">
           {error}
         </p>
       )}

@@ -5,7 +5,7 @@ import { BotBadge, botName } from '../../ui/bot.tsx'
 export function BotLabel({ bot }: { bot: Bot }) {
   return (
     <p class="bot-label" aria-hidden="true">
-      <span class="cut" dir="auto">
+      <span class="truncate" dir="auto">
         {botName(bot)}
       </span>
       <BotBadge />

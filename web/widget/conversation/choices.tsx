@@ -18,7 +18,7 @@ export function Choices({ choices, picked, onPick }: ChoicesProps) {
   // Screen readers have already announced the choices while they were active.
   const quiet = onPick ? {} : ({ 'aria-live': 'off' } as const)
   return (
-    <ul class={`choices ${onPick ? '' : 'are-over'}`} aria-label={t('chat.choices')} {...quiet}>
+    <ul class={`choices ${onPick ? '' : 'is-answered'}`} aria-label={t('chat.choices')} {...quiet}>
       {choices.map((choice, at) => (
         <li key={at}>
           <button

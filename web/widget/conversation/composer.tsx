@@ -110,8 +110,8 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         />
       )}
       {target && (
-        <p class="target">
-          <span class="cut">
+        <p class="reply-target">
+          <span class="truncate">
             {target.kind === 'edit'
               ? t('message.editing')
               : t('message.replying', {
@@ -119,13 +119,13 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
                 })}
             {target.kind === 'reply' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
           </span>
-          <button type="button" class="ib small" aria-label={t('cancel')} onClick={() => onTarget(null)}>
+          <button type="button" class="icon-button small" aria-label={t('cancel')} onClick={() => onTarget(null)}>
             <Icon path={close} size={14} />
           </button>
         </p>
       )}
       <Uploads uploads={uploads} chat={chat} previews={files.previews} />
-      {files.isTooMany && uploads.length > 0 && <p class="hint bad">{t('file.many', { n: FILES_MAX })}</p>}
+      {files.isTooMany && uploads.length > 0 && <p class="hint error">{t('file.many', { n: FILES_MAX })}</p>}
       {maySuggest && <SuggestionList {...suggestions} />}
       <textarea
         {...suggestions.fieldProps}
@@ -153,7 +153,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         {!edited && <Attach files={files} />}
         <button
           type="button"
-          class={`ib ${hasEmoji ? 'on' : ''}`}
+          class={`icon-button ${hasEmoji ? 'active' : ''}`}
           aria-label={t('chat.emoji')}
           aria-expanded={hasEmoji}
           onClick={() => setEmoji(!hasEmoji)}
@@ -163,15 +163,15 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         {!edited && uploads.length < FILES_MAX && (
           <VoiceRecorder onRecorded={file => chat.upload(file)} isHidden={page.view !== 'open'} />
         )}
-        <span class="gap" role="status">
+        <span class="spacer" role="status">
           {remaining !== null && (
-            <span class={`hint ${remaining < 0 ? 'bad' : ''}`}>
+            <span class={`hint ${remaining < 0 ? 'error' : ''}`}>
               {t(remaining < 0 ? 'chat.chars_over' : 'chat.chars_left', { n: Math.abs(remaining) })}
             </span>
           )}
           {isHeld && <span class="hint">{t('chat.sending')}</span>}
         </span>
-        <button type="submit" class="ib send" aria-label={t('chat.send')} aria-disabled={!canSend || isHeld}>
+        <button type="submit" class="icon-button send" aria-label={t('chat.send')} aria-disabled={!canSend || isHeld}>
           <Icon path={sendIcon} />
         </button>
       </div>
@@ -184,7 +184,7 @@ function Attach({ files }: { files: Files }) {
   const t = useTranslator()
   if (!matchMedia('(pointer: coarse)').matches) {
     return (
-      <button type="button" class="ib" aria-label={t('file.add')} onClick={() => files.pick()}>
+      <button type="button" class="icon-button" aria-label={t('file.add')} onClick={() => files.pick()}>
         <Icon path={clip} />
       </button>
     )

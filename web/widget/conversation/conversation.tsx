@@ -75,7 +75,7 @@ export function ConversationScreen({
   const below = isOver ? t('end.state') : team ? sanitizeName(team.name) : agent?.name && agentName(null, state.site, t)
 
   return (
-    <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver || isStopped ? {} : files.drop)}>
+    <main class={`conversation ${files.isOver ? 'is-dropping' : ''}`} {...(isOver || isStopped ? {} : files.drop)}>
       <Header
         title={bot ? botName(bot) : agentName(agent, state.site, t)}
         below={bot && !isOver ? <BotBadge /> : below}
@@ -91,7 +91,7 @@ export function ConversationScreen({
               isOnline={!isOver && isNewest && state.isAgentOnline === true}
             />
           ) : (
-            <span class="faces">
+            <span class="avatars">
               {state.site.agents.slice(0, state.site.appearance.hide_agents ? 0 : 2).map(each => (
                 <Avatar key={each.agent} id={each.agent} name={each.name} picture={each.picture} />
               ))}
@@ -108,13 +108,13 @@ export function ConversationScreen({
         takesFocus={takesFocus(page) && (page.isFullScreen || isOver)}
       />
       {state.isEncrypted && !isStopped && (
-        <p class="told">
+        <p class="status-notice">
           <Icon path={lock} size={14} />
           {t('e2e.on')}
         </p>
       )}
       <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
-      <div role="status">{transcript.notice && <p class="told">{t(transcript.notice)}</p>}</div>
+      <div role="status">{transcript.notice && <p class="status-notice">{t(transcript.notice)}</p>}</div>
       <Log
         state={state}
         chat={chat}
@@ -145,7 +145,7 @@ export function ConversationScreen({
         />
       )}
       {files.isOver && (
-        <p class="drop">
+        <p class="drop-zone">
           <Icon path={upload} />
           {t('file.drop')}
         </p>

@@ -41,7 +41,7 @@ export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
               value={email}
               onInput={event => setEmail(event.currentTarget.value)}
             />
-            <button type="submit" class="btn main">
+            <button type="submit" class="btn primary">
               {t('away.save')}
             </button>
           </div>

@@ -22,15 +22,15 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
   const name = sanitizeName(upload.name)
   const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
   return (
-    <li class="said me is-first is-last">
-      <div class="said-row">
-        <div class="parts">
+    <li class="message me is-first is-last">
+      <div class="message-row">
+        <div class="message-parts">
           <span class="document">
             <DocumentLines name={name} below={fileSize(upload.bytes, t.locale)} />
           </span>
         </div>
       </div>
-      <p class="below is-bad" role="alert">
+      <p class="message-status has-error" role="alert">
         {t(isProxyLimit ? 'file.big_proxy' : FAILURE_TEXTS[upload.failure ?? 'refused'])}
         <button
           type="button"

@@ -11,9 +11,9 @@ export function Greeting({ site }: { site: SiteInfo }) {
   const t = useTranslator()
   const minutes = replyMinutes(site)
   return (
-    <li class="hello">
+    <li class="greeting">
       {site.agents.length > 0 && !site.appearance.hide_agents && (
-        <span class="faces">
+        <span class="avatars">
           {site.agents.slice(0, FACES_MAX).map(({ agent, name, picture }) => (
             <Avatar key={agent} size={44} id={agent} name={name} picture={picture} />
           ))}
@@ -21,7 +21,7 @@ export function Greeting({ site }: { site: SiteInfo }) {
       )}
       {isAway(site) && <strong>{describeOpening(site.opens, t)}</strong>}
       <p>{t(isAway(site) ? awayPromise(site) : 'chat.empty')}</p>
-      {minutes ? <p class="quiet">{t('home.reply_time', { n: minutes })}</p> : null}
+      {minutes ? <p class="muted">{t('home.reply_time', { n: minutes })}</p> : null}
     </li>
   )
 }

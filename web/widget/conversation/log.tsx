@@ -77,19 +77,19 @@ export function Log(props: LogProps) {
       status={typist && t('chat.typing', { name: typist })}
       jumpLabel={t('chat.new')}
     >
-      {!isComplete && state.isLoadingEarlier && <li class="between">{t('chat.loading')}</li>}
+      {!isComplete && state.isLoadingEarlier && <li class="log-notice">{t('chat.loading')}</li>}
       {rows.length === 0 && <Greeting site={state.site} />}
       {rows.map(row => {
         if (row.kind === 'day') {
           return (
-            <li key={row.key} class="between day">
+            <li key={row.key} class="log-notice day">
               {day(row.at)}
             </li>
           )
         }
         if (row.kind === 'new') {
           return (
-            <li key={row.key} class="new-line">
+            <li key={row.key} class="unread-divider">
               {t('chat.new')}
             </li>
           )
@@ -127,12 +127,12 @@ export function Log(props: LogProps) {
         <Rating chat={chat} given={conversation.rating} canComment={!isEncrypted} />
       )}
       {state.site.canChooseTeam && thread.every(item => item.kind === 'prompt') && (
-        <li class="choices-now">
+        <li class="current-choices">
           <TeamChoice teams={state.site.teams} chosen={state.team} onChoose={team => chat.setTeam(team)} />
         </li>
       )}
       {choices && (
-        <li class="choices-now">
+        <li class="current-choices">
           <Choices choices={choices.choices.filter(isNotOnButton)} onPick={choice => choose(choice, choices.seq)} />
         </li>
       )}

@@ -52,16 +52,16 @@ export const Message = memo((props: MessageProps) => {
   const at = timeFormats(t.locale).clock(item.at)
   const bot = item.kind === 'message' ? item.bot : undefined
   return (
-    <li class={`said ${side}`}>
-      <span class="sr">{`${sanitizeName(name)}, ${at}: `}</span>
+    <li class={`message ${side}`}>
+      <span class="sr-only">{`${sanitizeName(name)}, ${at}: `}</span>
       {bot && props.isFirst && <BotLabel bot={bot} />}
-      <div class="said-row">
+      <div class="message-row">
         {bot && isLast && <BotAvatar size={28} />}
         {!isMine && !bot && isLast && (
           <Avatar size={28} id={item.agent?.agent} name={avatarName(item, name)} picture={item.agent?.picture} />
         )}
         {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
-        <div class="parts" title={at} onClick={openMenuByTap}>
+        <div class="message-parts" title={at} onClick={openMenuByTap}>
           {item.kind === 'message' && <MessageBody item={item} quoted={props.quoted} />}
           {item.kind === 'prompt' && (
             <p class="bubble">
@@ -77,7 +77,7 @@ export const Message = memo((props: MessageProps) => {
       {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.isAsking && (
         <Choices choices={item.choices} picked={props.picked} />
       )}
-      {props.isPlain && <p class="below">{t('e2e.plain')}</p>}
+      {props.isPlain && <p class="message-status">{t('e2e.plain')}</p>}
       <MessageFooter {...props} />
     </li>
   )
@@ -135,7 +135,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
           onClick={() => item.seq !== null && chat.react(item.seq, emoji, !isMine)}
         >
           {emoji}
-          {isMine && isTheirs && <span class="num">{' 2'}</span>}
+          {isMine && isTheirs && <span class="numeric">{' 2'}</span>}
         </button>
       ))}
     </p>
@@ -147,14 +147,14 @@ function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, is
   const t = useTranslator()
   const at = timeFormats(t.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
-    return <SendFailure class="below" item={item} outbox={chat} />
+    return <SendFailure class="message-status" item={item} outbox={chat} />
   }
   if (item.kind === 'message' && hasState && item.delivery) {
     const isSending = item.delivery === 'sending'
     const pending = pendingMessageText(isOffline || isUnavailable, isDeviceOffline)
     const word = isSending ? pending : item.delivery === 'read' ? 'chat.read' : 'chat.delivered'
     return (
-      <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>
+      <p class={`message-status ${isSending && !isOffline ? 'delayed' : ''}`}>
         <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />
         {t(word)}
         {!isSending && <time>{at}</time>}
@@ -162,7 +162,7 @@ function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, is
     )
   }
   return hasTime ? (
-    <p class="below">
+    <p class="message-status">
       <time>{at}</time>
     </p>
   ) : null

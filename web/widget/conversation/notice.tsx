@@ -12,5 +12,5 @@ export function Notice({ item, name }: { item: JoinedItem | WaitingItem | EndedI
       : item.by === 'agent'
         ? t('end.by', { name })
         : t(item.by === 'visitor' ? 'end.you' : 'end.auto')
-  return <li class="between">{text}</li>
+  return <li class="log-notice">{text}</li>
 }

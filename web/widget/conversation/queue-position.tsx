@@ -38,7 +38,7 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
         {isClosed ? (
           <Icon path={moon} />
         ) : (
-          <div class="line" aria-hidden="true">
+          <div class="queue-line" aria-hidden="true">
             <Icon path={desk} />
             {(queue?.position ?? 0) > BEFORE_MAX + 1 && <span>…</span>}
             {Array.from({ length: Math.max(0, before) }, (_, at) => (
@@ -46,7 +46,7 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
             ))}
             <i class="me" />
             {Array.from({ length: AFTER }, (_, at) => (
-              <i key={at} class="after" />
+              <i key={at} class="queue-behind" />
             ))}
           </div>
         )}

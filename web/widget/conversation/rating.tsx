@@ -35,10 +35,10 @@ export function Rating({ chat, given, canComment }: RatingProps) {
   }
   if (given && !isChanging) {
     return (
-      <li class="rating is-given">
+      <li class="rating is-rated">
         <Face path={FACES[given.score - 1]?.path ?? ''} />
         <strong role="status">{t('rating.thanks')}</strong>
-        <button type="button" class="btn bare" onClick={() => setChanging(true)}>
+        <button type="button" class="btn ghost" onClick={() => setChanging(true)}>
           {t('rating.change')}
         </button>
       </li>
@@ -57,7 +57,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
           <legend>{t('rating.title')}</legend>
           <div class="rating-faces">
             {FACES.map(face => (
-              <label key={face.score} class={face.score === score ? 'on' : ''}>
+              <label key={face.score} class={face.score === score ? 'active' : ''}>
                 <input
                   type="radio"
                   name="score"
@@ -75,7 +75,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
           <>
             {canComment && (
               <textarea
-                class="in"
+                class="input"
                 rows={2}
                 dir="auto"
                 maxLength={COMMENT_MAX}
@@ -85,7 +85,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
                 onInput={event => setComment(event.currentTarget.value)}
               />
             )}
-            <button type="submit" class="btn main">
+            <button type="submit" class="btn primary">
               {t('chat.send')}
             </button>
           </>

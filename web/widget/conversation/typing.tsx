@@ -8,8 +8,8 @@ import { BotLabel } from './bot-label.tsx'
 /** The typing indicator. Screen readers get a separate status text, next to the log. */
 export function Typing({ agent }: { agent: Agent }) {
   return (
-    <li class="said they is-last is-typing" aria-hidden="true">
-      <div class="said-row">
+    <li class="message they is-last is-typing" aria-hidden="true">
+      <div class="message-row">
         <Avatar size={28} id={agent.agent} name={agent.name} picture={agent.picture} />
         <Dots />
       </div>
@@ -21,12 +21,12 @@ export function Typing({ agent }: { agent: Agent }) {
 export function BotTyping({ draft }: { draft: BotDraft }) {
   const text = closeOpenMarks(draft.text)
   return (
-    <li class="said they is-first is-last is-streaming" aria-hidden="true" inert>
+    <li class="message they is-first is-last is-streaming" aria-hidden="true" inert>
       <BotLabel bot={draft.bot} />
-      <div class="said-row">
+      <div class="message-row">
         <BotAvatar size={28} />
         {text.trim() ? (
-          <div class="parts">
+          <div class="message-parts">
             <div class="bubble">
               <Markdown text={text} />
             </div>

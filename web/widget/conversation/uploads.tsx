@@ -36,19 +36,19 @@ export function Uploads({ uploads, chat, previews }: UploadsProps) {
             ) : (
               <Icon path={IMAGE.test(name) ? image : file} size={16} />
             )}
-            <span class="upload-lines">
-              <span class="cut">{name}</span>
+            <span class="upload-info">
+              <span class="truncate">{name}</span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
-              {upload.state === 'waiting' && <span class="quiet">{t(pendingUploadText(upload, isDeviceOffline))}</span>}
+              {upload.state === 'waiting' && <span class="muted">{t(pendingUploadText(upload, isDeviceOffline))}</span>}
             </span>
-            <span class="quiet num">
+            <span class="muted numeric">
               {isDone
                 ? fileSize(upload.bytes, t.locale)
                 : upload.state === 'uploading' && percent.format(upload.progress)}
             </span>
             <button
               type="button"
-              class="ib small"
+              class="icon-button small"
               aria-label={t(isDone ? 'file.remove' : 'file.cancel', { name })}
               onClick={() => chat.cancelUpload(upload.key)}
             >

@@ -25,17 +25,17 @@ export function FormField({ id, label, isOptional, error, children }: FormFieldP
     <div class="field">
       <label for={id}>
         {label}
-        {isOptional && <span class="quiet"> {t('form.optional')}</span>}
+        {isOptional && <span class="muted"> {t('form.optional')}</span>}
       </label>
       {children({
         id,
-        class: 'in',
+        class: 'input',
         dir: 'auto',
         'aria-invalid': error !== null,
         'aria-describedby': error ? errorId : undefined,
       })}
       {error && (
-        <p id={errorId} class="hint bad">
+        <p id={errorId} class="hint error">
           {t(error)}
         </p>
       )}

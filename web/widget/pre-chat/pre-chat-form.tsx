@@ -59,7 +59,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
   }
 
   return (
-    <main class="write">
+    <main class="pre-chat">
       <Header
         title={t(isOpen ? 'home.start' : 'away.title')}
         below={
@@ -87,7 +87,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
         }}
       >
         {!isOpen && (
-          <div class="closed">
+          <div class="away-notice">
             <Icon path={moon} />
             <p>
               <b>{describeOpening(site.opens, t)}</b>
@@ -117,8 +117,8 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             />
           )}
         </FormField>
-        <div class="write-foot">
-          <button type="submit" class="btn main">
+        <div class="pre-chat-footer">
+          <button type="submit" class="btn primary">
             {t(isOpen ? 'form.submit' : 'away.submit')}
           </button>
           <p class="hint">

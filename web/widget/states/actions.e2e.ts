@@ -15,10 +15,10 @@ async function show(state: string, options = {}): Promise<Page> {
   return page
 }
 const field = (page: Page) => page.getByRole('textbox', { name: 'Write a message…' })
-const messageTexts = (page: Page) => page.locator('.said .text').allTextContents()
+const messageTexts = (page: Page) => page.locator('.message .text').allTextContents()
 
 it('Enter sends only after an input method has finished composing', async () => {
-  const page = await show('new')
+  const page = await show('new-conversation')
   const keys = await page.context().newCDPSession(page)
   await field(page).focus()
   await keys.send('Input.imeSetComposition', { text: 'nihao', selectionStart: 5, selectionEnd: 5 })
@@ -61,7 +61,7 @@ it('says that the page can be closed only after a message is delivered', async (
 })
 
 it('Escape closes the menu first, and then the panel', async () => {
-  const page = await show('talk')
+  const page = await show('conversation')
   const more = page.getByRole('button', { name: 'More', exact: true })
   await more.press('Enter')
   await page.getByRole('menu').waitFor()
@@ -76,7 +76,7 @@ it('Escape closes the menu first, and then the panel', async () => {
 })
 
 it('editing a message restores the draft afterward', async () => {
-  const page = await show('marks')
+  const page = await show('reactions')
   await page.locator('.me .message-menu button').first().press('Enter')
   await page.getByRole('menuitem', { name: 'Edit' }).press('Enter')
   await field(page).fill('The red one')
@@ -122,7 +122,7 @@ it('a conversation is rated by keyboard', async () => {
 })
 
 it('the form shows a validation error and focuses its field', async () => {
-  const page = await show('first')
+  const page = await show('pre-chat')
   await page.getByLabel('Name').fill('Wren')
   await page.getByLabel('Email').fill('wren@mail')
   await page.getByRole('button', { name: 'Start chat' }).click()
@@ -130,12 +130,12 @@ it('the form shows a validation error and focuses its field', async () => {
   await expect.poll(() => page.getByText('Enter a valid email address.').isVisible()).toBe(true)
   await page.getByLabel('Email').fill('wren@mail.example')
   await page.keyboard.press('Enter')
-  await page.waitForSelector('.said')
+  await page.waitForSelector('.message')
   await expect.poll(() => messageTexts(page)).toEqual(['One pole of my tent arrived cracked. Can I get just the pole?'])
 })
 
 it('chosen, dropped and pasted files are sent with the text', async () => {
-  const page = await show('new')
+  const page = await show('new-conversation')
   const [chooser] = await Promise.all([
     page.waitForEvent('filechooser'),
     page.getByRole('button', { name: 'Attach a file' }).click(),
@@ -147,7 +147,7 @@ it('chosen, dropped and pasted files are sent with the text', async () => {
       data.items.add(new File(['1'], name))
       return data
     }
-    const [talk, text] = [document.querySelector('.talk'), document.querySelector('textarea')]
+    const [talk, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
     for (const kind of ['dragenter', 'dragover', 'drop']) {
       talk?.dispatchEvent(new DragEvent(kind, { dataTransfer: transferOf('two.txt'), bubbles: true, cancelable: true }))
     }
@@ -158,7 +158,7 @@ it('chosen, dropped and pasted files are sent with the text', async () => {
   await page.waitForFunction(() => document.querySelectorAll('.uploads li').length === 3)
   await page.getByRole('button', { name: 'Remove two.txt' }).click()
   await field(page).press('Enter')
-  await expect.poll(() => page.locator('.said .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
+  await expect.poll(() => page.locator('.message .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
   await expect.poll(() => page.locator('.uploads').count()).toBe(0)
 })
 
@@ -224,7 +224,7 @@ it('a large photo is shrunk, whether chosen, dropped or pasted', async () => {
       return data
     }
     const options = { bubbles: true, cancelable: true }
-    const [talk, text] = [document.querySelector('.talk'), document.querySelector('textarea')]
+    const [talk, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
     talk?.dispatchEvent(new DragEvent('drop', { dataTransfer: transferOf('dropped.jpeg'), ...options }))
     text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: transferOf('pasted.jpeg'), ...options }))
   })
@@ -249,7 +249,7 @@ it('a large photo is shrunk, whether chosen, dropped or pasted', async () => {
 })
 
 it('no animation runs if the user prefers reduced motion', async () => {
-  const page = await show('talk')
+  const page = await show('conversation')
   const moving = await page.evaluate(
     () =>
       document
@@ -264,7 +264,7 @@ it('"Talk to a person" replaces the bot with the queue position', async () => {
   expect(await page.locator('.queue').count()).toBe(0)
   await page.getByRole('button', { name: 'Talk to a person' }).click()
   await page.getByText("You're number 2 in line").waitFor()
-  await expect.poll(() => page.locator('.handoff, .choices-now').count()).toBe(0)
+  await expect.poll(() => page.locator('.handoff, .current-choices').count()).toBe(0)
   await expect.poll(() => field(page).and(page.locator(':focus')).count()).toBe(1)
 })
 

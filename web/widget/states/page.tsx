@@ -21,7 +21,7 @@ function show(chat: ChatActions, view: HostState['view'] = 'open', first?: Scree
 
 function Board() {
   return (
-    <main class="board">
+    <main class="gallery">
       {Object.keys(states).map(name => {
         const own = new URLSearchParams(query)
         own.set('state', name)

@@ -134,7 +134,7 @@ export const states: Record<string, (locale: string) => Shown> = {
     chat: state({ site: shop(locale, { isOpen: false, opens: noon() + 19 * 60 * MINUTE }) }),
   }),
 
-  first(locale) {
+  'pre-chat'(locale) {
     const appearance = {
       ...shop(locale).appearance,
       fields: [
@@ -220,9 +220,9 @@ export const states: Record<string, (locale: string) => Shown> = {
     first: { name: 'write' },
   }),
 
-  new: locale => ({ chat: state({ site: shop(locale) }), first: { name: 'talk', shown: 'newest' } }),
+  'new-conversation': locale => ({ chat: state({ site: shop(locale) }), first: { name: 'talk', shown: 'newest' } }),
 
-  talk(locale) {
+  conversation(locale) {
     const at = noon()
     const by: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
     const manual = file(
@@ -332,7 +332,7 @@ export const states: Record<string, (locale: string) => Shown> = {
 
   'bot-ended': locale => withBot(locale, () => [ended('system', noon() + 15 * MINUTE)], {}, { state: 'ended' }),
 
-  marks(locale) {
+  reactions(locale) {
     const at = Date.now() - 4 * MINUTE
     const by: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
     const question = message('agent', localize(locale, 'Which colour?', '哪个颜色？'), at - DAY, by)

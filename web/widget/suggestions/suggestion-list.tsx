@@ -7,7 +7,7 @@ export function SuggestionList({ questions, at, pick }: Suggestions) {
   const title = useTranslator()('chat.suggestions')
   return (
     <>
-      <p class="sr" role="status">
+      <p class="sr-only" role="status">
         {questions.length > 0 && `${title} (${questions.length})`}
       </p>
       {questions.length > 0 && (
@@ -20,7 +20,7 @@ export function SuggestionList({ questions, at, pick }: Suggestions) {
                 role="option"
                 key={index}
                 id={`${LIST_ID}-${index}`}
-                class="cut"
+                class="truncate"
                 dir="auto"
                 tabIndex={-1}
                 aria-selected={index === at}
