@@ -41,7 +41,7 @@ BESIDE = {
     "llm": [],
     "signin": [],
     "knowledge": [],
-    "matcher": ["at-rest", "encoder"],
+    "matcher": ["at-rest", "encoder", "knowledge"],
     "bots": ["proto", "knowledge", "matcher", "llm"],
     "plugins": ["proto", "host"],
     "grpc": [],

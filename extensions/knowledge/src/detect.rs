@@ -23,6 +23,7 @@ pub fn is_chinese(text: &str) -> bool {
     han > 0 && han >= latin_words && kana_or_hangul * 5 < han
 }
 
+/// Only detects the language, so it need not match the ranges of the encoder's tokenizer or the search index.
 pub(crate) fn is_han(c: char) -> bool {
     matches!(c, '\u{3400}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{323af}')
 }

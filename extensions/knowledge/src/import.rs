@@ -18,6 +18,8 @@ mod table;
 mod collector;
 mod text;
 
+pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
+
 use crate::Entry;
 use collector::Collector;
 
@@ -54,6 +56,12 @@ pub enum ImportError {
 }
 
 type Result<T = (), E = ImportError> = std::result::Result<T, E>;
+
+/// Decodes a text file in any common encoding. Returns the text, with `\n` as its line break, and warnings for the user.
+pub fn decode_text(bytes: &[u8]) -> Result<(String, Vec<String>)> {
+    let mut out = Collector::default();
+    Ok((charset::decode(bytes, &mut out)?, out.warnings))
+}
 
 /// Reads the entries of a file. A large file takes about a second, so do not call this on an async thread.
 pub fn import(file_name: &str, bytes: &[u8]) -> Result<Imported> {

@@ -13,7 +13,7 @@ pub use entry::{
     ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX,
     check_name,
 };
-pub use import::{FILE_BYTES_MAX, ImportError, Imported, import};
+pub use import::{CSV_DELIMITERS, CsvField, FILE_BYTES_MAX, ImportError, Imported, csv_fields, decode_text, import};
 
 /// Returns the entries of the demo shop, in English and Chinese, with their names.
 pub fn demo_entries() -> Vec<(String, Entry)> {

@@ -272,6 +272,7 @@ fn write_plain(spans: &[Span<'_>], text: &mut String) {
     }
 }
 
+/// Unlike the transcript's escaper, this keeps quotation marks: the only attribute is a URL, which has them as `%22`.
 fn escape(text: &str, html: &mut String) {
     for c in text.chars() {
         match c {

@@ -6,8 +6,6 @@ use crate::model::desk::Channel;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// The format version that introduced channels.
-pub const CHANNELS_SINCE: u16 = 4;
 /// The device name of messages that came from a platform. They are never sent back to it.
 pub const DEVICE: &str = "channel";
 /// The same for messages that no bot may answer.

@@ -118,7 +118,7 @@ fn is_control(c: char) -> bool {
     c == '\u{fffd}' || (!matches!(c, '\t' | '\n' | '\r') && matches!(category(c), Control | Format | PrivateUse))
 }
 
-/// The blocks of ideographs that BERT treats as one word each.
+/// The blocks of ideographs that BERT treats as one word each. Not shared: it must match the model's tokenizer.
 fn is_han(c: char) -> bool {
     matches!(
         u32::from(c),

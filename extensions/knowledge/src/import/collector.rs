@@ -35,7 +35,7 @@ pub struct Collector {
     pub structured_questions: HashSet<String>,
     /// Links and images that were dropped, because they have no usable address.
     pub lost_links: usize,
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
     omitted_warnings: usize,
     rows: usize,
     cells: usize,

@@ -5,7 +5,8 @@ use super::table::{Row, SAMPLE_ROWS, Table};
 use super::{Collector, Result};
 use std::borrow::Cow;
 
-const DELIMITERS: [char; 5] = ['\t', ';', ',', '|', '，'];
+/// The delimiters that a file may use without declaring them.
+pub const CSV_DELIMITERS: [char; 5] = ['\t', ';', ',', '|', '，'];
 /// The part of a file from which its delimiter is guessed, in bytes.
 const SAMPLE_BYTES: usize = 256 << 10;
 
@@ -18,7 +19,7 @@ pub struct Dialect {
 
 pub fn sniff(text: &str) -> Dialect {
     let sample = &text[..text.floor_char_boundary(SAMPLE_BYTES)];
-    let candidates = declared_delimiter(text).map_or(DELIMITERS.to_vec(), |delimiter| vec![delimiter]);
+    let candidates = declared_delimiter(text).map_or(CSV_DELIMITERS.to_vec(), |delimiter| vec![delimiter]);
     let dialects = candidates.into_iter().rev().map(|delimiter| {
         let table = parse(sample, delimiter, SAMPLE_ROWS, &mut Collector::default()).unwrap_or_default();
         let with_width = |width| table.rows.iter().filter(|row| row.width == width).count();
@@ -46,38 +47,59 @@ fn declared_delimiter(text: &str) -> Option<char> {
 
 fn parse(text: &str, delimiter: char, rows_max: usize, out: &mut Collector) -> Result<Table> {
     let mut table = Table { row_name: "line".into(), ..Table::default() };
+    let mut current = None;
+    for field in csv_fields(text, delimiter) {
+        if field.is_unclosed {
+            out.warn(&format!("line {}", field.line), "a quotation mark is not closed; check this entry");
+        }
+        out.count(0, usize::from(!field.text.is_empty()), 0)?;
+        let row = current.get_or_insert_with(|| Row { number: field.line, ..Row::default() });
+        row.push(row.width, &field.text);
+        row.width += 1;
+        if let Some(row) = current.take_if(|_| field.ends_row).filter(|row| !row.cells.is_empty()) {
+            out.count(1, 0, 0)?;
+            table.rows.push(row);
+        }
+        if table.rows.len() >= rows_max {
+            break;
+        }
+    }
+    Ok(table)
+}
+
+/// One field of a CSV file.
+pub struct CsvField<'a> {
+    pub text: Cow<'a, str>,
+    /// The line on which the field starts, from 1.
+    pub line: usize,
+    pub ends_row: bool,
+    /// The field starts with a quotation mark that is never closed.
+    pub is_unclosed: bool,
+}
+
+/// Splits a text whose line breaks are `\n` into its fields.
+pub fn csv_fields(text: &str, delimiter: char) -> impl Iterator<Item = CsvField<'_>> {
     let (mut rest, mut line) = match declared_delimiter(text) {
         Some(_) => (text.split_once('\n').map_or("", |(_, rest)| rest), 2),
         None => (text, 1),
     };
-    while !rest.is_empty() && table.rows.len() < rows_max {
-        let mut row = Row { number: line, ..Row::default() };
-        loop {
-            let (field, after) = quoted(rest, delimiter).unwrap_or_else(|| {
-                let (field, after) = rest.split_at(rest.find([delimiter, '\n']).unwrap_or(rest.len()));
-                if field.starts_with('"') && field.matches('"').count() % 2 == 1 {
-                    out.warn(&format!("line {line}"), "a quotation mark is not closed; check this entry");
-                }
-                (field.into(), after)
-            });
-            out.count(0, usize::from(!field.is_empty()), 0)?;
-            line += field.matches('\n').count();
-            row.push(row.width, &field);
-            row.width += 1;
-            match after.strip_prefix(delimiter) {
-                Some(next) => rest = next,
-                None => {
-                    (rest, line) = (after.strip_prefix('\n').unwrap_or(after), line + 1);
-                    break;
-                }
-            }
+    let mut ends_row = true;
+    std::iter::from_fn(move || {
+        if ends_row && rest.is_empty() {
+            return None;
         }
-        if !row.cells.is_empty() {
-            out.count(1, 0, 0)?;
-            table.rows.push(row);
-        }
-    }
-    Ok(table)
+        let mut is_unclosed = false;
+        let (text, after) = quoted(rest, delimiter).unwrap_or_else(|| {
+            let (text, after) = rest.split_at(rest.find([delimiter, '\n']).unwrap_or(rest.len()));
+            is_unclosed = text.starts_with('"') && text.matches('"').count() % 2 == 1;
+            (text.into(), after)
+        });
+        ends_row = !after.starts_with(delimiter);
+        rest = after.strip_prefix([delimiter, '\n']).unwrap_or(after);
+        let field = CsvField { text, line, ends_row, is_unclosed };
+        line += field.text.matches('\n').count() + usize::from(ends_row);
+        Some(field)
+    })
 }
 
 /// Returns the field at the start of the text and the rest, if the field is properly quoted.

@@ -1,15 +1,19 @@
 //! Displays the number in a spreadsheet cell with its format: decimals, percent, currency, date or time.
 
 use super::text::regex;
+use jiff::SignedDuration;
+use jiff::civil::Date;
 use regex::Regex;
 use std::sync::LazyLock;
 
 /// A number format, in bytes. Longer ones are treated as General.
 const FORMAT_BYTES_MAX: usize = 255;
+/// The day with the serial number 0.
+const EPOCH: Date = Date::constant(1899, 12, 30);
 /// The serial number of the day after December 31, 9999.
 const SERIAL_END: f64 = 2_958_466.0;
 const MONTHS: &str = "January February March April May June July August September October November December";
-const WEEKDAYS: &str = "Thursday Friday Saturday Sunday Monday Tuesday Wednesday";
+const WEEKDAYS: &str = "Monday Tuesday Wednesday Thursday Friday Saturday Sunday";
 
 /// Returns a built-in format of ECMA-376, section 18.8.30. Dates that depend on the reader's locale use ISO 8601.
 pub fn builtin(id: &str) -> &'static str {
@@ -49,7 +53,7 @@ pub fn display(number: f64, format: &str, is_1904: bool) -> String {
     let is_digits = |token: &&str| token.starts_with(['0', '#', '?']);
     if tokens.iter().any(|token| date_part(token).is_some()) {
         let serial = number + if is_1904 { 1_462.0 } else { 0.0 };
-        return if (0.0..SERIAL_END).contains(&serial) { date(serial, &tokens) } else { general };
+        return if (0.0..SERIAL_END).contains(&serial) { date(serial, &tokens).unwrap_or(general) } else { general };
     }
     let patterns: Vec<&str> = tokens.iter().copied().filter(is_digits).collect();
     let is_scientific_or_fraction = tokens.iter().any(|it| ["/", "e+", "e-"].contains(&&*it.to_lowercase()));
@@ -89,10 +93,11 @@ fn digits(value: f64, pattern: &str) -> String {
     if shown > 0 { format!("{digits}.{}", &decimals[..shown]) } else { digits }
 }
 
-fn date(serial: f64, tokens: &[&str]) -> String {
+/// Returns `None` if the time rounds up to the year 10000.
+fn date(serial: f64, tokens: &[&str]) -> Option<String> {
     let seconds = (serial * 86_400.0).round() as i64;
-    let (days, hour) = (seconds / 86_400 - 25_569, seconds / 3_600 % 24);
-    let (year, month, day) = civil(days);
+    let date = EPOCH.checked_add(SignedDuration::from_secs(seconds)).ok()?;
+    let (year, month, hour) = (date.year(), i64::from(date.month()), seconds / 3_600 % 24);
     let has_am_pm = tokens.iter().any(|token| token.eq_ignore_ascii_case("am/pm"));
     let mut text = String::new();
     for (at, token) in tokens.iter().enumerate() {
@@ -108,8 +113,8 @@ fn date(serial: f64, tokens: &[&str]) -> String {
             (Some('y'), _) => year.to_string(),
             (Some('m'), ..=2) => number(if is_minute { seconds / 60 % 60 } else { month }),
             (Some('m'), _) => name(MONTHS, month - 1),
-            (Some('d'), ..=2) => number(day),
-            (Some('d'), _) => name(WEEKDAYS, days.rem_euclid(7)),
+            (Some('d'), ..=2) => number(i64::from(date.day())),
+            (Some('d'), _) => name(WEEKDAYS, i64::from(date.weekday().to_monday_zero_offset())),
             (Some('h'), _) if token.starts_with('[') => (seconds / 3_600).to_string(),
             (Some('h'), _) => number(if has_am_pm { (hour + 11) % 12 + 1 } else { hour }),
             (Some(_), _) => number(seconds % 60),
@@ -117,7 +122,7 @@ fn date(serial: f64, tokens: &[&str]) -> String {
             _ => literal(token).to_owned(),
         };
     }
-    text
+    Some(text)
 }
 
 fn date_part(token: &str) -> Option<char> {
@@ -133,15 +138,6 @@ fn literal(token: &str) -> &str {
         [b'[' | b'_' | b'*', ..] => "",
         _ => token,
     }
-}
-
-/// Converts days since 1970 to a year, month and day. Years start in March here, so that leap days come last.
-fn civil(days: i64) -> (i64, i64, i64) {
-    let quarter_days = 4 * (days + 719_468) + 3;
-    let (century, in_century) = (quarter_days / 146_097, (quarter_days % 146_097) | 3);
-    let (year, day_of_year) = (100 * century + in_century / 1_461, in_century % 1_461 / 4);
-    let (month, day) = ((5 * day_of_year + 2) / 153, (5 * day_of_year + 2) % 153 / 5 + 1);
-    if month < 10 { (year, month + 3, day) } else { (year + 1, month - 9, day) }
 }
 
 #[cfg(test)]
@@ -166,6 +162,8 @@ mod tests {
             (0.5625, builtin("18"), "1:30 PM"),
             (1.5, builtin("46"), "36:00:00"),
             (-1.0, "yyyy", "-1"),
+            (2_958_465.5, builtin("14"), "9999-12-31"),
+            (2_958_465.999_999, "yyyy", "2958465.999999"),
         ] {
             assert_eq!(display(number, format, false), expected, "{format}");
         }

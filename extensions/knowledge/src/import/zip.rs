@@ -1,5 +1,8 @@
 //! Unpacks parts of a ZIP archive in memory.
 //! Invariant: all reads together unpack at most `EXPANDED_BYTES_MAX`, whatever sizes the archive declares.
+//!
+//! The `zip` crate (9.10) is not used, because it cannot limit the entries or extra fields that it loads on opening.
+//! It keeps 40 bytes for each empty extra field of 4 bytes, so a hostile file of 16 MiB takes 160 MiB before any check.
 
 use super::{EXPANDED_BYTES_MAX, ImportError, Result, too_large};
 use flate2::bufread::DeflateDecoder;

@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 
 use anyhow::{Context, Result, bail, ensure};
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use knowledge::{CSV_DELIMITERS, csv_fields, decode_text};
 use serde_json::{Map, Value};
 
 use crate::{Question, normalize};
 
 const QUESTIONS_MAX: usize = 500_000;
+/// As in Excel. Of any further cells, only the last is kept.
+const COLUMNS_MAX: usize = 16_384;
 /// The header and the separator are looked for in this many rows.
 const SAMPLE_ROWS: usize = 20;
-const SEPARATORS: [u8; 4] = *b"\t;,|";
 
 /// Names of columns and fields after `normalize`, best first.
 const TEXT_NAMES: &str = "text,question,questions,phrasing,utterance,query,sentence,message,问法,相似问,相似问题,问题,用户问题,提问,文本,句子";
@@ -24,7 +24,8 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Question>> {
         !bytes.starts_with(b"PK\x03\x04") && !bytes.starts_with(b"\xd0\xcf\x11\xe0"),
         "save the spreadsheet as CSV"
     );
-    let text = decode(bytes)?;
+    let (text, warnings) = decode_text(bytes)?;
+    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let mut questions = Questions::default();
     let start = text.trim_start();
     if start.starts_with('{') || start.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['{', ']'])) {
@@ -48,23 +49,6 @@ impl Questions {
         }
         Ok(())
     }
-}
-
-fn decode(bytes: &[u8]) -> Result<String> {
-    let zeros = |offset| bytes.iter().skip(offset).step_by(2).filter(|&&byte| byte == 0).count();
-    let guess = if bytes.contains(&0) {
-        if zeros(0) > zeros(1) { UTF_16BE } else { UTF_16LE }
-    } else if Encoding::utf8_valid_up_to(bytes) == bytes.len() {
-        UTF_8
-    } else {
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(bytes, true);
-        detector.guess(None, Utf8Detection::Deny)
-    };
-    // A byte order mark overrides the guess.
-    let (text, _, has_errors) = guess.decode(bytes);
-    ensure!(!has_errors && !text.contains('\0'), "the file is not text in a known encoding; save it as UTF-8");
-    Ok(text.replace("\r\n", "\n").replace('\r', "\n").trim_end_matches('\u{1a}').to_owned())
 }
 
 fn parse_json(text: &str, questions: &mut Questions) -> Result<()> {
@@ -101,19 +85,17 @@ fn find_name<'a>(cells: impl Iterator<Item = &'a str>, names: &str) -> Option<us
 }
 
 fn parse_csv(text: &str, questions: &mut Questions) -> Result<()> {
-    let text = if text.starts_with("sep=") { text.find('\n').map_or("", |end| &text[end..]) } else { text };
-    let layout = SEPARATORS.into_iter().find_map(|separator| Layout::from_header(text, separator));
+    let layout = CSV_DELIMITERS.into_iter().find_map(|separator| Layout::from_header(text, separator));
     let layout = layout.map_or_else(|| Layout::guess(text), Ok)?;
-    for row in rows(text, layout.separator).skip(layout.skipped) {
-        let line = row.position().map_or(0, csv::Position::line);
+    for Row { line, cells, has_unclosed_quote, .. } in rows(text, layout.separator).skip(layout.skipped) {
         ensure!(
-            row.iter().skip(layout.columns).all(str::is_empty),
+            cells.len() <= layout.columns,
             "line {line} has too many columns; put quotes around text that contains {:?}",
-            char::from(layout.separator),
+            layout.separator,
         );
-        let cell = |column| row.get(column).unwrap_or_default();
+        let cell = |column: usize| cells.get(column).map_or("", String::as_str);
         ensure!(
-            !cell(layout.label).contains('\n') && (row.len() > 1 || !cell(0).contains('\n')),
+            !has_unclosed_quote && !cell(layout.label).contains('\n'),
             "line {line} has a quote that is not closed, or a line break in its label",
         );
         questions.push(cell(layout.text), cell(layout.label))?;
@@ -121,15 +103,37 @@ fn parse_csv(text: &str, questions: &mut Questions) -> Result<()> {
     Ok(())
 }
 
-/// The rows that are not empty. The reader cannot fail, because it reads valid UTF-8 and accepts any row length.
-fn rows(text: &str, separator: u8) -> impl Iterator<Item = csv::StringRecord> {
-    let mut builder = csv::ReaderBuilder::new();
-    builder.delimiter(separator).has_headers(false).flexible(true).trim(csv::Trim::All);
-    builder.from_reader(text.as_bytes()).into_records().flatten().filter(|row| !row.iter().all(str::is_empty))
+struct Row {
+    line: usize,
+    /// Trimmed, and without empty cells at the end.
+    cells: Vec<String>,
+    width: usize,
+    has_unclosed_quote: bool,
+}
+
+/// The rows that are not empty.
+fn rows(text: &str, separator: char) -> impl Iterator<Item = Row> {
+    let mut fields = csv_fields(text, separator).peekable();
+    let all = std::iter::from_fn(move || {
+        let mut row = Row { line: fields.peek()?.line, cells: Vec::new(), width: 0, has_unclosed_quote: false };
+        for field in fields.by_ref() {
+            if !field.text.trim().is_empty() {
+                row.cells.resize(row.width.min(COLUMNS_MAX), String::new());
+                row.cells.push(field.text.trim().to_owned());
+            }
+            row.width += 1;
+            row.has_unclosed_quote |= field.is_unclosed;
+            if field.ends_row {
+                break;
+            }
+        }
+        Some(row)
+    });
+    all.filter(|row| !row.cells.is_empty())
 }
 
 struct Layout {
-    separator: u8,
+    separator: char,
     /// The number of rows up to and including the header.
     skipped: usize,
     columns: usize,
@@ -138,24 +142,25 @@ struct Layout {
 }
 
 impl Layout {
-    fn from_header(text: &str, separator: u8) -> Option<Self> {
+    fn from_header(text: &str, separator: char) -> Option<Self> {
         rows(text, separator).take(SAMPLE_ROWS).enumerate().find_map(|(index, row)| {
-            let (text, label) = (find_name(row.iter(), TEXT_NAMES)?, find_name(row.iter(), LABEL_NAMES)?);
-            Some(Self { separator, skipped: index + 1, columns: row.len(), text, label })
+            let column = |names| find_name(row.cells.iter().map(String::as_str), names);
+            let (text, label) = (column(TEXT_NAMES)?, column(LABEL_NAMES)?);
+            Some(Self { separator, skipped: index + 1, columns: row.width, text, label })
         })
     }
 
     /// Without a header there must be two columns. The question comes first, unless the first column repeats more.
     fn guess(text: &str) -> Result<Self> {
-        let has_two_columns = |&separator: &u8| {
+        let has_two_columns = |&separator: &char| {
             let sample: Vec<_> = rows(text, separator).take(SAMPLE_ROWS).collect();
-            let pairs = sample.iter().filter(|row| row.len() >= 2 && row.iter().skip(2).all(str::is_empty));
+            let pairs = sample.iter().filter(|row| row.width >= 2 && row.cells.len() <= 2);
             2 * pairs.count() >= sample.len()
         };
-        let separator = SEPARATORS.into_iter().find(has_two_columns);
+        let separator = CSV_DELIMITERS.into_iter().find(has_two_columns);
         let separator = separator.context("cannot find the columns; add a header row with \"text\" and \"label\"")?;
         let distinct = |column| {
-            let cells = rows(text, separator).take(QUESTIONS_MAX).filter_map(|row| row.get(column).map(str::to_owned));
+            let cells = rows(text, separator).take(QUESTIONS_MAX).filter_map(|row| row.cells.get(column).cloned());
             cells.collect::<HashSet<_>>().len()
         };
         let (text, label) = if distinct(0) < distinct(1) { (1, 0) } else { (0, 1) };

@@ -88,6 +88,7 @@ pub fn document(lang: &str, head: &str, body: &str) -> String {
     )
 }
 
+/// Unlike the escaper in `knowledge::markdown`, this escapes quotation marks, because it is also used for attributes.
 pub fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
