@@ -1,19 +1,21 @@
 // Size budgets for the files in web/dist that each page loads before its first render.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 
 const dist = (path: string) => readFileSync(resolve(import.meta.dirname, '../dist', path))
+const gzippedBytes = (paths: string[]) =>
+  paths.reduce((sum, path) => sum + gzipSync(dist(path), { level: 9 }).length, 0)
 
 test('the loader is at most 3 KB', () => {
-  expect(dist('widget.js.gz').length).toBeLessThanOrEqual(3 * 1024)
+  expect(gzippedBytes(['widget.js'])).toBeLessThanOrEqual(3 * 1024)
 })
 
 test("the panel's initial scripts and texts are at most 20 KB", () => {
   const [, script] = /src="\.\.\/(assets\/[^"]+\.js)"/.exec(dist('widget/index.html').toString()) ?? []
-  const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).find(name => /^en-.*\.js\.gz$/.test(name))
-  const sizes = [`${script}.gz`, `assets/${words}`].map(path => dist(path).length)
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(20 * 1024)
+  const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).find(name => /^en-.*\.js$/.test(name))
+  expect(gzippedBytes([`${script}`, `assets/${words}`])).toBeLessThanOrEqual(20 * 1024)
 })
 
 test.each([
@@ -25,12 +27,8 @@ test.each([
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).filter(file =>
     new RegExp(`^((${dictionaries})-)?(en|zh-CN)-.*\\.js$`).test(file),
   )
-  const sizes = [...assets, ...words.map(name => `assets/${name}`)].map(path => {
-    const gzipped = `${path}.gz`
-    return dist(existsSync(resolve(import.meta.dirname, '../dist', gzipped)) ? gzipped : path).length
-  })
   expect(assets.length).toBeGreaterThanOrEqual(2)
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(120 * 1024)
+  expect(gzippedBytes([...assets, ...words.map(file => `assets/${file}`)])).toBeLessThanOrEqual(120 * 1024)
 })
 
 // The page loads nothing later, because the node that served it may be gone by then.
@@ -38,9 +36,8 @@ test('the cluster page is at most 120 KB with its styles and texts', () => {
   const page = dist('cluster/index.html').toString()
   const assets = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).filter(file =>
-    /^(cluster-)?(en|zh-CN)-.*\.js\.gz$/.test(file),
+    /^(cluster-)?(en|zh-CN)-.*\.js$/.test(file),
   )
-  const sizes = [...assets.map(path => `${path}.gz`), ...words.map(file => `assets/${file}`)]
   expect(assets.length).toBeGreaterThanOrEqual(2)
-  expect(sizes.map(path => dist(path).length).reduce((sum, size) => sum + size)).toBeLessThanOrEqual(120 * 1024)
+  expect(gzippedBytes([...assets, ...words.map(file => `assets/${file}`)])).toBeLessThanOrEqual(120 * 1024)
 })

@@ -1,19 +1,14 @@
-// Builds the committed web/dist: the pages, the loader, their compressed variants, and the asset table that the binary
-// embeds. The output is reproducible from the sources and the lockfile. `--check` verifies that web/dist is up to date.
+// Builds the committed web/dist: the pages, the loader, and the list of the files that the binary embeds.
+// The output is reproducible from the sources and the lockfile. `--check` verifies that web/dist is up to date.
 import { createHash } from 'node:crypto'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { extname, join, resolve } from 'node:path'
-import { gzipSync } from 'fflate'
 import { build } from 'vite'
-
-// The output of Node's own brotli and zlib varies by version, so use packages that the lockfile pins.
-const brotli = createRequire(import.meta.url)('brotli-wasm')
 
 const WEB = resolve(import.meta.dirname, '..')
 const DIST = join(WEB, 'dist')
-const TABLE = 'assets.in'
+const TABLE = 'assets.txt'
 const PAGES = ['widget', 'console', 'admin', 'admin/preview', 'cluster', 'docs', 'demo']
 const TYPES = {
   '.html': 'text/html; charset=utf-8',
@@ -26,9 +21,6 @@ const TYPES = {
   '.woff2': 'font/woff2',
   '.wasm': 'application/wasm',
 }
-const COMPRESSIBLE = new Set(['.html', '.js', '.css', '.json', '.svg', '.wasm'])
-/** A compressed variant is kept only if it saves at least this fraction of the size. */
-const SAVED_SHARE_MIN = 0.1
 
 const filesIn = directory =>
   readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -36,29 +28,16 @@ const filesIn = directory =>
     .map(entry => join(entry.parentPath, entry.name).slice(directory.length + 1))
     .sort()
 
-/** Writes `file.br` and `file.gz` next to the file, and returns the extensions that were written. */
-function compress(outDir, file) {
-  const bytes = readFileSync(join(outDir, file))
-  const variants = { br: brotli.compress(bytes, { quality: 11 }), gz: gzipSync(bytes, { level: 9, mtime: 0 }) }
-  return Object.entries(variants).flatMap(([extension, compressed]) => {
-    if (compressed.length > bytes.length * (1 - SAVED_SHARE_MIN)) return []
-    writeFileSync(join(outDir, `${file}.${extension}`), compressed)
-    return [extension]
-  })
-}
-
-/** Returns the file's row of the asset table, as Rust code. See web/src/lib.rs. */
+/** Returns the file's line in the list that web/build.rs reads. */
 function row(outDir, file) {
   const extension = extname(file)
   const type = TYPES[extension]
   if (!type) throw new Error(`${file}: add its extension to TYPES in scripts/build.mjs`)
-  const variants = COMPRESSIBLE.has(extension) ? compress(outDir, file) : []
-  const compressed = variant => (variants.includes(variant) ? `Some(include_bytes!("${file}.${variant}"))` : 'None')
   const hash = createHash('sha256')
     .update(readFileSync(join(outDir, file)))
     .digest('hex')
     .slice(0, 16)
-  return `    ("/${file}", "${type}", "\\"${hash}\\"", include_bytes!("${file}"), ${compressed('br')}, ${compressed('gz')}),\n`
+  return `/${file} ${hash} ${type}\n`
 }
 
 async function buildInto(outDir) {
@@ -76,7 +55,7 @@ async function buildInto(outDir) {
     cpSync(join(WEB, path), join(outDir, path), { recursive: true })
   }
   const rows = filesIn(outDir).map(file => row(outDir, file))
-  writeFileSync(join(outDir, TABLE), `// Written by scripts/build.mjs.\n&[\n${rows.join('')}]\n`)
+  writeFileSync(join(outDir, TABLE), rows.join(''))
 }
 
 function differences(fresh, committed) {

@@ -7,6 +7,7 @@ use actix_web::http::header;
 use actix_web::web::{self, Bytes, Data, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
+use node_base::http::assets::Asset;
 use node_base::http::refusal::refuse;
 use node_base::http::scheme::is_https;
 use node_services::app::App;
@@ -54,7 +55,7 @@ const PAGES: [&str; 8] = [
 
 /// The `Link` header that lets a browser request the widget's script and styles before it has parsed the page.
 static WIDGET_PRELOADS: LazyLock<String> = LazyLock::new(|| {
-    let page = ::web::asset("/widget/").map(|asset| String::from_utf8_lossy(asset.bytes)).unwrap_or_default();
+    let page = Asset::find("/widget/").map(|asset| String::from_utf8_lossy(asset.bytes)).unwrap_or_default();
     let links = page.split('"').filter(|text| text.starts_with("../assets/")).filter_map(|file| {
         match file.rsplit_once('.')?.1 {
             "js" => Some(format!("<{file}>; rel=modulepreload; crossorigin")),
@@ -97,7 +98,7 @@ pub fn configure_for_operators(config: &mut ServiceConfig) {
 
 /// Returns the URL of the cluster pages on a node's operator listener, or `None` if this build has no such pages.
 pub fn cluster_page(admin: &str) -> Option<String> {
-    ::web::asset(OPERATORS_PAGES).map(|_| format!("http://{admin}{OPERATORS_PAGES}/"))
+    Asset::find(OPERATORS_PAGES).map(|_| format!("http://{admin}{OPERATORS_PAGES}/"))
 }
 
 async fn home(app: Data<App>) -> HttpResponse {
@@ -111,7 +112,7 @@ async fn page(
     request: HttpRequest,
     page_query: Result<Query<PageQuery>, actix_web::Error>,
 ) -> HttpResponse {
-    let Some(asset) = ::web::asset(request.path()).filter(|_| !is_demo(&request) || has_demo(&app)) else {
+    let Some(asset) = Asset::find(request.path()).filter(|_| !is_demo(&request) || has_demo(&app)) else {
         return refuse(ErrorCode::NotFound, "no such path");
     };
     let is_page = asset.content_type.starts_with("text/html");
@@ -288,7 +289,7 @@ mod tests {
     #[test]
     fn pages_with_fallback_nodes_get_the_list() {
         for path in ["/console/", "/demo/", "/widget/"] {
-            let page = with_nodes(::web::asset(path).unwrap().bytes, "n2:80 n3:80");
+            let page = with_nodes(&std::fs::read(format!("../../web/dist{path}index.html")).unwrap(), "n2:80 n3:80");
             assert!(page.contains(r#"<meta name="everdesk-nodes" content="n2:80 n3:80">"#), "{path}");
         }
     }

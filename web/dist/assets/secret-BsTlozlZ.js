@@ -1,1 +1,0 @@
-import{t as e}from"./code-BxsjzaJu.js";import{t}from"./sheet-C_XfXhnR.js";import{G as n,P as r}from"./admin-BvsXmPoi.js";function i({title:i,about:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

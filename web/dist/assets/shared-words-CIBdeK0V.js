@@ -1,1 +1,0 @@
-import{X as e}from"./admin-BvsXmPoi.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{X as e}from"./admin-BFqv9sGi.js";var t=()=>e();export{t};

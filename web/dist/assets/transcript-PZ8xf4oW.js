@@ -1,0 +1,6 @@
+var e=e=>e.replace(/[&<>"]/g,e=>`&#${e.charCodeAt(0)};`);function t(t,r,i){let a=new Intl.DateTimeFormat(i.locale,{dateStyle:`medium`,timeStyle:`short`}),o=r.map(t=>{let r=a.format(t.at)+(t.encryption?``:` · ${i(`e2e.plain`)}`);return`<b dir="auto">${e(t.author)}</b> <small>${r}</small><p dir="auto">${e(n(t,i))}</p>
+`}),s=e(t),c=`<!doctype html><html lang="${i.language}" dir="${i.direction}"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<style>body{font:16px/1.5 system-ui;max-width:40em;margin:2em auto;padding:0 1em}p{margin:0 0 1em;white-space:pre-wrap;overflow-wrap:anywhere}</style><title>${s}</title><h1>${s}</h1>
+`;return new Blob([c,...o],{type:`text/html`})}function n({text:e,files:t,isRecalled:n,encryption:r},i){return n?i(`chat.recalled`):r===`unreadable`?i(`e2e.unreadable`):[e,...t.map(({name:e})=>`${i(`chat.file`)}: ${e}`)].filter(Boolean).join(`
+`)}export{t as buildTranscript};
