@@ -228,14 +228,12 @@ impl Shard {
             Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
             Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,
             Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens)?,
-            Command::Act { session, site, from, device, n, cid, act } => {
-                self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))?
-            }
             Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
             Command::Channel { session, site, account, change } => {
                 self.change_channel(rows, (session, site), account, *change)?
             }
-            Command::NoteWithFiles { .. }
+            Command::Act { .. }
+            | Command::NoteWithFiles { .. }
             | Command::Bar { .. }
             | Command::BarPlainText { .. }
             | Command::SendEncrypted { .. } => self.send_other(rows, command)?,
@@ -269,7 +267,8 @@ impl Shard {
             }
             Command::Hours { site, closed } => self.desk_hours(rows, site, closed)?,
             Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text)?,
-            Command::Audit { site, act } => self.audit_act(rows, site, *act)?,
+            Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms)?,
+            Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms)?,
             Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
                 self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)?
             }
@@ -299,6 +298,9 @@ impl Shard {
     /// Applies the less common kinds of send.
     fn send_other(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
         match command {
+            Command::Act { session, site, from, device, n, cid, act } => {
+                self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))
+            }
             Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments } => {
                 let content = SendContent::Private { act: Act::Note { text, mentions }, attachments };
                 self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)

@@ -43,7 +43,7 @@ pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::customer::Customer;
 pub use session::history::{HistoryPage, HistoryRange};
 pub use session::session_of;
-pub use site::audit::{audit_hash, audit_offline};
+pub use site::audit::{audit_hash, audit_offline, fits_audit_limits};
 pub use site::bots::Review;
 pub use site::resources::{check_personal_limits, resource_owner};
 pub use state::reads::{AgentView, BotView, CursorView, DeskView, OpenView, SeatView, SessionView};

@@ -207,6 +207,8 @@ pub const WEBHOOK_WHY_BYTES_MAX: usize = 128;
 pub const AUDIT_KEPT: u64 = 1_000_000;
 /// How many of an audit chain's newest acts are remembered to detect retries.
 pub const AUDIT_SEEN_MAX: usize = 256;
+/// The newest entries of a chain that are searched for the first entry of a queued result.
+pub const AUDIT_SEARCHED_MAX: usize = 20_000;
 /// Each text of an audit entry except the target, in bytes of UTF-8.
 pub const AUDIT_TEXT_BYTES_MAX: usize = 256;
 /// Path and query of the request in an audit entry, in bytes of UTF-8.

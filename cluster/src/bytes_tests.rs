@@ -6,8 +6,8 @@ mod golden;
 use crate::meta::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
-    NodeRowV1, OnceRow, PluginRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow,
-    SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    NodeRowV1, OnceRow, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow,
+    SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 use crate::node::Identity;
 use crate::raft::types::{Data, Entry, TypeConfig, from_log, log_id, membership, to_log, vote};
@@ -142,6 +142,12 @@ fn plugin_and_revision_rows_match_their_golden_bytes() {
         vec![("chunk", ModuleChunkRow { stored_ms: 300, bytes: SecretBytes(vec![7; 3]) })],
     );
     assert_golden("revision-row", vec![("revision", RevisionRow { revision: 300, requests: vec![1 << 100] })]);
+}
+
+#[test]
+fn queued_audit_row_matches_its_golden_bytes() {
+    let act = crate::meta::audit_queue::tests::entry(1 << 100, proto::model::audit::AuditPhase::Begun);
+    assert_golden("queued-audit-row", vec![("queued", QueuedAuditRow { at_ms: 1_763_700_000_000, act })]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, NodeProcess, SITE, ShardStatus, Status, free_port};
@@ -16,11 +16,12 @@ use proto::client::http::LoggedIn;
 use proto::client::{Event, EventKind, Party};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
+use proto::model::audit::OPERATORS;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::requests::{call, json_of};
-use crate::rest_api::{add_account, call_ok};
+use crate::rest_api::{add_account, call_ok, create_key};
 
 /// In this join order, the first five nodes have a majority in zone a.
 const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
@@ -60,7 +61,16 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     while stopped.contains(&desk_of(add_site(&cluster, 1, &shop).await?)) {
         shop.push('s');
     }
-    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    // The shard of this owner stays available too.
+    let mut name = "olga".to_owned();
+    let owner = loop {
+        let (agent, token) = add_account(&cluster, SITE, &name, "owner").await?;
+        if !stopped.contains(&u64::from(Target::Agent(agent).shard(status.data_shards().count() as u32).0)) {
+            break token;
+        }
+        name.push('a');
+    };
+    create_key(&cluster.node(1).client, &owner, "crm", &["conversations:read"]).await?;
     let appearance = json!({ "name": "Tents", "origins": [SHOP_ORIGIN] });
     call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(appearance)).await?;
 
@@ -76,6 +86,10 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     for &number in &survivors {
         check_widget_without_desk(&cluster.node(number).client).await.with_context(|| format!("node {number}"))?;
     }
+    let addr = &cluster.node(survivors[0]).client;
+    let login = http::login(addr, SITE, &name, PASSWORD).await.context("signing in without the desk")?;
+    let revoked = call(addr, &login.token, "DELETE", "/v1/keys/crm", None).await?;
+    ensure!(revoked.status < 300, "{}", revoked.text());
     for site in [shop.as_str(), SITE] {
         for &number in survivors.iter().cycle().take(18) {
             let sent = new_visitor_writes(&cluster.node(number).client, site, PROMPTLY).await;
@@ -83,6 +97,38 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
         }
     }
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn administration_is_audited_while_the_audit_shard_is_down() -> anyhow::Result<()> {
+    let mut cluster = start().await?;
+    let status = cluster.overview().await?;
+    let audit_shard = u64::from(Target::Desk(OPERATORS).shard(status.data_shards().count() as u32).0);
+    let shard = status.data_shards().find(|shard| shard.shard == audit_shard).context("no such shard")?;
+    let victims: Vec<u64> = shard.replicas.iter().map(|one| one.node).filter(|node| *node != 1).take(2).collect();
+    kill(&mut cluster, &victims);
+    let has_noticed = |status: &Status| status.shards.iter().any(|one| one.shard == 0 && one.leader.is_some());
+    wait_for_health(&cluster, &[1], ALL_READY, 503).await?;
+    wait_for_status(&cluster, 1, "the meta group has a leader", SOON, has_noticed).await?;
+    let site = add_site(&cluster, 1, "first").await?;
+    ensure!(add_site(&cluster, 1, "second").await? != site, "the second site was not created");
+    let answered_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64;
+
+    cluster.restart(&victims).await?;
+    let (admin, token) = (cluster.node(1).admin.clone(), cluster.admin_token()?);
+    let relayed = wait::until("the chain has both actions", HEALTHY_WITHIN, async || {
+        let page = json_of(&call(&admin, &token, "GET", "/admin/v1/audit", None).await.ok()?).ok()?;
+        let entries = page["entries"].as_array()?.iter().filter(|entry| entry["route"] == "/admin/v1/sites");
+        Some(entries.cloned().collect::<Vec<Value>>()).filter(|entries| entries.len() >= 4)
+    });
+    let relayed = relayed.await?;
+    ensure!(relayed.len() == 4, "{relayed:?}");
+    for pair in relayed.chunks(2) {
+        let (begun, done) = (&pair[0], &pair[1]);
+        ensure!(begun["phase"] == "begun" && done["begun"] == begun["seq"] && done["status"] == 200, "{pair:?}");
+        ensure!(begun["ts_ms"].as_u64().is_some_and(|at_ms| at_ms <= answered_ms), "{begun} has the wrong time");
+    }
+    cluster.command(&["audit", "verify"], "").await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

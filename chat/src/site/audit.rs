@@ -3,7 +3,7 @@
 //! its own entry. Only the oldest entries are deleted.
 
 use crate::apply::Shard;
-use crate::limits::{AUDIT_KEPT, AUDIT_SEEN_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
+use crate::limits::{AUDIT_KEPT, AUDIT_SEARCHED_MAX, AUDIT_SEEN_MAX, AUDIT_TARGET_BYTES_MAX, AUDIT_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::{Table, Weight};
 use crate::state::keys;
@@ -32,6 +32,11 @@ fn texts(act: &AuditAct) -> [&String; 7] {
     [&act.who, &act.role, &act.address, &act.node, &act.method, &act.route, &act.target]
 }
 
+/// Whether no text of an entry is too long for a chain.
+pub fn fits_audit_limits(act: &AuditAct) -> bool {
+    act.target.len() <= AUDIT_TARGET_BYTES_MAX && texts(act)[..6].iter().all(|text| text.len() <= AUDIT_TEXT_BYTES_MAX)
+}
+
 /// Computes the SHA-256 of the previous hash (in hexadecimal) and the entry's fields. See docs/operate/audit.md.
 pub fn audit_hash<'a>(before: &'a str, texts: impl IntoIterator<Item = &'a str>) -> AuditHash {
     Sha256::digest(netstrings(std::iter::once(before).chain(texts))).into()
@@ -43,12 +48,8 @@ fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
 
 impl ChainRow {
     fn is_invalid(&self, act: &AuditAct) -> bool {
-        let fits = |text: &&String| text.len() <= AUDIT_TEXT_BYTES_MAX;
         let begun = act.phase.begun();
-        act.target.len() > AUDIT_TARGET_BYTES_MAX
-            || !texts(act)[..6].iter().all(fits)
-            || begun > self.head.seq
-            || (matches!(act.phase, AuditPhase::Done { .. }) && begun == 0)
+        !fits_audit_limits(act) || begun > self.head.seq || (matches!(act.phase, AuditPhase::Done { .. }) && begun == 0)
     }
 
     /// The seq of the act's entry, if it was added before.
@@ -93,8 +94,14 @@ fn line(known: &Entries, rows: &dyn Rows, site: SiteId, seq: u64) -> Result<Audi
 
 impl Shard {
     /// Appends an act to its chain. A retry returns the seq of the original entry.
-    pub(crate) fn audit_act(&mut self, rows: &dyn Rows, site: SiteId, act: AuditAct) -> Result<Reply, ApplyError> {
-        let (tick, clock_ms) = (self.work.tick, self.work.clock_ms);
+    pub(crate) fn audit_act(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        act: AuditAct,
+        clock_ms: u64,
+    ) -> Result<Reply, ApplyError> {
+        let tick = self.work.tick;
         let held = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
         let mut chain = held.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
         if chain.is_invalid(&act) {
@@ -115,6 +122,37 @@ impl Shard {
         self.work.journal.note_bytes(Note::Audit, u64::from(site.0), &row.line.hash);
         self.audits.put((site, seq), tick, Some(row));
         Ok(Reply::Audited { seq })
+    }
+
+    /// Appends an entry that has waited in the meta group. A result is linked to its first entry by the action's ID,
+    /// because that entry had no seq yet, or has lost it in a recovery.
+    pub(crate) fn audit_queued(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        mut act: AuditAct,
+        at_ms: u64,
+    ) -> Result<Reply, ApplyError> {
+        if let AuditPhase::Done { status, .. } = act.phase {
+            let first = match self.find_first_entry(rows, site, act.act)? {
+                Some(seq) => Reply::Audited { seq },
+                None => self.audit_act(rows, site, AuditAct { phase: AuditPhase::Begun, ..act.clone() }, at_ms)?,
+            };
+            let Reply::Audited { seq: begun } = first else { return Ok(first) };
+            act.phase = AuditPhase::Done { begun, status };
+        }
+        self.audit_act(rows, site, act, at_ms)
+    }
+
+    fn find_first_entry(&self, rows: &dyn Rows, site: SiteId, act: u128) -> Result<Option<u64>, ApplyError> {
+        let AuditPage { head, cut, .. } = self.audit(rows, site, u64::MAX, 0, 0)?;
+        for seq in (cut.seq + 1..=head.seq).rev().take(AUDIT_SEARCHED_MAX) {
+            let found = line(&self.audits, rows, site, seq)?.entry.act;
+            if (found.act, found.phase) == (act, AuditPhase::Begun) {
+                return Ok(Some(seq));
+            }
+        }
+        Ok(None)
     }
 
     /// Up to `limit` entries of a chain with a seq above `after`, and about `bytes_max` bytes.

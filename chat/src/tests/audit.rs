@@ -44,7 +44,7 @@ fn documented_hash(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditA
         AuditPhase::Begun => ("begun", 0, 0),
         AuditPhase::Done { begun, status } => ("done", begun, status),
         AuditPhase::Refused { status } => ("refused", 0, status),
-        AuditPhase::Told { status } => ("told", 0, status),
+        AuditPhase::Single { status } => ("told", 0, status),
     };
     let body = act.body.map(hex::encode).unwrap_or_default();
     let texts = [
@@ -94,7 +94,10 @@ fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
         }
         let done = act(id, AuditPhase::Done { begun: 2 * n - 1, status: 204 });
         assert_eq!(world.reply(audit(SITE, done)), Reply::Audited { seq: 2 * n });
-        assert_eq!(world.reply(audit(OPERATORS, act(id, AuditPhase::Told { status: 200 }))), Reply::Audited { seq: n });
+        assert_eq!(
+            world.reply(audit(OPERATORS, act(id, AuditPhase::Single { status: 200 }))),
+            Reply::Audited { seq: n }
+        );
         match n % 7 {
             0 => world.checkpoint(),
             3 => world.checkpoint_and_evict(),
@@ -120,6 +123,22 @@ fn acts_get_consecutive_seqs_across_evictions_and_restarts() {
     assert_eq!(few.lines.iter().map(|line| line.entry.seq).collect::<Vec<_>>(), [118, 119]);
     assert_eq!(world.shard.audit(&world.rows, SITE, 0, 99, 1).unwrap().lines.len(), 1);
     assert_eq!(page(&world, SITE, u64::MAX).lines.len(), 0);
+}
+
+#[test]
+fn queued_result_is_linked_to_its_own_first_entry() {
+    let mut world = World::alone();
+    let queued = |id, phase| Command::QueuedAudit { site: SITE, act: Box::new(act(id, phase)), at_ms: 5 };
+    let last = AUDIT_SEEN_MAX as u64 + 10;
+    (1..=last).for_each(|id| drop(world.apply(queued(u128::from(id), AuditPhase::Begun))));
+    world.checkpoint_and_evict();
+    // The first entry of action 1,000 was lost in a recovery, and another action now has its seq.
+    for (id, begun) in [(2, 0), (2, 0), (1_000, 3), (1_000, 3)] {
+        world.apply(queued(id, AuditPhase::Done { begun, status: 200 }));
+    }
+    let added = page(&world, SITE, last).lines.into_iter().map(|line| line.entry);
+    let added: Vec<_> = added.map(|entry| (entry.act.act, entry.act.phase.begun(), entry.ts_ms)).collect();
+    assert_eq!(added, [(2, 2, 5), (1_000, 0, 5), (1_000, last + 2, 5)]);
 }
 
 #[test]
@@ -203,7 +222,7 @@ fn offline_acts_are_appended_to_the_same_chain() {
     let mut world = World::alone();
     world.apply(begun(OPERATORS, 1));
     world.checkpoint();
-    let recovered = AuditAct { node: String::new(), ..act(2, AuditPhase::Told { status: 200 }) };
+    let recovered = AuditAct { node: String::new(), ..act(2, AuditPhase::Single { status: 200 }) };
     let changes = audit_offline(&world.rows, OPERATORS, 5, recovered).unwrap();
     world.rows.write(changes);
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();

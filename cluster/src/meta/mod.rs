@@ -6,6 +6,7 @@ mod access;
 mod accounts;
 mod acme;
 mod api_keys;
+pub(crate) mod audit_queue;
 mod connectors;
 mod erasures;
 mod keyrings;
@@ -28,7 +29,9 @@ mod webhooks;
 
 pub use access::ONCE_BODY_BYTES_MAX;
 pub use machine::MetaMachine;
-pub use plan::{GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, preferred_leaders, replicas_on};
+pub use plan::{
+    GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, next_placements, preferred_leaders, replicas_on,
+};
 pub use plugins::MODULE_CHUNK_BYTES;
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{NewClusterParams, RevokedCredentials};
@@ -36,8 +39,8 @@ pub use revisions::{CLUSTER_SETTINGS, STALE_REVISION};
 pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
-    NodeRowV1, OnceRow, PluginRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow,
-    SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    NodeRowV1, OnceRow, PluginRow, QueuedAuditRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow,
+    SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

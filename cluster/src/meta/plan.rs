@@ -124,6 +124,15 @@ pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
     preferred
 }
 
+/// The replicas to add, or else the next move. `all_nodes_up` is false as soon as any node is unreachable.
+pub fn next_placements(state: &MetaState, all_nodes_up: bool) -> Vec<MetaCommand> {
+    let missing = missing_replicas(state);
+    // A node reports its zone before its versions. A move before that could put two replicas into one zone.
+    let knows_zones = state.members().all(|(node, _)| state.versions.contains_key(&node));
+    // While a node is down, a move could delete a live replica and keep the one on that node.
+    if missing.is_empty() && knows_zones && all_nodes_up { next_move(state).into_iter().collect() } else { missing }
+}
+
 /// The next move of one replica that spreads its shard over more zones, or balances replicas between nodes. `None`
 /// unless the cluster is stable: every node is active and alive, no replica is missing, and none is moving.
 pub fn next_move(state: &MetaState) -> Option<MetaCommand> {

@@ -67,6 +67,22 @@ fn data_shards_have_three_replicas_and_every_node_follows_meta() {
 }
 
 #[test]
+fn replicas_move_only_when_all_nodes_are_up_and_have_reported() {
+    let mut state = nodes(3, &[""]);
+    state.apply(1, MetaCommand::CreateJoinToken { token: [4; 32], expires_ms: 100 });
+    state.apply(2, MetaCommand::Join { token: [4; 32], request: 4, address: address() });
+    // The replica of the meta group is added even while a node is down.
+    let [add] = <[MetaCommand; 1]>::try_from(next_placements(&state, false)).unwrap();
+    state.apply(3, add);
+    for node in (1..=4).map(NodeId) {
+        assert_eq!(next_placements(&state, true), []);
+        state.apply(4, MetaCommand::SetNodeVersions { node, versions: proto::version::Versions::MINE });
+    }
+    assert!(matches!(next_placements(&state, true)[..], [MetaCommand::MoveReplica { .. }]));
+    assert_eq!(next_placements(&state, false), []);
+}
+
+#[test]
 fn leaving_node_is_replaced_before_it_is_removed() {
     let mut state = nodes(4, &[""]);
     assert!(matches!(set(&mut state, 2, NodeState::Removed), MetaReply::Refused { .. }), "the node is not leaving");

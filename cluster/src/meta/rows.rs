@@ -7,6 +7,7 @@ use crate::tls::Authority;
 use bincode::{Decode, Encode};
 use proto::ids::{NodeId, ShardId, SiteId};
 use proto::log::command::{AgentRole, IdentityMode, NodeAddress, NodeState, OnceAnswer, Role, SecretBytes, TokenHash};
+use proto::model::audit::AuditAct;
 use proto::model::email::EmailRules;
 use proto::model::webhook::WebhookRules;
 use proto::version::Versions;
@@ -206,6 +207,14 @@ pub struct FounderRow {
     pub void: Vec<TokenHash>,
 }
 
+/// An audit entry that waits for the shard of its chain.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct QueuedAuditRow {
+    /// When the entry was queued, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub act: AuditAct,
+}
+
 /// A session that was erased completely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ErasureRow {
@@ -396,5 +405,6 @@ proto::frozen!(
     AcmeRow = 220,
     PluginRow = 224,
     ModuleChunkRow = 225,
-    RevisionRow = 226
+    RevisionRow = 226,
+    QueuedAuditRow = 229
 );

@@ -7,8 +7,8 @@ use super::revisions::CLUSTER_SETTINGS;
 use super::rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, ModuleChunkRow, NodeRow, OnceRow,
-    PluginRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow,
-    TrustRow, WebhookRow, WebhookSecretRow,
+    PluginRow, QueuedAuditRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow,
+    TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
 use crate::config::SHARDS_MAX;
@@ -80,6 +80,8 @@ pub struct MetaState {
     pub founder: Option<FounderRow>,
     /// Sessions that were erased completely.
     pub erasures: BTreeMap<SessionId, ErasureRow>,
+    /// By chain and position in the chain's queue.
+    pub(super) audit_queue: BTreeMap<(SiteId, u64), QueuedAuditRow>,
     /// By number. Numbers are never reused, so the highest one is the newest.
     pub authorities: BTreeMap<u32, AuthorityRow>,
     pub trust: BTreeMap<NodeId, TrustRow>,
@@ -168,6 +170,8 @@ impl MetaState {
             MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
             MetaCommand::ChangeKeyring { site, change } => self.change_keyring(site, *change),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
+            MetaCommand::QueueAudit { chain, act } => self.queue_audit(now_ms, chain, *act),
+            MetaCommand::DequeueAudit { chain, act, phase } => self.dequeue_audit(chain, act, phase),
         }
     }
 

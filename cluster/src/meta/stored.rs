@@ -72,6 +72,7 @@ impl MetaState {
             b'M' => put(self.module_chunks.get(&chunk_key(id)?)),
             b'q' => put(self.keyrings.get(&SiteId(number(id)?))),
             b'v' => put(self.revisions.get(&SiteId(number(id)?))),
+            b'Q' => put(self.audit_queue.get(&audit_queue_key(id)?)),
             b'u' => put(self.sign_ins.get(&sign_in_owner(id)?)),
             b'U' => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
             _ => None,
@@ -109,6 +110,7 @@ impl MetaState {
         let revisions = self.revisions.keys().map(|id| per_site(b'v', id));
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
         let tokens = tokens.chain(self.keyrings.keys().map(|id| per_site(b'q', id)));
+        let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(b'Q', &audit_queue_id(*id))));
         let admin_keys = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
@@ -183,6 +185,7 @@ impl MetaState {
             b'M' => drop(self.module_chunks.insert(chunk_key(id).ok_or_else(unknown)?, get(value)?)),
             b'q' => drop(self.keyrings.insert(SiteId(number(id)?), get(value)?)),
             b'v' => drop(self.revisions.insert(SiteId(number(id)?), get(value)?)),
+            b'Q' => drop(self.audit_queue.insert(audit_queue_key(id).ok_or_else(unknown)?, get(value)?)),
             b'u' => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             b'U' => drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             _ => return Err(unknown()),
@@ -206,6 +209,13 @@ pub(super) fn chunk_id((module, number): &(TokenHash, u8)) -> Vec<u8> {
 fn chunk_key(id: &[u8]) -> Option<(TokenHash, u8)> {
     let (number, module) = id.split_last()?;
     Some((module.try_into().ok()?, *number))
+}
+pub(super) fn audit_queue_id((chain, position): (SiteId, u64)) -> Vec<u8> {
+    [&chain.0.to_be_bytes()[..], &position.to_be_bytes()].concat()
+}
+fn audit_queue_key(id: &[u8]) -> Option<(SiteId, u64)> {
+    let (chain, position) = id.split_first_chunk()?;
+    Some((SiteId(u32::from_be_bytes(*chain)), u64::from_be_bytes(position.try_into().ok()?)))
 }
 pub(super) fn sign_in_id(owner: SignInOwner) -> Vec<u8> {
     match owner {

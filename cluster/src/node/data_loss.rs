@@ -46,12 +46,12 @@ pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Waterma
 }
 
 /// Checks that no cluster expects a member at this address. A first node that has lost its whole directory would
-/// otherwise create a second cluster, and take clients from the first. Only local trials listen on loopback, and they
-/// do not wait.
+/// otherwise create a second cluster, and take clients from the first. A node on a loopback address skips the check, so
+/// that a first local start is immediate.
 pub(super) async fn check_address_unused(listener: &Listener) -> Result<(), StartError> {
     let is_shared =
         matches!(listener, Listener::Tcp(tcp) if tcp.local_addr().is_ok_and(|address| !address.ip().is_loopback()));
-    if is_shared && is_dialled_by_a_node(listener).await { Err(StartError::AddressInUse) } else { Ok(()) }
+    if is_shared && is_dialled_by_a_node(listener).await { Err(StartError::ExpectedByCluster) } else { Ok(()) }
 }
 
 /// A machine that wants to join names no node. Its connection is closed, and it tries again.

@@ -177,8 +177,8 @@ impl Inbound for NodeInbound {
     }
 
     fn refused(&self, reason: &str) {
-        if let Some(node) = self.node.upgrade().filter(|_| reason == REMOVED_TEXT) {
-            node.on_removal_reported();
+        if let Some(node) = self.node.upgrade() {
+            node.on_refusal(reason);
         }
     }
 

@@ -5,6 +5,7 @@
 use super::identity::{REMOVED_TEXT, mark_removed};
 use super::{ClusterNode, HandedOver};
 use crate::meta::MetaState;
+use crate::transport::DUPLICATE_TEXT;
 use proto::ids::NodeId;
 use proto::log::command::{MetaCommand, NodeAddress, NodeState};
 use proto::peer::MetaReply;
@@ -64,8 +65,17 @@ impl ClusterNode {
         }
     }
 
+    /// Stops this node if a peer's reason for refusing a link means that it must not run.
+    pub(super) fn on_refusal(&self, reason: &str) {
+        match reason {
+            REMOVED_TEXT => self.on_removal_reported(),
+            DUPLICATE_TEXT => self.stop_as_duplicate(),
+            _ => {}
+        }
+    }
+
     /// Handles a peer's report that this node was removed while it was down or partitioned. A removal is never undone.
-    pub(super) fn on_removal_reported(&self) {
+    fn on_removal_reported(&self) {
         // This node has already learned of its removal from the meta group, and is shutting down gracefully.
         if *self.desired_state.borrow() == NodeState::Removed {
             return;
@@ -98,9 +108,10 @@ impl ClusterNode {
             }
             self.ask_membership().await;
             let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
-            // This stays set, because a node that was down meanwhile still dials the old address.
-            has_moved |= known.flatten().is_some_and(|known| known != address);
-            if has_moved {
+            // A node that has lost its database may have moved too. This stays set, because a node that was down
+            // meanwhile still dials the old address.
+            has_moved |= known.flatten().as_ref() != Some(&address);
+            if has_moved && self.shutdown_reason.borrow().is_none() {
                 self.dial_lower_nodes(&peers).await;
             }
         }
@@ -111,7 +122,7 @@ impl ClusterNode {
         for (node, address) in peers.iter().filter(|(node, _)| *node < self.me) {
             let Some(peer) = self.transport.peer(*node).filter(|peer| !peer.is_up()) else { continue };
             if let Err(error) = self.transport.dial_back(peer, &address.peer).await {
-                tracing::warn!(peer = %node, %error, "cannot report this node's new address");
+                tracing::warn!(peer = %node, %error, "cannot report this node's address");
             }
         }
     }
@@ -122,7 +133,9 @@ impl ClusterNode {
         let peers = self.identity.lock().peers.clone();
         for (node, address) in peers.into_iter().filter(|(node, _)| *node < self.me) {
             // A node that does not answer now may answer in a later round.
-            let _ = self.transport.ask_membership(node, &address.peer).await;
+            if let Some(reason) = self.transport.ask_refusal(node, &address.peer).await {
+                self.on_refusal(&reason);
+            }
         }
     }
 
@@ -189,31 +202,37 @@ mod tests {
     use crate::node::test_cluster::TestCluster;
     use crate::node::test_node::until;
 
+    /// Starts a stopped node at another address, and waits until every node knows that address.
+    async fn run_at_new_address(cluster: &mut TestCluster, number: usize) {
+        cluster.change_address(number);
+        cluster.run(number).await.unwrap();
+        let (moved, address) = (cluster.node(number), cluster.address(number));
+        let has_address = |state: &MetaState| state.nodes.get(&moved.me).is_some_and(|row| row.address.peer == address);
+        let is_back = || {
+            let is_known = cluster.nodes().all(|node| node.with_meta(has_address) == Some(true));
+            let is_saved = |node: &ClusterNode| node.identity.lock().peers.iter().any(|(_, at)| at.peer == address);
+            let has_saved = cluster.nodes().all(|node| node.me == moved.me || is_saved(node));
+            (is_known && has_saved && moved.has_caught_up() && moved.unreachable_nodes().is_empty()).then_some(())
+        };
+        until("the node is back", is_back).await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn every_node_can_restart_at_a_new_address() {
         let mut cluster = TestCluster::start(3).await;
         for number in [3, 2, 1] {
             cluster.stop(number).await;
-            cluster.change_address(number);
-            cluster.run(number).await.unwrap();
-            let (moved, address) = (cluster.node(number), cluster.address(number));
-            let has_address = |state: &MetaState| state.nodes[&moved.me].address.peer == address;
-            let is_back = || {
-                let is_known = cluster.nodes().all(|node| node.with_meta(has_address) == Some(true));
-                let is_saved = |node: &ClusterNode| node.identity.lock().peers.iter().any(|(_, at)| at.peer == address);
-                let has_saved = cluster.nodes().all(|node| node.me == moved.me || is_saved(node));
-                (is_known && has_saved && moved.has_caught_up() && moved.unreachable_nodes().is_empty()).then_some(())
-            };
-            until("the node is back", is_back).await;
+            run_at_new_address(&mut cluster, number).await;
         }
         cluster.write(20).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_copy_of_a_running_node_cannot_take_its_link() {
-        let cluster = TestCluster::start(3).await;
-        let transport = cluster.node(3).transport.clone();
-        let refused = transport.dial_back(transport.peer(NodeId(1)).unwrap(), &cluster.address(1)).await;
-        assert!(refused.is_err_and(|error| error.to_string().contains("never run a copy")));
+    async fn a_node_without_its_database_can_restart_at_a_new_address() {
+        let mut cluster = TestCluster::start(3).await;
+        cluster.stop(3).await;
+        cluster.machines[2].engine.wipe_rows();
+        run_at_new_address(&mut cluster, 3).await;
+        cluster.write(20).await;
     }
 }

@@ -2,11 +2,13 @@
 //! meta group specifies.
 //! Invariant: a replica runs here only under the ID that the meta group assigned to this node.
 
+mod audit;
 mod backup_reads;
 #[cfg(test)]
 mod catch_up_tests;
 mod certificates;
 mod data_loss;
+mod duplicates;
 mod groups;
 mod handover;
 mod identity;
@@ -27,6 +29,7 @@ pub(crate) mod test_cluster;
 pub(crate) mod test_node;
 pub(crate) mod versions;
 
+pub use audit::AuditWriteError;
 pub use backup_reads::{CutError, OpenCut};
 pub use handover::{HandedOver, TransferError};
 pub use identity::{Identity, IdentityError, UNFINISHED, is_unfinished, mark_finished, mark_unfinished};

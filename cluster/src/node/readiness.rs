@@ -5,8 +5,9 @@
 use super::ClusterNode;
 use crate::meta::{missing_replicas, replicas_on};
 use crate::raft::LAG_MAX;
-use proto::ids::{META_SHARD, ReplicaId, ShardId};
+use proto::ids::{META_SHARD, ReplicaId, ShardId, SiteId};
 use proto::log::command::MetaCommand;
+use proto::log::command::Target;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -25,6 +26,11 @@ impl ClusterNode {
     /// Whether this node can reach the leader of a group, and a majority of its voters.
     pub fn is_available(&self, shard: ShardId) -> bool {
         self.leader_of(shard).is_some_and(|leader| self.is_served_by(shard, leader))
+    }
+
+    /// Whether the shard of a site's desk has lost its quorum.
+    pub fn is_desk_down(&self, site: SiteId) -> bool {
+        !self.missing_for(self.router.shard_of(Target::Desk(site))).is_empty()
     }
 
     /// Whether this node has loaded the meta state, and all its replicas have caught up at some time since its start.

@@ -3,7 +3,7 @@
 //! Invariant: every step is idempotent and checked, so that two reconcilers at once do no harm.
 
 use super::ClusterNode;
-use crate::meta::{GroupPlan, missing_replicas, next_move, preferred_leaders, replicas_on};
+use crate::meta::{GroupPlan, next_placements, preferred_leaders, replicas_on};
 use crate::raft::Group;
 use crate::tls::{PEER_CIPHER, PeerCipher};
 use openraft::ChangeMembers;
@@ -195,18 +195,8 @@ impl ClusterNode {
     }
 
     async fn allocate_replicas(&self) {
-        // While a node is down, a move could delete a live replica and keep the one on that node.
-        let is_complete = self.unreachable_nodes().is_empty();
-        let wanted = self.with_meta(|state| {
-            let missing = missing_replicas(state);
-            // A node reports its zone before its versions. A move before that could put two replicas into one zone.
-            let knows_zones = state.members().all(|(node, _)| state.versions.contains_key(&node));
-            if missing.is_empty() && knows_zones && is_complete {
-                next_move(state).into_iter().collect()
-            } else {
-                missing
-            }
-        });
+        let all_nodes_up = self.unreachable_nodes().is_empty();
+        let wanted = self.with_meta(|state| next_placements(state, all_nodes_up));
         for command in wanted.unwrap_or_default() {
             self.submit_to_meta(command).await;
         }

@@ -94,7 +94,11 @@ pub enum StartError {
     #[error(
         "the data directory is empty, but a running cluster expects one of its nodes at this peer address: rejoin it with --join and a join token, or stop its nodes to create a new cluster"
     )]
-    AddressInUse,
+    ExpectedByCluster,
+    #[error(
+        "another process was running as this node, from a copy of this data directory: keep the directory that the cluster used last and delete the other; to use this one, delete its `duplicate` file"
+    )]
+    Duplicate,
     #[error("{REMOVED_TEXT}")]
     Removed,
     #[error(
@@ -138,6 +142,7 @@ impl ClusterNode {
         if was_removed(&config.data_dir) {
             return Err(StartError::Removed);
         }
+        super::duplicates::check_not_marked(&config.data_dir)?;
         let known = Identity::load(&config.data_dir)?;
         let Storage { engine, writer } = match storage {
             Some(open) => check_watermarks(known.as_ref(), open.writer.watermarks()).map(|()| open)?,
@@ -170,10 +175,11 @@ impl ClusterNode {
         finish_creating(&config.data_dir)?;
         FailPoint::AfterIdentitySaved.pass();
         let node = assemble(&config, (identity.clone(), credentials, version), engine, writer, make_hooks)?;
+        node.transport.serve(listener);
+        node.check_not_running(&identity.peers).await?;
         for (peer, address) in &identity.peers {
             node.transport.add_peer(*peer, &address.peer);
         }
-        node.transport.serve(listener);
         if let Some(replica) = identity.meta_replica {
             node.start_replica(replica, META_SHARD, identity.is_founding()).await?;
             node.check_single_node_log_loss()?;
@@ -250,6 +256,7 @@ impl ClusterNode {
         self.maintenance.spawn(self.vital(self.clone().checkpoint_loop()));
         self.spawn(self.vital(self.clone().purge_loop()));
         self.spawn(self.clone().reclaim_loop());
+        self.spawn(self.clone().relay_audit_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().check_membership_while_unlinked(peer_address));
         self.tasks.spawn(self.vital(self.clone().wake_log_writer()));
@@ -335,13 +342,14 @@ fn assemble(
     let stop = CancellationToken::new();
     let cluster = ClusterId(identity.cluster);
     let tls = Arc::new(Identities::new(cluster, &credentials)?);
+    let incarnation = random_u128()? as u64;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
         let transport = Transport::new(
             TransportConfig {
                 cluster,
                 node: identity.node,
-                incarnation: identity.incarnation,
+                incarnation,
                 keepalive: config.timings.heartbeat,
                 tls: tls.clone(),
             },

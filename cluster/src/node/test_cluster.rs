@@ -97,6 +97,18 @@ impl TestCluster {
         tokio::net::TcpListener::from_std(self.machines[number - 1].listener.try_clone().unwrap()).unwrap().into()
     }
 
+    /// Copies the disk of a stopped node to a new machine, and returns the number of that machine.
+    pub fn copy_machine(&mut self, number: usize) -> usize {
+        let (original, dir) = (&mut self.machines[number - 1], tempfile::tempdir().unwrap());
+        for file in std::fs::read_dir(original.dir.path()).unwrap().map(Result::unwrap) {
+            std::fs::copy(file.path(), dir.path().join(file.file_name())).unwrap();
+        }
+        let engine = original.engine.restart();
+        original.engine = original.engine.restart();
+        self.machines.push(Machine { dir, engine, listener: listen(), join: None, node: None });
+        self.machines.len()
+    }
+
     /// Gives a stopped node another address.
     pub fn change_address(&mut self, number: usize) {
         self.machines[number - 1].listener = listen();

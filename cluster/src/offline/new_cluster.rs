@@ -226,7 +226,7 @@ fn audit_entry(params: &NewClusterParams) -> AuditAct {
     let command = if params.restored { "everdesk backup restore" } else { "everdesk recover" };
     AuditAct {
         act: params.cluster,
-        phase: AuditPhase::Told { status: 200 },
+        phase: AuditPhase::Single { status: 200 },
         who: "command-line".into(),
         role: String::new(),
         address: String::new(),

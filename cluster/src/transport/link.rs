@@ -4,7 +4,7 @@
 
 use super::frame::{Message, MessageKind, messages, next_frame};
 use super::hello::{HandshakeError, read_message, write_message};
-use super::peer::{Caller, Peer};
+use super::peer::{Caller, OtherProcess, Peer};
 use super::socket::{Listener, Socket};
 use crate::tls::{Identities, PeerCipher, Pin, joiner_config};
 use bytes::BytesMut;
@@ -36,6 +36,11 @@ const HANDSHAKES_MAX: usize = 64;
 /// need 250 reads.
 const READ_BYTES: usize = 64 << 10;
 
+/// The refusal for a second process with a node's identity. Nodes match on this text, so it must never change.
+pub const DUPLICATE_TEXT: &str =
+    "another process already runs as this node: never run two copies of one data directory";
+const CONNECTED_TEXT: &str = "this node is still connected over another link";
+
 type Stream = TlsStream<BufReader<Socket>>;
 
 /// The identity that this node presents to its peers, and the settings of its links.
@@ -43,7 +48,7 @@ type Stream = TlsStream<BufReader<Socket>>;
 pub struct TransportConfig {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// Changes with every start, so that peers notice a restart even when the old link still seems to be up.
+    /// A random number that identifies this process, so that peers notice two copies of one data directory.
     pub incarnation: u64,
     /// A link on which nothing else is sent sends an empty frame this often.
     pub keepalive: Duration,
@@ -183,7 +188,7 @@ impl Transport {
             let mut pause = REDIAL_EVERY;
             let preferred = self.config.tls.watch_cipher();
             match tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, &target)).await {
-                Ok(Ok(socket)) => self.run_link(&peer, socket, preferred).await,
+                Ok(Ok((socket, incarnation))) => self.run_link(&peer, incarnation, socket, preferred).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
                     let text = "a different cluster responded at this peer's address; the cluster may have been recreated without this node";
@@ -202,10 +207,11 @@ impl Transport {
         }
     }
 
-    async fn dial(&self, peer: &Peer, address: &str) -> Result<Stream, HandshakeError> {
+    /// Returns the connection and the peer's incarnation.
+    async fn dial(&self, peer: &Peer, address: &str) -> Result<(Stream, u64), HandshakeError> {
         let (socket, reply) = self.send_hello(peer.node, address, (self.inbound.version(), VERSION_MAX)).await?;
         match reply {
-            HelloReply::Linked { .. } => Ok(socket),
+            HelloReply::Linked { incarnation, .. } => Ok((socket, incarnation)),
             HelloReply::Refused { reason } => {
                 self.inbound.refused(&reason);
                 Err(HandshakeError::Refused(reason))
@@ -220,17 +226,13 @@ impl Transport {
         }
     }
 
-    /// Asks a node with a lower ID whether this node is still a member. Such nodes normally dial this one, unless they
-    /// have removed it. This creates no link, because no build supports version 0, and the other node checks membership
-    /// before versions.
-    /// # Errors
-    /// The node could not be reached, or the handshake failed.
-    pub async fn ask_membership(&self, node: NodeId, address: &str) -> Result<(), HandshakeError> {
-        let result = tokio::time::timeout(HELLO_WITHIN, self.send_hello(node, address, (0, 0))).await;
-        if let (_, HelloReply::Refused { reason }) = result.unwrap_or(Err(HandshakeError::Timeout))? {
-            self.inbound.refused(&reason);
+    /// Asks a node why it would refuse a link to this one. Returns `None` if it has no reason or does not respond. This
+    /// creates no link, because no build supports version 0, and the other node checks versions last.
+    pub async fn ask_refusal(&self, node: NodeId, address: &str) -> Option<String> {
+        match tokio::time::timeout(HELLO_WITHIN, self.send_hello(node, address, (0, 0))).await {
+            Ok(Ok((_, HelloReply::Refused { reason }))) => Some(reason),
+            _ => None,
         }
-        Ok(())
     }
 
     /// Opens a link to a node with a lower ID, which dials an address that this node no longer has.
@@ -238,9 +240,9 @@ impl Transport {
     /// The node could not be reached, or refused the link.
     pub async fn dial_back(self: &Arc<Self>, peer: Arc<Peer>, address: &str) -> Result<(), HandshakeError> {
         let (transport, preferred) = (self.clone(), self.config.tls.watch_cipher());
-        let socket = tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, address)).await;
-        let socket = socket.unwrap_or(Err(HandshakeError::Timeout))?;
-        self.tasks.spawn(async move { transport.run_link(&peer, socket, preferred).await });
+        let dialled = tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, address)).await;
+        let (socket, incarnation) = dialled.unwrap_or(Err(HandshakeError::Timeout))?;
+        self.tasks.spawn(async move { transport.run_link(&peer, incarnation, socket, preferred).await });
         Ok(())
     }
 
@@ -280,10 +282,10 @@ impl Transport {
             return;
         }
         drop(permit);
-        let Hello::Link { node, .. } = hello else { return };
+        let Hello::Link { node, incarnation, .. } = hello else { return };
         if linked {
             let peer = self.peer(node).unwrap_or_else(|| self.add_peer(node, ""));
-            self.run_link(&peer, socket, preferred).await;
+            self.run_link(&peer, incarnation, socket, preferred).await;
         }
     }
 
@@ -298,7 +300,7 @@ impl Transport {
     async fn answer_hello(&self, hello: Hello, socket: &Stream) -> HelloReply {
         let refuse = |reason: &str| HelloReply::Refused { reason: reason.to_string() };
         match &hello {
-            Hello::Link { cluster, node, to, protocol_min, protocol_max, .. } => {
+            Hello::Link { cluster, node, to, incarnation, protocol_min, protocol_max } => {
                 if *cluster != self.config.cluster.0 {
                     return refuse("this node belongs to another cluster");
                 }
@@ -314,6 +316,13 @@ impl Transport {
                 if !self.config.tls.is_certificate_of(socket.get_ref().1.peer_certificates(), *node) {
                     return refuse("the certificate does not belong to this node");
                 }
+                if let Some(peer) = self.peer(*node) {
+                    match peer.find_other_process(*incarnation).await {
+                        Some(OtherProcess::Running) => return refuse(DUPLICATE_TEXT),
+                        Some(OtherProcess::Silent) => return refuse(CONNECTED_TEXT),
+                        None => {}
+                    }
+                }
                 // Check versions only after authentication, so that an outsider cannot make a node stop.
                 if *protocol_min > VERSION_MAX {
                     self.inbound.outdated(*protocol_min);
@@ -323,9 +332,9 @@ impl Transport {
                 if *protocol_max < version {
                     return HelloReply::WrongVersion { version };
                 }
-                // A node that dials back has moved, unless it still responds at its old address.
+                // This node normally dials, so a node that dials back must not replace a link.
                 if *node > self.config.node && self.peer(*node).is_some_and(|peer| peer.is_up()) {
-                    return refuse("this node is connected from another address: never run a copy of a data directory");
+                    return refuse(CONNECTED_TEXT);
                 }
                 HelloReply::Linked { incarnation: self.config.incarnation, protocol: VERSION_MAX.min(*protocol_max) }
             }
@@ -335,7 +344,13 @@ impl Transport {
     }
 
     /// `preferred` dates from before the handshake, so that a change during the handshake is not missed.
-    async fn run_link(self: &Arc<Self>, peer: &Arc<Peer>, socket: Stream, preferred: watch::Receiver<PeerCipher>) {
+    async fn run_link(
+        self: &Arc<Self>,
+        peer: &Arc<Peer>,
+        incarnation: u64,
+        socket: Stream,
+        preferred: watch::Receiver<PeerCipher>,
+    ) {
         let cipher = PeerCipher::from_suite(socket.get_ref().1.negotiated_cipher_suite());
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         peer.set_addresses(socket.get_ref().0.get_ref().ends());
@@ -348,6 +363,7 @@ impl Transport {
                 // The peer dialled again, so it noticed earlier that the old link is dead.
                 self.inbound.link(peer, old, false);
             }
+            peer.incarnation.store(incarnation, Ordering::SeqCst);
             peer.link_up(link);
             tracing::info!(peer = %peer.node, cipher = cipher.name(), "link up");
             self.inbound.link(peer, link, true);

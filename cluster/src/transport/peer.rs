@@ -4,7 +4,7 @@
 use super::frame::{LANE_BYTES_MAX, LANES, Lane, Message, MessageKind, put_message};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use proto::ids::NodeId;
+use proto::ids::{META_SHARD, NodeId};
 use proto::testing::mutants::Mutant;
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -13,6 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio_util::sync::CancellationToken;
+
+const PING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a call got no answer. The call may have been executed, except after `Full`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -23,6 +25,13 @@ pub enum CallError {
     Full,
     #[error("the request timed out")]
     Timeout,
+}
+
+/// The state of a process that is connected under the same node ID as a new one.
+pub(super) enum OtherProcess {
+    Running,
+    /// It may have ended. Its link is closed if it stays silent.
+    Silent,
 }
 
 /// The peer that sent a call over a link. The answer is sent over the same link or dropped, because a restarted node
@@ -58,6 +67,8 @@ pub struct Peer {
     link: watch::Sender<Option<u64>>,
     /// The local and remote addresses of the last link.
     ends: Mutex<Option<(SocketAddr, SocketAddr)>>,
+    /// The incarnation of the process at the other end of the last link.
+    pub(super) incarnation: AtomicU64,
     /// Held while the start or end of a link is reported, so that the end of one link is always reported before the
     /// start of the next.
     pub(super) transition: Mutex<()>,
@@ -85,6 +96,7 @@ impl Peer {
             next_call: AtomicU64::new(1),
             link: watch::channel(None).0,
             ends: Mutex::default(),
+            incarnation: AtomicU64::default(),
             transition: Mutex::default(),
             removed: CancellationToken::new(),
             last_received: Mutex::new(Instant::now()),
@@ -121,6 +133,19 @@ impl Peer {
 
     pub fn is_up(&self) -> bool {
         self.link.borrow().is_some()
+    }
+
+    /// Checks whether the current link belongs to a process other than `incarnation`, and whether that process still
+    /// runs. Only a round trip proves that, because data from a process that has ended may still arrive.
+    pub(super) async fn find_other_process(self: &Arc<Self>, incarnation: u64) -> Option<OtherProcess> {
+        let is_other = || self.incarnation.load(Ordering::SeqCst) != incarnation;
+        if !is_other() {
+            return None;
+        }
+        // Every release answers an empty meta call at once.
+        let answer = self.start_call(Lane::App, MessageKind::MetaCall, META_SHARD.0, |_| {}).wait(PING_TIMEOUT).await;
+        // The link may have changed during the call.
+        (is_other() && self.is_up()).then_some(if answer.is_ok() { OtherProcess::Running } else { OtherProcess::Silent })
     }
 
     /// Queues a message that needs no answer.

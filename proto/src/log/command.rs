@@ -6,7 +6,7 @@ use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, Variant};
-use crate::model::audit::AuditAct;
+use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAct};
 use crate::model::bot::{BotAnswer, Candidate, HandoffReason};
 use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
@@ -239,6 +239,8 @@ pub enum Command {
     },
     /// Like `Bar`, for plain text where encryption is required. The text stays out of the log.
     BarPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
+    /// Like `Audit`, for an entry that has waited in the meta group since `at_ms`. Version 5.
+    QueuedAudit { site: SiteId, act: Box<AuditAct>, at_ms: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -322,6 +324,7 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 6,
+            Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
@@ -391,6 +394,7 @@ impl Command {
             | Command::PutResources { site, .. }
             | Command::CountTokens { site, .. }
             | Command::Audit { site, .. }
+            | Command::QueuedAudit { site, .. }
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
             | Command::Take { site, .. }

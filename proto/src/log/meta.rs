@@ -3,6 +3,7 @@
 
 use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use crate::log::command::{SecretBytes, TokenHash};
+use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAct, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
@@ -143,6 +144,10 @@ pub enum MetaCommand {
     PutConfig { expected: u64, request: u128, change: ConfigChange },
     /// Changes a site's end-to-end encryption. Idempotent.
     ChangeKeyring { site: SiteId, change: Box<KeyringChange> },
+    /// Stores an audit entry until the shard of its chain is available. Idempotent.
+    QueueAudit { chain: SiteId, act: Box<AuditAct> },
+    /// Removes the chain's oldest queued entry if it has this ID and phase. Idempotent.
+    DequeueAudit { chain: SiteId, act: u128, phase: AuditPhase },
 }
 
 /// Several changes of the cluster's settings, or of one site's.
@@ -194,6 +199,7 @@ impl MetaCommand {
             | MetaCommand::SetPluginModule { .. }
             | MetaCommand::PutConfig { .. } => 4,
             MetaCommand::ChangeKeyring { .. } => 4,
+            MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => AUDIT_QUEUE_SINCE,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

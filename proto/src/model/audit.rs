@@ -11,6 +11,9 @@ pub type AuditHash = [u8; 32];
 /// The id of the operators' audit chain; no site has it.
 pub const OPERATORS: SiteId = SiteId(0);
 
+/// From this format version on, entries wait in the meta group while the shard of their chain is unavailable.
+pub const AUDIT_QUEUE_SINCE: u16 = 5;
+
 /// The stage of an act that an entry records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum AuditPhase {
@@ -21,7 +24,7 @@ pub enum AuditPhase {
     /// The act was refused for lack of rights, with this HTTP status.
     Refused { status: u16 },
     /// The act is recorded in a single entry: a login, or work on a cluster that was not running.
-    Told { status: u16 },
+    Single { status: u16 },
 }
 
 impl AuditPhase {
@@ -30,7 +33,7 @@ impl AuditPhase {
             AuditPhase::Begun => "begun",
             AuditPhase::Done { .. } => "done",
             AuditPhase::Refused { .. } => "refused",
-            AuditPhase::Told { .. } => "told",
+            AuditPhase::Single { .. } => "told",
         }
     }
 
@@ -38,7 +41,7 @@ impl AuditPhase {
     pub fn begun(self) -> u64 {
         match self {
             AuditPhase::Done { begun, .. } => begun,
-            AuditPhase::Begun | AuditPhase::Refused { .. } | AuditPhase::Told { .. } => 0,
+            AuditPhase::Begun | AuditPhase::Refused { .. } | AuditPhase::Single { .. } => 0,
         }
     }
 
@@ -46,7 +49,7 @@ impl AuditPhase {
     pub fn status(self) -> u16 {
         match self {
             AuditPhase::Begun => 0,
-            AuditPhase::Done { status, .. } | AuditPhase::Refused { status } | AuditPhase::Told { status } => status,
+            AuditPhase::Done { status, .. } | AuditPhase::Refused { status } | AuditPhase::Single { status } => status,
         }
     }
 }

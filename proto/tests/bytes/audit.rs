@@ -5,7 +5,7 @@ use super::samples::SITE;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
-use proto::log::command::Command;
+use proto::log::command::{Command, MetaCommand};
 use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPage, AuditPhase, ChainPoint};
 use proto::peer::{ShardCall, ShardReply};
 
@@ -30,7 +30,20 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ("audit begun", sample(AuditPhase::Begun)),
         ("audit done", sample(AuditPhase::Done { begun: 300, status: 204 })),
         ("audit refused", sample(AuditPhase::Refused { status: 403 })),
-        ("audit told", sample(AuditPhase::Told { status: 200 })),
+        ("audit told", sample(AuditPhase::Single { status: 200 })),
+    ]
+}
+
+pub fn queued_sample() -> (&'static str, Command) {
+    let act = Box::new(act_sample(AuditPhase::Begun));
+    ("queued audit", Command::QueuedAudit { site: SITE, act, at_ms: 1_763_700_000_000 })
+}
+
+pub fn meta_samples() -> Vec<(&'static str, MetaCommand)> {
+    let phase = AuditPhase::Begun;
+    vec![
+        ("queue audit", MetaCommand::QueueAudit { chain: SITE, act: Box::new(act_sample(phase)) }),
+        ("dequeue audit", MetaCommand::DequeueAudit { chain: SITE, act: 1 << 100, phase }),
     ]
 }
 
@@ -50,7 +63,7 @@ fn phase() -> impl Strategy<Value = AuditPhase> {
         Just(AuditPhase::Begun),
         any::<(u64, u16)>().prop_map(|(begun, status)| AuditPhase::Done { begun, status }),
         any::<u16>().prop_map(|status| AuditPhase::Refused { status }),
-        any::<u16>().prop_map(|status| AuditPhase::Told { status }),
+        any::<u16>().prop_map(|status| AuditPhase::Single { status }),
     ]
 }
 
@@ -83,7 +96,10 @@ fn line() -> impl Strategy<Value = AuditLine> {
 }
 
 pub fn command() -> impl Strategy<Value = Command> {
-    (site(), act()).prop_map(|(site, act)| Command::Audit { site, act: Box::new(act) })
+    (site(), act().prop_map(Box::new), any::<Option<u64>>()).prop_map(|(site, act, queued_ms)| match queued_ms {
+        Some(at_ms) => Command::QueuedAudit { site, act, at_ms },
+        None => Command::Audit { site, act },
+    })
 }
 
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {

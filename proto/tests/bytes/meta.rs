@@ -120,6 +120,7 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
             MetaCommand::PutSignIn { owner: SignInOwner::Agent(agent), row, secret: SecretBytes(secret) }
         }),
         proptest::sample::select(super::end_to_end::meta_samples()).prop_map(|(_, command)| command),
+        proptest::sample::select(super::audit::meta_samples()).prop_map(|(_, command)| command),
         proptest::sample::select(super::extensions::meta_samples()).prop_map(|(_, command)| command),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),

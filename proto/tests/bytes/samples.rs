@@ -93,7 +93,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::customers::command_samples());
     commands.extend(super::channels::command_samples());
     commands.extend(super::extensions::command_samples());
-    [commands, super::end_to_end::command_samples()].concat()
+    [commands, super::end_to_end::command_samples(), vec![audit::queued_sample()]].concat()
 }
 
 fn chat_commands() -> Vec<(&'static str, Command)> {
@@ -268,6 +268,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         sign_ins.map(put).into(),
         super::extensions::meta_samples(),
         super::end_to_end::meta_samples(),
+        audit::meta_samples(),
     ]
     .concat()
 }

@@ -160,8 +160,8 @@ fn apply_leader(shard: &mut ShardView, leader: &ReplicaState) {
 
 /// Completes this node's view of a shard with the responses of the nodes that hold it.
 fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
-    let leaders = answers.iter().map(|(_, held)| *held).filter(|held| held.serving && held.is_led);
-    if let Some(leader) = leaders.max_by_key(|held| held.epoch).filter(|held| held.epoch >= shard.epoch) {
+    let leaders = answers.iter().map(|(_, state)| *state).filter(|state| state.serving && state.is_led);
+    if let Some(leader) = leaders.max_by_key(|state| state.epoch).filter(|state| state.epoch >= shard.epoch) {
         apply_leader(shard, leader);
     }
     // Only the leader itself knows that a majority has stopped responding to it.
@@ -169,7 +169,7 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
         shard.leader = None;
     }
     for replica in &mut shard.replicas {
-        let own = answers.iter().find(|(node, _)| *node == replica.node).map(|(_, held)| *held);
+        let own = answers.iter().find(|(node, _)| *node == replica.node).map(|(_, state)| *state);
         replica.caught_up &= own.is_some_and(|own| own.progress.as_ref().is_none_or(|progress| progress.is_current));
         if Mutant::HealthIgnoresLag.is_on() {
             (replica.caught_up, replica.copy) = (true, None);
@@ -188,7 +188,7 @@ fn has_replica(replicas: &[ReplicaState], shard: ShardId, replica: ReplicaId) ->
 
 /// Whether a node with these replicas serves no clients yet. Every running member has a replica of the meta group.
 fn is_starting(replicas: &[ReplicaState]) -> bool {
-    replicas.is_empty() || replicas.iter().any(|held| held.progress.as_ref().is_some_and(|own| own.is_starting))
+    replicas.is_empty() || replicas.iter().any(|state| state.progress.as_ref().is_some_and(|own| own.is_starting))
 }
 
 /// Reads every node and shard, including each node's report on its own replicas. Call it on the cluster's runtime.
@@ -200,8 +200,9 @@ pub async fn gather(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>) {
     status.nodes.iter_mut().for_each(|one| one.up = cluster.is_reachable(one.node));
     let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
     for shard in &mut shards {
-        let of_shard =
-            answers.iter().filter_map(|(node, held)| Some((*node, held.iter().find(|one| one.shard == shard.shard)?)));
+        let of_shard = answers
+            .iter()
+            .filter_map(|(node, states)| Some((*node, states.iter().find(|one| one.shard == shard.shard)?)));
         let of_shard: Vec<(NodeId, &ReplicaState)> = of_shard.collect();
         merge(shard, &of_shard);
         for replica in &mut shard.replicas {
@@ -238,9 +239,9 @@ mod tests {
     fn lag_decides_caught_up_when_the_leader_is_an_older_build() {
         let state = |serving: bool| -> ReplicaState {
             let lags = json!([["r1", 0, true], ["r2", 3, true], ["r3", 4_511, true]]);
-            let held =
+            let reported =
                 json!({ "shard": "g1", "leader": "n1", "epoch": 2, "serving": serving, "bytes": [0, 0], "lags": lags });
-            serde_json::from_value(held).unwrap()
+            serde_json::from_value(reported).unwrap()
         };
         let replicas = (1..=3).map(|id| ReplicaView::new(ReplicaId(id), NodeId(id), None)).collect();
         let (leader, applied, state_hash, voter_sets) = Default::default();

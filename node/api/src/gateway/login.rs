@@ -138,7 +138,7 @@ pub async fn audit_login(
     };
     let unavailable =
         |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log is temporarily unavailable", AUDIT_RETRY);
-    audit::write(cluster, site, entry).await.map(drop).map_err(unavailable)
+    cluster.write_audit(site, entry).await.map(drop).map_err(unavailable)
 }
 
 /// Returns the client's `User-Agent`, for the list of logins.

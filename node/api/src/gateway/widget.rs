@@ -86,7 +86,7 @@ pub async fn site_key(app: Data<App>, site: Path<String>) -> Result<HttpResponse
 }
 
 async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
-    let mut appearance = last_known::of_site(app, site).await?;
+    let mut appearance = last_known::of_site(app, site, None).await?;
     let Staffing { closed_until_ms, seats, teams, has_triggers, reply_minutes } = load_staffing(app, site).await?;
     let offered: BTreeSet<TeamId> = std::mem::take(&mut appearance.teams).into_iter().collect();
     // The list of allowed pages stays secret: a page only learns from response headers whether it is allowed.
@@ -147,7 +147,7 @@ struct Staffing {
 
 /// While the desk is down, no agent can be assigned, so the site appears open with nobody online.
 async fn load_staffing(app: &Data<App>, site: SiteId) -> Result<Staffing, Problem> {
-    if last_known::is_desk_down(app, site) {
+    if app.cluster.is_desk_down(site) {
         return Ok(Staffing::default());
     }
     let DeskView { closed_until_ms, seats, teams, .. } = desk::show(app.clone(), Tenant(site)).await?.into_inner();

@@ -288,7 +288,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
     let actor = caller.actor();
     let act = AuditAct {
         act: audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?,
-        phase: AuditPhase::Told { status: StatusCode::NO_CONTENT.as_u16() },
+        phase: AuditPhase::Single { status: StatusCode::NO_CONTENT.as_u16() },
         who: actor.who,
         role: actor.role.to_owned(),
         address: audit::address_text(node_base::util::client_address::of(request, &app.trusted_proxies)),
@@ -299,7 +299,7 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
         body: None,
     };
     let cluster = app.cluster.clone();
-    match app.on_raft(async move { audit::write(&cluster, actor.chain, act).await }).await {
+    match app.on_raft(async move { cluster.write_audit(actor.chain, act).await }).await {
         Some(Ok(_)) => Ok(()),
         _ => Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was sent: try again")),
     }

@@ -48,6 +48,7 @@ fn login_routes() -> Vec<Route<Access>> {
         Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reactivate an agent", || {
             web::put().to(accounts::suspend)
         })
+        .works_without_desk()
         .audited()
         .takes::<accounts::SuspendBody>()
         .answers::<accounts::SuspendBody>(200),
@@ -62,6 +63,7 @@ fn login_routes() -> Vec<Route<Access>> {
         Route::delete("/v1/agents/{agent}/logins", people, "agents log-out", "Sign an agent out everywhere", || {
             web::delete().to(accounts::end_logins)
         })
+        .works_without_desk()
         .audited(),
         Route::post(
             "/v1/agents/{agent}/link",

@@ -366,6 +366,7 @@ fn people_routes() -> Vec<Route<Access>> {
             "Revoke an API key",
             || web::delete().to(keys::revoke),
         )
+        .works_without_desk()
         .audited(),
     ]
 }

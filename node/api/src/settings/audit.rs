@@ -83,7 +83,7 @@ mod tests {
             AuditPhase::Begun,
             AuditPhase::Done { begun: 6, status: 204 },
             AuditPhase::Refused { status: 403 },
-            AuditPhase::Told { status: 200 },
+            AuditPhase::Single { status: 200 },
         ] {
             let act = AuditAct {
                 act: 9,

@@ -50,6 +50,6 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, 
     if url.is_none() {
         store(None).await?;
     }
-    app.public_sites.forget(site);
+    app.public_sites.reload(&app, site).await;
     Ok(Json(LogoView { logo: url }))
 }

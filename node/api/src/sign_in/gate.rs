@@ -21,7 +21,7 @@ use proto::model::audit::AuditPhase;
 use serde::{Deserialize, Serialize};
 use signin::signer::Signed;
 
-pub(super) const SIGNED_IN: AuditPhase = AuditPhase::Told { status: 200 };
+pub(super) const SIGNED_IN: AuditPhase = AuditPhase::Single { status: 200 };
 
 /// What the agent has proved so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -14,9 +14,12 @@ use proto::ids::SiteId;
 use proto::log::command::Target;
 use proto::model::resources::{Item, ItemKind};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// No page can have this origin. An empty list would allow every page.
+const NO_ORIGIN: &str = "https://none.invalid";
 
 /// Requests the appearance that a node's replica has stored, whether or not it leads.
 #[derive(Debug, Serialize, Deserialize)]
@@ -30,21 +33,30 @@ impl PeerRequest for LastAppearanceRequest {
     type Response = (u64, Appearance);
 }
 
-/// Whether the shard of a site's desk has lost its quorum.
-pub fn is_desk_down(app: &App, site: SiteId) -> bool {
-    !app.cluster.missing_for(app.cluster.router.shard_of(Target::Desk(site))).is_empty()
-}
-
-/// The current appearance, or the newest one that remains while the desk is down.
+/// The current appearance, or the newest one that remains while the desk is down. That one may be older than
+/// `cached`, so it allows only the origins that both allow.
 /// # Errors
 /// The shard has no leader, and no replica responds.
-pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
-    if !is_desk_down(app, site) {
+pub async fn of_site(app: &App, site: SiteId, cached: Option<&Appearance>) -> Result<Appearance, Problem> {
+    if !app.cluster.is_desk_down(site) {
         return super::of_site(app, site).await;
     }
     let responses = ask_responsive(app, &LastAppearanceRequest { site }, RESPONSE_TIMEOUT).await;
     let newest = responses.into_iter().map(|(_, response)| response).max_by_key(|(applied, _)| *applied);
-    newest.map(|(_, appearance)| appearance).ok_or_else(unavailable)
+    let (_, newest) = newest.ok_or_else(unavailable)?;
+    Ok(Appearance {
+        origins: cached.map_or(newest.origins.clone(), |cached| shared_origins(cached, &newest)),
+        ..newest
+    })
+}
+
+/// The origins that both allow.
+fn shared_origins(cached: &Appearance, stored: &Appearance) -> Vec<String> {
+    let listed: BTreeSet<&String> = cached.origins.iter().chain(&stored.origins).collect();
+    let has_list = !listed.is_empty();
+    let shared = listed.into_iter().filter(|origin| cached.allows(origin) && stored.allows(origin));
+    let shared: Vec<String> = shared.cloned().collect();
+    if shared.is_empty() && has_list { vec![NO_ORIGIN.to_owned()] } else { shared }
 }
 
 /// Reads this node's replica. May wait for the disk.
@@ -60,4 +72,30 @@ pub fn on_this_node(node: &ClusterNode, site: SiteId) -> Result<(u64, Appearance
 
 fn unavailable() -> Problem {
     Problem::unavailable("the site's shard has no leader right now: try again in a moment")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_origin_is_allowed_only_if_cache_and_replica_allow_it() {
+        let (a, b, any_shop, one_shop) = ("https://a.example", "https://b.example", "https://*.shop", "https://x.shop");
+        let of = |origins: &[&str]| Appearance {
+            origins: origins.iter().map(ToString::to_string).collect(),
+            ..Appearance::default()
+        };
+        let cases: [[&[&str]; 3]; 7] = [
+            [&[], &[], &[]],
+            [&[a], &[], &[a]],
+            [&[], &[a], &[a]],
+            [&[a], &[a, b], &[a]],
+            [&[a], &[b], &[NO_ORIGIN]],
+            [&[one_shop], &[any_shop], &[one_shop]],
+            [&[a, any_shop], &[any_shop], &[any_shop]],
+        ];
+        for [cached, stored, expected] in cases {
+            assert_eq!(shared_origins(&of(cached), &of(stored)), expected, "{cached:?} and {stored:?}");
+        }
+    }
 }

@@ -51,6 +51,11 @@ impl<T> SiteCache<T> {
         }
     }
 
+    /// The cached value, however old it is.
+    fn peek(&self, site: SiteId) -> Option<Arc<T>> {
+        self.entries.lock().get(&site).map(|(_, value)| value.clone())
+    }
+
     fn put(&self, site: SiteId, value: Arc<T>) -> Arc<T> {
         let mut entries = self.entries.lock();
         if entries.len() >= SITES_MAX {
@@ -95,7 +100,8 @@ impl PublicSites {
     /// # Errors
     /// Nothing is cached, and no replica of the desk responds.
     pub async fn appearance(&self, app: &App, site: SiteId) -> Result<Arc<Appearance>, Problem> {
-        self.appearances.get(site, last_known::of_site(app, site)).await
+        let load = async { last_known::of_site(app, site, self.appearances.peek(site).as_deref()).await };
+        self.appearances.get(site, load).await
     }
 
     pub async fn widget(
@@ -118,10 +124,17 @@ impl PublicSites {
         self.reply_times.get(site, load).await.ok().and_then(|pace| *pace)
     }
 
-    /// Invalidates the cached appearance and widget after a change on this node.
+    /// Invalidates the cached widget after a change on this node.
     pub fn forget(&self, site: SiteId) {
-        self.appearances.forget(site);
         self.widgets.forget(site);
+    }
+
+    /// Reloads the appearance after a change on this node. An empty cache could be filled from a replica that is behind.
+    pub async fn reload(&self, app: &App, site: SiteId) {
+        if let Ok(appearance) = super::of_site(app, site).await {
+            self.appearances.put(site, Arc::new(appearance));
+        }
+        self.forget(site);
     }
 
     pub fn picture(&self, key: (AgentId, u64)) -> Option<Bytes> {

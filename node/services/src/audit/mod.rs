@@ -19,13 +19,13 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::middleware::Next;
 use actix_web::web::{Bytes, Data};
 use chat::limits::AUDIT_TARGET_BYTES_MAX;
-use cluster::node::ClusterNode;
+use cluster::node::AuditWriteError;
 use node_base::http::problem::{Problem, too_large};
 use node_base::util::client_address;
+use node_sockets::calls::quorum::no_majority;
 use proto::ids::SiteId;
-use proto::log::command::{Command, Target, TokenHash};
+use proto::log::command::{Target, TokenHash};
 use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
-use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -131,7 +131,9 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         return idempotency::pass_on(app, route, bearer, request, next).await;
     }
     let shard = app.cluster.router.shard_of(Target::Desk(actor.chain));
-    let no_majority = node_sockets::calls::quorum::no_majority(&app.cluster, shard).await;
+    // A site's chain is in the shard of its desk, which most of the site's routes also change.
+    let can_queue = app.cluster.can_queue_audit() && (actor.chain == OPERATORS || route.works_without_desk);
+    let no_majority = if can_queue && !route.works_alone { None } else { no_majority(&app.cluster, shard).await };
     if let Some(why) = &no_majority
         && route.works_alone
     {
@@ -180,32 +182,12 @@ async fn begin<A>(
         restore_body(request, body);
     }
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
-    match app.on_raft(async move { write(&cluster, chain, first).await }).await {
+    match app.on_raft(async move { cluster.write_audit(chain, first).await }).await {
         Some(Ok(seq)) => Ok((act, seq)),
         Some(Err(AuditWriteError::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
         Some(Err(AuditWriteError::Unavailable)) | None => {
             Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was changed: try again"))
         }
-    }
-}
-
-/// Why an entry was not written. After `Unavailable`, it may still have been written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AuditWriteError {
-    Refused,
-    Unavailable,
-}
-
-/// Writes an entry and returns its seq.
-/// # Errors
-/// The chain's shard cannot write now, or refuses the entry.
-pub async fn write(cluster: &ClusterNode, chain: SiteId, act: AuditAct) -> Result<u64, AuditWriteError> {
-    let shard = cluster.router.shard_of(Target::Desk(chain));
-    let command = Command::Audit { site: chain, act: Box::new(act) };
-    match cluster.router.call(shard, ShardCall::Propose(command)).await {
-        ShardReply::Audited { seq } => Ok(seq),
-        ShardReply::Refused(_) => Err(AuditWriteError::Refused),
-        _ => Err(AuditWriteError::Unavailable),
     }
 }
 
@@ -220,7 +202,7 @@ fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<
     Some(app.runtime.spawn(async move {
         let until = Instant::now() + RESULT_RETRY_PERIOD;
         loop {
-            match write(&cluster, chain, act.clone()).await {
+            match cluster.write_audit(chain, act.clone()).await {
                 Ok(_) => break,
                 Err(AuditWriteError::Unavailable) if Instant::now() < until => {
                     tokio::time::sleep(RESULT_RETRY_INTERVAL).await

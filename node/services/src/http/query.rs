@@ -82,6 +82,9 @@ fn reason(error: &QueryPayloadError, numbers: Option<&NumberParameters>, query: 
         other => other.to_string(),
     };
     // These errors name neither the parameter nor its value.
+    if message.contains("was not `true` or `false`") {
+        return "a boolean parameter must be `true` or `false`".into();
+    }
     if !["invalid digit", "parse integer", "number too"].iter().any(|part| message.contains(part)) {
         return message;
     }

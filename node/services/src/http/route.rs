@@ -98,6 +98,8 @@ pub struct Route<A = Role> {
     pub is_once: bool,
     /// The route helps to diagnose an outage, so it runs even while the audit log has no majority.
     pub works_alone: bool,
+    /// The route does not use the site's desk, so it runs even while the desk's shard has no majority.
+    pub works_without_desk: bool,
     /// Whether the audit log records it. If `None`, only writes are recorded.
     pub audit: Option<bool>,
     /// The body contains a password.
@@ -133,6 +135,7 @@ impl<A> Route<A> {
             is_secret: false,
             is_once: false,
             works_alone: false,
+            works_without_desk: false,
             audit: None,
             has_password: false,
             has_file: false,
@@ -241,6 +244,11 @@ impl<A> Route<A> {
 
     pub fn works_alone(mut self) -> Route<A> {
         self.works_alone = true;
+        self
+    }
+
+    pub fn works_without_desk(mut self) -> Route<A> {
+        self.works_without_desk = true;
         self
     }
 

@@ -113,7 +113,7 @@ impl<T: SiteList> SiteLists<T> {
 async fn fetch<T: SiteList>(node: &ClusterNode, site: SiteId) -> Option<T> {
     let shard = node.router.shard_of(Target::Desk(site));
     // A call to a shard without a quorum would only time out, and hold up visitors of shards that work.
-    if !node.missing_for(shard).is_empty() {
+    if node.is_desk_down(site) {
         return None;
     }
     match node.router.call(shard, ShardCall::Resources { site, kind: T::KIND }).await {

@@ -1,0 +1,94 @@
+//! Holds audit entries while the shard of their chain is unavailable, so that administration continues.
+//! Invariant: a full queue refuses new actions before it refuses the results of those that have begun.
+
+use super::rows::QueuedAuditRow;
+use super::state::{MetaState, refused};
+use super::stored::audit_queue_id;
+use proto::ids::SiteId;
+use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
+use proto::peer::MetaReply;
+
+/// A chain's queue accepts new actions while it has fewer entries than this. The queues of all sites together have the
+/// same limit, so that they cannot block the operators.
+const QUEUED_MAX: usize = 10_000;
+
+impl MetaState {
+    /// The oldest queued entry of the first chain that has any, starting at `from`.
+    pub fn next_queued_audit(&self, from: SiteId) -> Option<(SiteId, &QueuedAuditRow)> {
+        self.audit_queue.range((from, 0)..).next().map(|((chain, _), row)| (*chain, row))
+    }
+
+    pub(super) fn queue_audit(&mut self, now_ms: u64, chain: SiteId, act: AuditAct) -> MetaReply {
+        if !chat::fits_audit_limits(&act) {
+            return refused("the audit entry is too large");
+        }
+        let mut queued = self.audit_queue.range((chain, 0)..=(chain, u64::MAX));
+        if queued.clone().any(|(_, row)| row.act == act) {
+            return MetaReply::Done;
+        }
+        let limit = match act.phase {
+            AuditPhase::Refused { .. } => QUEUED_MAX / 10,
+            AuditPhase::Begun | AuditPhase::Single { .. } => QUEUED_MAX,
+            AuditPhase::Done { .. } => QUEUED_MAX * 2,
+        };
+        let shares_limit = |(other, _): &&(SiteId, u64)| (*other == OPERATORS) == (chain == OPERATORS);
+        if self.audit_queue.keys().filter(shares_limit).count() >= limit {
+            return refused("the audit queue is full");
+        }
+        let key = (chain, queued.next_back().map_or(0, |((_, last), _)| last.saturating_add(1)));
+        self.audit_queue.insert(key, QueuedAuditRow { at_ms: now_ms, act });
+        self.changed(b'Q', &audit_queue_id(key));
+        MetaReply::Done
+    }
+
+    pub(super) fn dequeue_audit(&mut self, chain: SiteId, act: u128, phase: AuditPhase) -> MetaReply {
+        let oldest = self.audit_queue.range((chain, 0)..=(chain, u64::MAX)).next();
+        if let Some((&key, _)) = oldest.filter(|(_, row)| (row.act.act, row.act.phase) == (act, phase)) {
+            self.audit_queue.remove(&key);
+            self.changed(b'Q', &audit_queue_id(key));
+        }
+        MetaReply::Done
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    const SITE: SiteId = SiteId(1);
+    const DONE: AuditPhase = AuditPhase::Done { begun: 0, status: 200 };
+
+    pub(crate) fn entry(act: u128, phase: AuditPhase) -> AuditAct {
+        let text = || "x".to_owned();
+        let (who, role, address, node) = (text(), text(), text(), text());
+        AuditAct { act, phase, who, role, address, node, method: text(), route: text(), target: text(), body: None }
+    }
+
+    #[test]
+    fn retries_change_nothing_and_the_order_survives_a_restart() {
+        let mut state = MetaState::default();
+        for (now_ms, phase) in [(1, AuditPhase::Begun), (2, AuditPhase::Begun), (3, DONE), (4, DONE)] {
+            assert_eq!(state.queue_audit(now_ms, SITE, entry(7, phase)), MetaReply::Done);
+        }
+        let mut reloaded = MetaState::default();
+        state.take_changes().into_iter().for_each(|(key, row)| reloaded.load(&key, &row.unwrap()).unwrap());
+        assert_eq!(reloaded.rows(), state.rows());
+        for (at_ms, phase) in [(1, AuditPhase::Begun), (3, DONE)] {
+            let oldest = QueuedAuditRow { at_ms, act: entry(7, phase) };
+            assert_eq!(reloaded.next_queued_audit(OPERATORS), Some((SITE, &oldest)));
+            reloaded.dequeue_audit(SITE, 7, phase);
+            reloaded.dequeue_audit(SITE, 7, phase);
+        }
+        assert_eq!(reloaded.next_queued_audit(OPERATORS), None);
+    }
+
+    #[test]
+    fn full_sites_can_add_results_and_do_not_block_operators() {
+        let mut state = MetaState::default();
+        let row = QueuedAuditRow { at_ms: 1, act: entry(0, AuditPhase::Begun) };
+        state.audit_queue.extend((0..QUEUED_MAX as u64).map(|position| ((SITE, position), row.clone())));
+        let mut accepts = |chain, phase| state.queue_audit(2, chain, entry(1, phase)) == MetaReply::Done;
+        assert!(!accepts(SITE, AuditPhase::Begun) && !accepts(SiteId(2), AuditPhase::Begun));
+        assert!(accepts(SITE, DONE) && accepts(OPERATORS, AuditPhase::Begun));
+    }
+}
