@@ -29,7 +29,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let is_smaller = encoder.read_to_end(&mut compressed)? * 10 <= bytes.len() * 9;
             Ok(if is_smaller { format!("Some({})", include(extension, &compressed)?) } else { "None".into() })
         };
-        let brotli = variant("br", &mut brotli::CompressorReader::new(&bytes[..], 4096, BROTLI_QUALITY, BROTLI_WINDOW_BITS))?;
+        let brotli =
+            variant("br", &mut brotli::CompressorReader::new(&bytes[..], 4096, BROTLI_QUALITY, BROTLI_WINDOW_BITS))?;
         let gzip = variant("gz", &mut flate2::read::GzEncoder::new(&bytes[..], flate2::Compression::best()))?;
         let (etag, plain) = (format!("\"{hash}\""), include("plain", &bytes)?);
         writeln!(table, "({path:?}, {content_type:?}, {etag:?}, {plain}, {brotli}, {gzip}),")?;

@@ -3,7 +3,7 @@ import { desk } from '../ui/icons.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-/** Shown to agents, whose role may use none of the admin pages. */
+/** Shown to users with the agent role, which has no access to the admin pages. */
 export function AccessDenied() {
   const t = useWords()
   const site = useSite()

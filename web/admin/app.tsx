@@ -35,16 +35,16 @@ export function App({ nodes, locale }: AppProps) {
   const [wasSignedOut, setSignedOut] = useState(false)
   useTheme()
   const open = (account: Account) => {
-    const opened = new Site(account, nodes, isForced => {
+    const nextSite = new Site(account, nodes, isForced => {
       setSignedOut(isForced)
       setSite(null)
     })
     setProblem(null)
-    opened.start().then(
-      () => setSite(opened),
+    nextSite.start().then(
+      () => setSite(nextSite),
       async error => {
-        const found = await toProblem(error)
-        if (found.status !== 401) setProblem(found)
+        const startProblem = await toProblem(error)
+        if (startProblem.status !== 401) setProblem(startProblem)
       },
     )
   }

@@ -18,15 +18,15 @@ import { useWords } from './words.ts'
 export function Layout() {
   const t = useWords()
   const pages = pagesFor(useSite().role)
-  const shown = useHashRoute()
+  const sectionId = useHashRoute()
   const [isMenuOpen, setMenuOpen] = useState(false)
   const main = useRef<HTMLElement>(null)
-  const section = sections.find(({ id }) => id === shown)
-  const page = pages.find(each => each.sections.some(({ id }) => id === shown))
+  const section = sections.find(({ id }) => id === sectionId)
+  const page = pages.find(each => each.sections.some(({ id }) => id === sectionId))
   useEffect(() => {
     setMenuOpen(false)
     main.current?.scrollTo(0, 0)
-  }, [shown])
+  }, [sectionId])
   useEffect(() => {
     const closeOnEscape = (event: KeyboardEvent) => event.key === 'Escape' && setMenuOpen(false)
     addEventListener('keydown', closeOnEscape)
@@ -49,15 +49,15 @@ export function Layout() {
       </header>
       <Navigation pages={pages} page={page} />
       <main class="pane" ref={main} aria-label={t(page.name)}>
-        <Onboarding section={shown} />
+        <Onboarding section={sectionId} />
         {page.sections.length > 1 && (
           <nav class="segmented page-tabs" aria-label={t(page.name)}>
             {page.sections.map(({ id, name }) => (
               <a
                 key={id}
                 href={`#${id}`}
-                class={id === shown ? 'active' : ''}
-                aria-current={id === shown ? 'page' : undefined}
+                class={id === sectionId ? 'active' : ''}
+                aria-current={id === sectionId ? 'page' : undefined}
               >
                 {t(name)}
               </a>

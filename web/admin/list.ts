@@ -1,6 +1,6 @@
 // Chrome 94 and Safari 15.4 have no `with` or `toSpliced` on arrays.
 
-/** Returns a copy with another item at `at`. An index one past the end appends the item. */
+/** Returns a copy with the item at `index` replaced. An index one past the end appends the item. */
 export const replaceAt = <T>(list: readonly T[], index: number, item: T): T[] => [
   ...list.slice(0, index),
   item,

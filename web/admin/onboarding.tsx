@@ -23,7 +23,7 @@ export function Onboarding({ section }: { section: string }) {
   const step = STEPS[current]
   if (!isOn || !step?.[1]) return null
   const next = STEPS[current + 1]
-  const end = () => {
+  const finish = () => {
     sessionStorage.removeItem(STORAGE_KEY)
     setOn(false)
   }
@@ -54,11 +54,11 @@ export function Onboarding({ section }: { section: string }) {
             {t('setup.next', { step: t(`setup.${next[0]}`) })}
           </a>
         ) : (
-          <a class="btn primary" href="../console/" onClick={end}>
+          <a class="btn primary" href="../console/" onClick={finish}>
             {t('setup.open_console')}
           </a>
         )}
-        <button type="button" class="btn" onClick={end}>
+        <button type="button" class="btn" onClick={finish}>
           {t('setup.skip')}
         </button>
       </p>

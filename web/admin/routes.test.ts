@@ -139,6 +139,6 @@ it('every route has a page, or a reason why it has none', () => {
   expect(patterns.filter(pattern => !routes.some(route => matches(route, pattern)))).toEqual([])
 })
 
-it('every section has its routes', () => {
+it('every section is listed in PAGES', () => {
   expect(Object.keys(PAGES).sort()).toEqual(sections.map(({ id }) => id).sort())
 })

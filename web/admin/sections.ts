@@ -165,8 +165,8 @@ export const pagesFor = (role: Role): Page[] =>
     return first ? [{ ...page, sections: [first, ...others] }] : []
   })
 
-/** Returns the section for a URL fragment, or the role's start page if there is none that the role may use. */
-export function sectionAt(hash: string, role: Role): string {
+/** Returns the section for a URL fragment, or the role's start page if the section is unknown or not allowed. */
+export function sectionForHash(hash: string, role: Role): string {
   // The last match is the longest, because "bots/knowledge" is listed after "bots".
   const found = findLast(sections, ({ id }) => `${hash}/`.startsWith(`#${id}/`))
   return found?.roles.includes(role) ? found.id : ADMINS.includes(role) ? 'appearance' : 'reports'

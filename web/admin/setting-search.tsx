@@ -6,7 +6,7 @@ import { KeyboardHints } from '../ui/keyboard-hints.tsx'
 import { keyLabels } from '../ui/keys.ts'
 import { type Group, type Option, Picker } from '../ui/picker.tsx'
 import { pagesFor } from './sections.ts'
-import { settingsIn } from './settings-index.ts'
+import { settingsBySection } from './settings-index.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
@@ -54,8 +54,8 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   )
   const settings: Option[] = pages.flatMap(page =>
     page.sections.flatMap(({ id, name }) =>
-      (settingsIn[id] ?? []).map(setting => {
-        const [label, shown] = typeof setting === 'string' ? [setting, setting] : setting
+      (settingsBySection[id] ?? []).map(setting => {
+        const [label, targetLabel] = typeof setting === 'string' ? [setting, setting] : setting
         return {
           key: `${id} ${label}`,
           text: t(label),
@@ -63,7 +63,7 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
           hint: t(name),
           pick: () => {
             navigate(id)
-            revealSetting(t(shown))
+            revealSetting(t(targetLabel))
           },
         }
       }),

@@ -5,7 +5,7 @@ import type { AdminKey } from './words.ts'
 type Setting = AdminKey | readonly [AdminKey, AdminKey]
 
 /** The settings of each section, by section ID. Other sections can be found only by their name. */
-export const settingsIn: Readonly<Record<string, readonly Setting[]>> = {
+export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   appearance: [
     'appearance.name',
     'appearance.logo',

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { sectionAt } from './sections.ts'
+import { sectionForHash } from './sections.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
@@ -7,7 +7,7 @@ import { useWords } from './words.ts'
 export function useHashRoute(): string {
   const site = useSite()
   const t = useWords()
-  const read = () => sectionAt(location.hash, site.role)
+  const read = () => sectionForHash(location.hash, site.role)
   const [section, setSection] = useState(read)
   const currentId = useRef(section)
   useEffect(() => {

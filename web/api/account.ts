@@ -9,8 +9,8 @@ export interface Account {
   token: string
 }
 
-const ACCOUNT = 'everdesk.console'
-const LAST = 'everdesk.console.last'
+const ACCOUNT_KEY = 'everdesk.console'
+const LAST_LOGIN_KEY = 'everdesk.console.last'
 
 /** Returns null if the browser blocks storage. A login then lasts only until the page unloads. */
 function read<T>(key: string): T | null {
@@ -28,42 +28,42 @@ function write(key: string, value: unknown) {
   } catch {}
 }
 
-export const loadAccount = () => read<Account>(ACCOUNT)
-export const saveAccount = (account: Account) => write(ACCOUNT, account)
+export const loadAccount = () => read<Account>(ACCOUNT_KEY)
+export const saveAccount = (account: Account) => write(ACCOUNT_KEY, account)
 
 /** Clears the account only if it still has this token, because another tab may have signed in since. */
 export function clearAccount(token: string): void {
-  if (loadAccount()?.token === token) write(ACCOUNT, null)
+  if (loadAccount()?.token === token) write(ACCOUNT_KEY, null)
 }
 
 /** Returns the last site and username, to prefill the sign-in form. */
-export const lastLogin = () => read<{ site: string; name: string }>(LAST) ?? { site: '', name: '' }
+export const lastLogin = () => read<{ site: string; name: string }>(LAST_LOGIN_KEY) ?? { site: '', name: '' }
 
 /** Rejects with `ApiError`. */
 export async function login(nodes: readonly string[], site: string, name: string, password: string): Promise<Account> {
-  const answer = await requestAnyNode(nodes, 'agents/login', {
+  const response = await requestAnyNode(nodes, 'agents/login', {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ site, name, password }),
   })
-  const { agent, token } = await answer.json()
+  const { agent, token } = await response.json()
   const account = { site, name, agent, token }
   saveAccount(account)
-  write(LAST, { site, name })
+  write(LAST_LOGIN_KEY, { site, name })
   return account
 }
 
 /** Creates the first site and its owner from a setup link, and signs the owner in. Rejects with `ApiError`. */
 export async function createFirstSite(
   nodes: readonly string[],
-  start: { link: string; site: string; name: string; password: string },
+  setup: { link: string; site: string; name: string; password: string },
 ): Promise<Account> {
-  const answer = await requestAnyNode(nodes, 'setup', {
+  const response = await requestAnyNode(nodes, 'setup', {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify(start),
+    body: JSON.stringify(setup),
   })
-  return saveLogin(nodes, (await answer.json()).token)
+  return saveLogin(nodes, (await response.json()).token)
 }
 
 /** Matches the URL fragment of a password link, and captures its token. */
@@ -74,12 +74,12 @@ export const linkFromUrl = () => LINK.exec(location.hash)?.[1] ?? null
 
 /** Sets the password of the link's account, and signs the user in. Rejects with `ApiError`. */
 export async function setPasswordByLink(nodes: readonly string[], link: string, password: string): Promise<Account> {
-  const answer = await requestAnyNode(nodes, 'agents/password', {
+  const response = await requestAnyNode(nodes, 'agents/password', {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ link, password }),
   })
-  return saveLogin(nodes, (await answer.json()).token)
+  return saveLogin(nodes, (await response.json()).token)
 }
 
 /** The ticket for the second step, if a sign-in was rejected because it needs a second factor. */
@@ -90,6 +90,6 @@ export async function saveLogin(nodes: readonly string[], token: string): Promis
   const me = await (await requestAnyNode(nodes, 'me', { headers: { Authorization: `Bearer ${token}` } })).json()
   const account = { site: me.site, name: me.agent.name, agent: me.agent.agent, token }
   saveAccount(account)
-  write(LAST, { site: account.site, name: account.name })
+  write(LAST_LOGIN_KEY, { site: account.site, name: account.name })
   return account
 }

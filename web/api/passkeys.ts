@@ -8,7 +8,7 @@ const IP_ADDRESS = /^([\d.]+|\[.*\])$/
 /** Passkeys need a secure context and a domain name. */
 export const canUsePasskeys = () => 'PublicKeyCredential' in window && !IP_ADDRESS.test(location.hostname)
 
-/** `name`: the account's name in the browser's list of passkeys. Rejects with `DOMException`. */
+/** `name` is the account's name in the browser's list of passkeys. Rejects with `DOMException`. */
 export async function createPasskey(
   { passkey_challenge, passkey_user }: SiteResponse<'Confirmation'>,
   name: string,
@@ -26,7 +26,7 @@ export async function createPasskey(
     },
   })) as PublicKeyCredential
   const response = credential.response as AuthenticatorAttestationResponse
-  // Firefox has this method from version 119.
+  // Firefox has supported this method only since version 119.
   const publicKey = response.getPublicKey?.()
   if (!publicKey) throw new DOMException('the browser returned no public key', 'NotSupportedError')
   return {

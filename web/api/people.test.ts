@@ -12,8 +12,8 @@ const agent = (id: string, name: string, more: Partial<AgentView> = {}): AgentVi
   ...more,
 })
 
-it('colleagues are called as visitors know them, and told apart where that is the same', () => {
-  const told = peopleFrom(
+it('uses display names, and adds the username to duplicates', () => {
+  const people = peopleFrom(
     [
       agent('a0', 'ann', { display_name: 'Alder', picture: '/v1/pictures/a0/1' }),
       agent('a1', 'ben', { display_name: 'Fern' }),
@@ -22,6 +22,6 @@ it('colleagues are called as visitors know them, and told apart where that is th
     ],
     'http://node/',
   )
-  expect(told.map(({ name }) => name)).toEqual(['Alder', 'Fern (ben)', 'cy', 'Fern'])
-  expect(told[0]?.picture).toBe('http://node/v1/pictures/a0/1')
+  expect(people.map(({ name }) => name)).toEqual(['Alder', 'Fern (ben)', 'cy', 'Fern'])
+  expect(people[0]?.picture).toBe('http://node/v1/pictures/a0/1')
 })

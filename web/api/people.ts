@@ -4,16 +4,16 @@ import type { SiteResponse } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
 import type { AgentView, Person } from './types.ts'
 
-const PAGE = 200
+const PAGE_SIZE = 200
 
 export async function fetchPeople(api: SiteApi): Promise<Person[]> {
-  const found: AgentView[] = []
+  const agents: AgentView[] = []
   for (let next: string | null = ''; next !== null; ) {
-    const page: SiteResponse<'Agents'> = await api.get(`agents?limit=${PAGE}${next && `&after=${next}`}`)
-    found.push(...page.agents)
+    const page: SiteResponse<'Agents'> = await api.get(`agents?limit=${PAGE_SIZE}${next && `&after=${next}`}`)
+    agents.push(...page.agents)
     next = page.next
   }
-  return peopleFrom(found, api.nodes[0])
+  return peopleFrom(agents, api.nodes[0])
 }
 
 /** Appends the username to duplicate display names. Picture URLs are resolved against `node`. */
@@ -23,13 +23,13 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
   for (const agent of agents) counts.set(nameOf(agent), (counts.get(nameOf(agent)) ?? 0) + 1)
   return agents.map(({ agent, name: login, display_name, picture, role, suspended }) => {
     const name = display_name || login
-    const isAlone = counts.get(name) === 1 || name === login
+    const isUnambiguous = counts.get(name) === 1 || name === login
     return {
       agent,
       login,
       role,
       suspended,
-      name: isAlone ? name : `${name} (${login})`,
+      name: isUnambiguous ? name : `${name} (${login})`,
       picture: resolveUrl(node, picture),
     }
   })

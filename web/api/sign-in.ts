@@ -1,4 +1,4 @@
-// The requests that complete a sign-in without a login. All of them reject with `ApiError`.
+// The unauthenticated requests that complete a sign-in. All of them reject with `ApiError`.
 import { requestAnyNode } from '../protocol/api.ts'
 import { getPasskey } from './passkeys.ts'
 import type { SiteResponse } from './schemas.ts'
@@ -23,11 +23,11 @@ export const fetchOptions = async (nodes: Nodes, ticket: string): Promise<Second
 export const sendCode = (nodes: Nodes, ticket: string, code: string) =>
   requestOnce<SiteResponse<'CodeAccepted'>>(nodes, 'agents/login/code', jsonRequest({ ticket, code }))
 
-/** Without `second`, the passkey is the only sign-in step. Also rejects with the errors of `getPasskey`. */
-export async function signInWithPasskey(nodes: Nodes, second?: { ticket: string; ids: readonly string[] }) {
+/** Without `secondStep`, the passkey is the only sign-in step. Also rejects with the errors of `getPasskey`. */
+export async function signInWithPasskey(nodes: Nodes, secondStep?: { ticket: string; ids: readonly string[] }) {
   const { challenge }: SiteResponse<'PasskeyChallenge'> = await (await requestChallenge(nodes)).json()
-  const passkey = await getPasskey(challenge, second?.ids)
-  return requestOnce<LoggedIn>(nodes, 'agents/login/passkey', jsonRequest({ ticket: second?.ticket, passkey }))
+  const passkey = await getPasskey(challenge, secondStep?.ids)
+  return requestOnce<LoggedIn>(nodes, 'agents/login/passkey', jsonRequest({ ticket: secondStep?.ticket, passkey }))
 }
 
 /** Sends a single-use credential to one node only. A retry on another node would fail with "already used". */

@@ -2,8 +2,8 @@
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
 import { randomId } from '../protocol/outbox.ts'
 
-const PAUSE_MS = 400
-const PAUSE_MS_MAX = 5000
+const BACKOFF_MS = 400
+const BACKOFF_MS_MAX = 5000
 /** Smaller clock differences are ignored, because the `Date` header has a resolution of one second. */
 const SKEW_MS_MIN = 1500
 
@@ -30,14 +30,14 @@ export class SiteApi {
   }
 
   /** Rejects with `ApiError`. */
-  async get<Answer>(path: string): Promise<Answer> {
+  async get<Result>(path: string): Promise<Result> {
     return (await this.#request(path, {})).json()
   }
 
   /** Returns the resource and its ETag. Pass the ETag to `write`, which sends it as `If-Match`. */
-  async getWithEtag<Answer>(path: string): Promise<{ value: Answer; tag: string | null }> {
-    const answer = await this.#request(path, {})
-    return { value: await answer.json(), tag: answer.headers.get('ETag') }
+  async getWithEtag<Result>(path: string): Promise<{ value: Result; tag: string | null }> {
+    const response = await this.#request(path, {})
+    return { value: await response.json(), tag: response.headers.get('ETag') }
   }
 
   async getFile(path: string): Promise<Blob> {
@@ -45,10 +45,10 @@ export class SiteApi {
   }
 
   /** Sends a write without retrying on errors. `key` makes it idempotent across nodes. A `Blob` is sent unchanged. */
-  async write<Answer>(method: Method, path: string, body?: unknown, key = randomId(12), tag?: string): Promise<Answer> {
+  async write<Result>(method: Method, path: string, body?: unknown, key = randomId(12), tag?: string): Promise<Result> {
     const isFile = body instanceof Blob
     const type = isFile ? body.type || 'application/octet-stream' : 'application/json'
-    const answer = await this.#request(path, {
+    const response = await this.#request(path, {
       method,
       headers: {
         'Idempotency-Key': key,
@@ -57,7 +57,7 @@ export class SiteApi {
       },
       ...(body !== undefined && { body: isFile ? body : JSON.stringify(body) }),
     })
-    return answer.status === 204 ? (undefined as Answer) : answer.json()
+    return response.status === 204 ? (undefined as Result) : response.json()
   }
 
   /** A POST that changes nothing. It has no idempotency key, so that nodes do not store its response. */
@@ -67,14 +67,14 @@ export class SiteApi {
   }
 
   /** Retries with the same idempotency key until the write succeeds, fails permanently, or the client is stopped. */
-  async writeWithRetry<Answer>(method: Method, path: string, body?: unknown): Promise<Answer> {
+  async writeWithRetry<Result>(method: Method, path: string, body?: unknown): Promise<Result> {
     const key = randomId(12)
-    for (let pause = PAUSE_MS; ; pause = Math.min(pause * 2, PAUSE_MS_MAX)) {
+    for (let backoffMs = BACKOFF_MS; ; backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX)) {
       try {
-        return await this.write<Answer>(method, path, body, key)
+        return await this.write<Result>(method, path, body, key)
       } catch (error) {
         if (!isTemporary(error) || this.isStopped) throw error
-        await new Promise(resolve => setTimeout(resolve, pause))
+        await new Promise(resolve => setTimeout(resolve, backoffMs))
       }
     }
   }
@@ -88,8 +88,8 @@ export class SiteApi {
 
   async #renew(body: string) {
     const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` }
-    const answer = await requestAnyNode(this.nodes, 'me/password', { method: 'PUT', headers, body })
-    this.token = (await answer.json()).token
+    const response = await requestAnyNode(this.nodes, 'me/password', { method: 'PUT', headers, body })
+    this.token = (await response.json()).token
   }
 
   /** Waits for any pending password change, then returns whether `token` has been replaced. */
@@ -103,10 +103,10 @@ export class SiteApi {
     const { token } = this
     const headers = { ...init.headers, Authorization: `Bearer ${token}` }
     try {
-      const answer = await requestAnyNode(this.nodes, path, { ...init, headers, cache: 'no-store' })
-      const told = Date.parse(answer.headers.get('Date') ?? '') - Date.now()
-      this.skewMs = Math.abs(told) > SKEW_MS_MIN ? told : 0
-      return answer
+      const response = await requestAnyNode(this.nodes, path, { ...init, headers, cache: 'no-store' })
+      const skewMs = Date.parse(response.headers.get('Date') ?? '') - Date.now()
+      this.skewMs = Math.abs(skewMs) > SKEW_MS_MIN ? skewMs : 0
+      return response
     } catch (error) {
       if (error instanceof ApiError && error.status === 401) {
         if (await this.isRenewed(token)) return this.#request(path, init)

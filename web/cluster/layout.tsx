@@ -12,11 +12,11 @@ const sectionFromUrl = () => sections.find(({ id }) => id === location.hash.repl
 /** The navigation and the open section. */
 export function Layout() {
   const t = useWords()
-  const [section, show] = useState(sectionFromUrl)
+  const [section, setSection] = useState(sectionFromUrl)
   const [isMenuOpen, setMenuOpen] = useState(false)
   useEffect(() => {
     const onHashChange = () => {
-      show(sectionFromUrl())
+      setSection(sectionFromUrl())
       setMenuOpen(false)
     }
     const closeOnEscape = (event: KeyboardEvent) => event.key === 'Escape' && setMenuOpen(false)
@@ -41,7 +41,7 @@ export function Layout() {
         </button>
         <span class="truncate">{t(section.name)}</span>
       </header>
-      <Navigation shown={section.id} />
+      <Navigation currentId={section.id} />
       <main class="pane" aria-label={t(section.name)}>
         <section.View />
       </main>
@@ -49,7 +49,7 @@ export function Layout() {
   )
 }
 
-function Navigation({ shown }: { shown: string }) {
+function Navigation({ currentId }: { currentId: string }) {
   const t = useWords()
   const { signOut, role } = useClusterSession()
   const [isDark, setDark] = useState(() => currentTheme() === 'dark')
@@ -67,8 +67,8 @@ function Navigation({ shown }: { shown: string }) {
           <a
             key={id}
             href={`#/${id}`}
-            class={`nav-item ${id === shown ? 'active' : ''}`}
-            aria-current={id === shown && 'page'}
+            class={`nav-item ${id === currentId ? 'active' : ''}`}
+            aria-current={id === currentId && 'page'}
           >
             <Icon path={icon} size={16} />
             <span class="truncate">{t(name)}</span>

@@ -1,4 +1,4 @@
-// All sections, in sidebar order. They are bundled with the page, because no code can be loaded once its node is down.
+// All sections, in sidebar order. They are bundled with the page, because code cannot be loaded if its node goes down.
 import type { ComponentType } from 'preact'
 import { save, warn } from '../ui/action-icons.ts'
 import { globe, shield } from '../ui/console-icons.ts'

@@ -22,7 +22,7 @@ export const useCluster = (): ClusterState => useStore(useClusterSession().polle
 
 const ROLES: readonly Role[] = ['monitor', 'viewer', 'operator', 'admin']
 
-/** Returns whether the role `has` includes the permissions of `needed`. */
-export const roleIncludes = (has: Role, needed: Role) => ROLES.indexOf(has) >= ROLES.indexOf(needed)
+/** Returns whether `role` includes the permissions of `required`. */
+export const roleIncludes = (role: Role, required: Role) => ROLES.indexOf(role) >= ROLES.indexOf(required)
 
 export const useHasRole = (role: Role) => roleIncludes(useClusterSession().role, role)

@@ -42,7 +42,7 @@ export function App({ nodes, locale, sso, deskOptions }: AppProps) {
       setSignedOut(isForced)
       isOpen.current = false
       setScreen(null)
-      // The next agent who signs in here has not allowed push notifications.
+      // The next agent who signs in here must opt in to push notifications separately.
       dropSubscription().catch(() => {})
     }
     isOpen.current = true

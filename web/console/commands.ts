@@ -30,7 +30,7 @@ export interface Command {
   key?: string
   /** The shortcut waits a moment, in case its letter is the start of a word. */
   isDelayed?: boolean
-  group: 'talk' | 'list' | 'bulk' | 'go' | 'other'
+  group: 'conversation' | 'list' | 'bulk' | 'go' | 'other'
   /** Whether the command is available. Default: always. */
   can?(screen: Screen): boolean
   run(screen: Screen): void
@@ -47,7 +47,7 @@ const viewCommand = (name: ConsoleKey, icon: string, key: string, view: ViewId):
 const assistCommand = (task: AssistTask): Command => ({
   name: `assist.${task}`,
   icon: assistIcon(task),
-  group: 'talk',
+  group: 'conversation',
   can: ({ composer }) => composer?.canAssist(task) ?? false,
   run: ({ composer }) => composer?.assist(task),
 })
@@ -80,8 +80,8 @@ export const COMMANDS: readonly Command[] = [
     key: 'x',
     group: 'list',
     can: ({ selection, lists, state }) =>
-      selection.isAvailable && lists.state.entries.some(({ session }) => session === state.chosen),
-    run: ({ selection, state }) => selection.toggle(state.chosen ?? ''),
+      selection.isAvailable && lists.state.entries.some(({ session }) => session === state.activeSession),
+    run: ({ selection, state }) => selection.toggle(state.activeSession ?? ''),
   },
   {
     name: 'bulk.all',
@@ -109,44 +109,78 @@ export const COMMANDS: readonly Command[] = [
     can: ({ desk }) => desk.state.offers.length > 0,
     run: screen => screen.decline(),
   },
-  { name: 'composer.reply', icon: pen, key: 'r', group: 'talk', can: s => s.can('write'), run: s => s.write('reply') },
-  { name: 'composer.note', icon: note, key: 'n', group: 'talk', can: s => s.can('note'), run: s => s.write('note') },
+  {
+    name: 'composer.reply',
+    icon: pen,
+    key: 'r',
+    group: 'conversation',
+    can: s => s.can('write'),
+    run: s => s.write('reply'),
+  },
+  {
+    name: 'composer.note',
+    icon: note,
+    key: 'n',
+    group: 'conversation',
+    can: s => s.can('note'),
+    run: s => s.write('note'),
+  },
   {
     name: 'action.resolve',
     icon: check,
     key: 'e',
     isDelayed: true,
-    group: 'talk',
+    group: 'conversation',
     can: s => s.can('resolve'),
     run: s => s.resolve(),
   },
-  { name: 'action.snooze', icon: moon, key: 's', group: 'talk', can: s => s.can('snooze'), run: s => s.open('snooze') },
+  {
+    name: 'action.snooze',
+    icon: moon,
+    key: 's',
+    group: 'conversation',
+    can: s => s.can('snooze'),
+    run: s => s.open('snooze'),
+  },
   {
     name: 'action.transfer',
     icon: pass,
     key: 't',
-    group: 'talk',
+    group: 'conversation',
     can: s => s.can('transfer'),
     run: s => s.open('transfer'),
   },
-  { name: 'action.label', icon: tag, key: 'l', group: 'talk', can: s => s.can('note'), run: s => s.open('labels') },
-  { name: 'action.assign_to_me', icon: inbox, group: 'talk', can: s => s.can('take'), run: s => void s.take() },
-  { name: 'action.take_over', icon: eye, group: 'talk', can: s => s.can('takeOver'), run: s => s.takeOver() },
+  {
+    name: 'action.label',
+    icon: tag,
+    key: 'l',
+    group: 'conversation',
+    can: s => s.can('note'),
+    run: s => s.open('labels'),
+  },
+  { name: 'action.assign_to_me', icon: inbox, group: 'conversation', can: s => s.can('take'), run: s => void s.take() },
+  { name: 'action.take_over', icon: eye, group: 'conversation', can: s => s.can('takeOver'), run: s => s.takeOver() },
   {
     name: 'action.start_conversation',
     icon: pen,
-    group: 'talk',
-    can: s => s.can('begin'),
+    group: 'conversation',
+    can: s => s.can('start'),
     run: s => void s.startConversation(),
   },
-  { name: 'action.reopen', icon: undoIcon, group: 'talk', can: s => s.can('reopen'), run: s => void s.reopen() },
+  {
+    name: 'action.reopen',
+    icon: undoIcon,
+    group: 'conversation',
+    can: s => s.can('reopen'),
+    run: s => void s.reopen(),
+  },
   ...ASSIST_TASKS.map(assistCommand),
   {
     name: 'shortcuts.visitor_details',
     icon: person,
     key: 'i',
-    group: 'talk',
-    can: ({ state }) => state.chosen !== null,
+    group: 'conversation',
+    can: ({ state }) => state.activeSession !== null,
     run: screen => screen.toggleVisitor(),
   },
   {
@@ -185,8 +219,8 @@ export const COMMANDS: readonly Command[] = [
     run: screen => screen.openPage('team'),
   },
   { name: 'inbox.search', icon: search, key: 'ctrl k', group: 'other', run: screen => screen.open('palette') },
-  { name: 'shortcuts.show_all', icon: keys, key: '?', group: 'other', run: screen => screen.open('keys') },
-  { name: 'profile.title', icon: person, group: 'other', run: screen => screen.open('you') },
+  { name: 'shortcuts.show_all', icon: keys, key: '?', group: 'other', run: screen => screen.open('shortcuts') },
+  { name: 'profile.title', icon: person, group: 'other', run: screen => screen.open('account') },
   { name: 'action.dark_mode', icon: theme, group: 'other', can: () => currentTheme() === 'light', run: toggleTheme },
   { name: 'action.light_mode', icon: theme, group: 'other', can: () => currentTheme() === 'dark', run: toggleTheme },
 ]

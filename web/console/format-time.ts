@@ -8,7 +8,7 @@ type Unit = 'minute' | 'hour' | 'day'
 /** Formatters are cached, because they are slow to create. */
 const formats = new Map<string, Intl.NumberFormat>()
 
-function inUnits(count: number, unit: Unit, locale: string): string {
+function formatUnit(count: number, unit: Unit, locale: string): string {
   const key = `${locale} ${unit}`
   let format = formats.get(key)
   if (!format) {
@@ -20,9 +20,9 @@ function inUnits(count: number, unit: Unit, locale: string): string {
 
 /** Formats a past time: `now`, `4 min`, `13:47`, `12 Nov`. */
 export function formatTimestamp(at: number, now: number, t: ConsoleTranslator): string {
-  const past = Math.floor((now - at) / 60_000)
-  if (past < 1) return t('now')
-  if (past < 60) return inUnits(past, 'minute', t.locale)
+  const minutes = Math.floor((now - at) / 60_000)
+  if (minutes < 1) return t('now')
+  if (minutes < 60) return formatUnit(minutes, 'minute', t.locale)
   return dayNumber(at) === dayNumber(now)
     ? timeFormats(t.locale).clock(at)
     : timeFormats(t.locale).ago(at, t('now'), now)
@@ -30,18 +30,18 @@ export function formatTimestamp(at: number, now: number, t: ConsoleTranslator): 
 
 /** Formats a waiting time: `4 min`, `2 hr`. */
 export function formatWait(since: number, now: number, t: ConsoleTranslator): string {
-  const past = Math.max(0, Math.floor((now - since) / 60_000))
-  if (past < 1) return t('inbox.under_a_minute')
-  if (past < 60) return inUnits(past, 'minute', t.locale)
-  const unit = past < 1440 ? 'hour' : 'day'
-  const count = Math.floor(past / (unit === 'hour' ? 60 : 1440))
-  return inUnits(count, unit, t.locale)
+  const minutes = Math.max(0, Math.floor((now - since) / 60_000))
+  if (minutes < 1) return t('inbox.under_a_minute')
+  if (minutes < 60) return formatUnit(minutes, 'minute', t.locale)
+  const unit = minutes < 1440 ? 'hour' : 'day'
+  const count = Math.floor(minutes / (unit === 'hour' ? 60 : 1440))
+  return formatUnit(count, unit, t.locale)
 }
 
 /** The time until a response target, or since it passed: `4 min left`, `2 hr overdue`. */
 export function formatSla(due: number, now: number, t: ConsoleTranslator): string {
   const distance = Math.abs(due - now)
-  const time = distance < 60_000 ? `<${inUnits(1, 'minute', t.locale)}` : formatWait(0, distance, t)
+  const time = distance < 60_000 ? `<${formatUnit(1, 'minute', t.locale)}` : formatWait(0, distance, t)
   return t(now > due ? 'sla.overdue' : 'sla.time_left', { time })
 }
 

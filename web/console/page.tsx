@@ -15,8 +15,8 @@ const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.Tea
 export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
   const t = useWords()
   const screen = useScreen()
-  const { refused } = useStore(screen)
-  const { me, isSeated } = useDesk()
+  const { actionError } = useStore(screen)
+  const { me, isSeatLoaded } = useDesk()
   const open = (conversation: string) => screen.select(conversation)
   return (
     <main class="page" aria-label={t(`inbox.${name}`)}>
@@ -24,7 +24,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
         type="button"
         class="icon-button sidebar-toggle"
         aria-label={t('inbox.show_views')}
-        onClick={() => screen.showCover('side')}
+        onClick={() => screen.showOverlay('side')}
       >
         <Icon path={menu} />
       </button>
@@ -38,13 +38,13 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
       {name === 'team' && isSupervisor(me.role) && (
         <TeamPage onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
       )}
-      {name === 'team' && isSeated && !isSupervisor(me.role) && (
+      {name === 'team' && isSeatLoaded && !isSupervisor(me.role) && (
         <div class="empty">
           <h1>{t('empty.team')}</h1>
         </div>
       )}
       <ConnectionBanner />
-      {refused && (
+      {actionError && (
         <p class="banner warn" role="alert">
           {t('transfer.failed')}
         </p>

@@ -3,7 +3,7 @@ import { useWords } from '../ui/console-words.ts'
 import { formatFutureTime } from './format-time.ts'
 import { useDesk, useScreen } from './use-screen.ts'
 
-/** Warns of an open password link. It cannot be dismissed, because nothing else informs the account's owner. */
+/** Warns of a pending password link. It cannot be dismissed, because nothing else informs the account's owner. */
 export function PasswordLinkNotice() {
   const t = useWords()
   const { desk } = useScreen()

@@ -3,13 +3,13 @@ import { filterView } from './desk/views.ts'
 import { formatRoute, parseRoute, type Route } from './route.ts'
 
 it.each<Route>([
-  { place: 'all', session: 'ab12', seq: 7 },
-  { place: 'saved:退款 100%/week', session: 'ab12', seq: null },
-  { place: filterView({ q: 'a&b=c #1', state: 'open,waiting' }), session: null, seq: null },
-  { place: 'customers', session: 'ab12', seq: null },
-  { place: 'team', session: null, seq: null },
-  { place: 'team:t1', session: null, seq: null },
-])('a route survives a URL: $place', route => {
+  { destination: 'all', session: 'ab12', seq: 7 },
+  { destination: 'saved:退款 100%/week', session: 'ab12', seq: null },
+  { destination: filterView({ q: 'a&b=c #1', state: 'open,waiting' }), session: null, seq: null },
+  { destination: 'customers', session: 'ab12', seq: null },
+  { destination: 'team', session: null, seq: null },
+  { destination: 'team:t1', session: null, seq: null },
+])('a route round-trips through a URL: $destination', route => {
   expect(parseRoute(new URL(formatRoute(route), 'https://chat.example').hash)).toEqual(route)
 })
 

@@ -5,7 +5,7 @@ import { isView, type ViewId } from './desk/views.ts'
 export type Page = 'customers' | 'team'
 
 export interface Route {
-  place: ViewId | Page
+  destination: ViewId | Page
   /** The open conversation, or the open customer. */
   session: string | null
   /** The message to scroll to. */
@@ -16,25 +16,26 @@ export interface Route {
 const SESSION = /^[\w-]{1,64}$/
 const SEQ = /^[1-9]\d{0,14}$/
 
-export const isPage = (place: string): place is Page => place === 'customers' || place === 'team'
+export const isPage = (destination: string): destination is Page =>
+  destination === 'customers' || destination === 'team'
 
 /** Invalid parts are ignored. */
 export function parseRoute(hash: string): Route {
   const [first = '', second = '', third = ''] = hash.replace(/^#/, '').split('/')
-  const place = decodePlace(first)
-  const session = place !== 'team' && SESSION.test(second) ? second : null
-  return { place, session, seq: session && !isPage(place) && SEQ.test(third) ? Number(third) : null }
+  const destination = decodeDestination(first)
+  const session = destination !== 'team' && SESSION.test(second) ? second : null
+  return { destination, session, seq: session && !isPage(destination) && SEQ.test(third) ? Number(third) : null }
 }
 
-export function formatRoute({ place, session, seq }: Route): string {
-  const readable = encodeURIComponent(place).replace(/%(3A|3D|26)/g, decodeURIComponent)
+export function formatRoute({ destination, session, seq }: Route): string {
+  const readable = encodeURIComponent(destination).replace(/%(3A|3D|26)/g, decodeURIComponent)
   return `#${[readable, session, seq].filter(Boolean).join('/')}`
 }
 
-function decodePlace(text: string): Route['place'] {
+function decodeDestination(text: string): Route['destination'] {
   try {
-    const place = decodeURIComponent(text)
-    return isPage(place) || isView(place) ? place : 'mine'
+    const destination = decodeURIComponent(text)
+    return isPage(destination) || isView(destination) ? destination : 'mine'
   } catch {
     return 'mine'
   }

@@ -43,20 +43,20 @@ test('an agent starts a conversation with an offline customer', async () => {
   const focus = vi.fn()
   screen.composer = {
     focus,
-    answer: () => {},
+    quote: () => {},
     edit: () => {},
     acceptFiles: () => true,
     canAssist: () => false,
     assist: () => {},
   }
-  expect((['begin', 'reopen', 'write'] as const).map(what => screen.can(what))).toEqual([true, false, false])
+  expect((['start', 'reopen', 'write'] as const).map(action => screen.can(action))).toEqual([true, false, false])
   void screen.startConversation()
   await vi.advanceTimersByTimeAsync(200)
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(200)
   expect(focus).toHaveBeenCalledOnce()
-  expect(screen.state.claimed).toBe('s1')
-  expect([screen.can('write'), screen.can('begin')]).toEqual([true, false])
+  expect(screen.state.claimedSession).toBe('s1')
+  expect([screen.can('write'), screen.can('start')]).toEqual([true, false])
   expect(site.sessions.get('s1')?.events[0]).toMatchObject({ kind: 'reopened', conversation: 0 })
 })
 
@@ -65,7 +65,7 @@ test('starting a conversation at capacity is refused with a reason', async () =>
   await show('s1')
   void screen.startConversation()
   await vi.advanceTimersByTimeAsync(10_000)
-  expect(screen.state.refused).toBe('full')
+  expect(screen.state.actionError).toBe('at_capacity')
 })
 
 test('resolving an answered conversation opens the one that has waited longest', async () => {
@@ -76,5 +76,5 @@ test('resolving an answered conversation opens the one that has waited longest',
   site.agent('answered', 'Done')
   await show('answered')
   screen.resolve()
-  expect(screen.state.chosen).toBe('oldest')
+  expect(screen.state.activeSession).toBe('oldest')
 })

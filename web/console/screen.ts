@@ -14,35 +14,36 @@ import { canChange, isSupervisor } from './permissions.ts'
 import { isPage, type Page, type Route } from './route.ts'
 import { isPhone } from './use-screen.ts'
 
-export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you' | BulkDialog
+export type Dialog =
+  'palette' | 'shortcuts' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'saveView' | 'account' | BulkDialog
 export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
 export interface ScreenState {
   /** The session that is open. */
-  chosen: string | null
+  activeSession: string | null
   /** The message to scroll to. Each request is a new object, so that the same message can be requested again. */
   target: { seq: number } | null
   /** While a page is shown, no conversation is open. */
   page: { name: Page; session: string | null } | null
   /** The session that the transfer dialog assigns, if it was opened from a page. */
-  assigning: string | null
+  assigningSession: string | null
   /** The session that the agent is claiming. Its composer shows the reply field before the assignment completes. */
-  claimed: string | null
+  claimedSession: string | null
   dialog: Dialog | null
   /** The action that can currently be undone. */
   undo: Undo | null
   /** The pane that is shown as an overlay in a narrow window. */
-  cover: 'side' | 'visitor' | null
+  overlay: 'side' | 'visitor' | null
   /** Whether the visitor pane is shown in a window that is wide enough for it. */
-  hasVisitor: boolean
+  showsVisitorPane: boolean
   /** Why the last action failed. It is shown until the next action. */
-  refused: 'gone' | 'full' | 'failed' | 'no_bot' | null
+  actionError: 'reassigned' | 'at_capacity' | 'failed' | 'no_bot' | null
 }
 
 export interface Undo {
   session: string
   conversation: number
-  what: 'resolved' | 'snoozed'
+  outcome: 'resolved' | 'snoozed'
   name: string | null
   /** The view that listed the conversation. */
   view: ViewId
@@ -54,7 +55,7 @@ const UNDO_MS = 6000
 export interface ComposerHandle {
   focus(mode?: Mode): void
   /** Starts a reply to this message. */
-  answer(item: MessageItem): void
+  quote(item: MessageItem): void
   /** Starts editing this message. */
   edit(item: MessageItem): void
   canAssist(task: AssistTask): boolean
@@ -64,9 +65,9 @@ export interface ComposerHandle {
   acceptFiles(): boolean
 }
 
-/** An action on the open conversation. `begin` starts a conversation with a visitor who is offline. */
+/** An action on the open conversation. `start` opens a conversation with a visitor who is offline. */
 export type ConversationAction =
-  'invite' | 'begin' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
+  'invite' | 'start' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
 
 export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
@@ -77,16 +78,16 @@ export class Screen extends Observable<ScreenState> {
   /** The composer that is about to appear should take the focus. */
   wantsFocus = false
   #state: ScreenState = {
-    chosen: null,
+    activeSession: null,
     target: null,
     page: null,
-    assigning: null,
-    claimed: null,
+    assigningSession: null,
+    claimedSession: null,
     dialog: null,
     undo: null,
-    cover: null,
-    hasVisitor: true,
-    refused: null,
+    overlay: null,
+    showsVisitorPane: true,
+    actionError: null,
   }
   #undoTimer: ReturnType<typeof setTimeout> | undefined
 
@@ -97,8 +98,8 @@ export class Screen extends Observable<ScreenState> {
     this.selection = new Selection(desk, lists)
     this.bulk = new BulkRunner(desk)
     // Viewers have no conversations of their own, so they start in "All open".
-    const stop = desk.subscribe(({ me, isSeated }) => {
-      if (!isSeated) return
+    const stop = desk.subscribe(({ me, isSeatLoaded }) => {
+      if (!isSeatLoaded) return
       stop()
       if (me.role === 'viewer' && lists.state.view === 'mine') lists.selectView('all')
     })
@@ -116,22 +117,22 @@ export class Screen extends Observable<ScreenState> {
   // --- Navigation
 
   get route(): Route {
-    const { page, chosen, target } = this.#state
-    if (page) return { place: page.name, session: page.session, seq: null }
-    return { place: this.lists.state.view, session: chosen, seq: target?.seq ?? null }
+    const { page, activeSession, target } = this.#state
+    if (page) return { destination: page.name, session: page.session, seq: null }
+    return { destination: this.lists.state.view, session: activeSession, seq: target?.seq ?? null }
   }
 
-  navigate({ place, session, seq }: Route): void {
-    if (isPage(place)) this.openPage(place, session)
+  navigate({ destination, session, seq }: Route): void {
+    if (isPage(destination)) this.openPage(destination, session)
     else {
-      this.lists.selectView(place)
+      this.lists.selectView(destination)
       this.select(session, seq)
     }
   }
 
   openView(view: ViewId): void {
     this.lists.selectView(view)
-    this.#set({ page: null, cover: null, dialog: null })
+    this.#set({ page: null, overlay: null, dialog: null })
   }
 
   openPage(name: Page, session: string | null = null): void {
@@ -142,14 +143,14 @@ export class Screen extends Observable<ScreenState> {
   /** Shows the conversations that match the filters. With `staysOpen`, the dialog is not closed. */
   applyFilters(filters: Filters, staysOpen = false): void {
     this.lists.selectView(Object.keys(filters).length > 0 ? filterView(filters) : 'all')
-    this.#set({ page: null, ...(!staysOpen && { cover: null, dialog: null }) })
+    this.#set({ page: null, ...(!staysOpen && { overlay: null, dialog: null }) })
   }
 
   async saveView(name: string, filters: Filters, mine: boolean): Promise<boolean> {
     // The name becomes a segment of a URL path.
-    const kept = name.trim().replaceAll('/', '-')
-    const isDone = await this.lists.saveView(kept, filters, mine)
-    if (isDone) this.openView(`saved:${kept}`)
+    const safeName = name.trim().replaceAll('/', '-')
+    const isDone = await this.lists.saveView(safeName, filters, mine)
+    if (isDone) this.openView(`saved:${safeName}`)
     return isDone
   }
 
@@ -160,15 +161,23 @@ export class Screen extends Observable<ScreenState> {
 
   /** Opens a conversation, at the message `seq` if there is one. */
   select(session: string | null, seq?: number | null): void {
-    const claimed = this.#state.claimed === session ? session : null
+    const claimedSession = this.#state.claimedSession === session ? session : null
     const target = seq ? { seq } : null
     this.wantsFocus = false
-    this.#set({ chosen: session, target, claimed, page: null, cover: null, dialog: null, refused: null })
+    this.#set({
+      activeSession: session,
+      target,
+      claimedSession,
+      page: null,
+      overlay: null,
+      dialog: null,
+      actionError: null,
+    })
   }
 
   /** Opens a conversation and, if the agent can reply to it, focuses its composer. */
   selectAndFocus(session: string, seq?: number): void {
-    const isOpen = this.#state.chosen === session && this.composer !== null
+    const isOpen = this.#state.activeSession === session && this.composer !== null
     this.select(session, seq)
     if (!isOpen) this.wantsFocus = true
     else if (this.can('write') || this.can('invite')) this.write()
@@ -176,34 +185,35 @@ export class Screen extends Observable<ScreenState> {
 
   /** Opens the next or previous conversation of the list, or the first if none is open. */
   moveSelection(by: 1 | -1, withFocus = false): void {
-    const { chosen } = this.#state
-    const { entries, done } = this.lists.state
-    const rows = [...entries, ...done]
+    const { activeSession } = this.#state
+    const { entries, resolved } = this.lists.state
+    const rows = [...entries, ...resolved]
     if (by < 0) rows.reverse()
-    const at = rows.findIndex(({ session }) => session === chosen)
+    const at = rows.findIndex(({ session }) => session === activeSession)
     // A conversation can have several rows among the mentions.
-    const next = at < 0 ? (entries[0] ?? done[0]) : rows.slice(at).find(({ session }) => session !== chosen)
+    const next = at < 0 ? (entries[0] ?? resolved[0]) : rows.slice(at).find(({ session }) => session !== activeSession)
     if (next && withFocus) this.selectAndFocus(next.session, seqOf(next))
     else if (next) this.select(next.session, seqOf(next))
   }
 
   open(dialog: Dialog | null): void {
-    this.#set({ dialog, assigning: null })
+    this.#set({ dialog, assigningSession: null })
   }
 
   /** Opens the transfer dialog for a conversation that is not open. */
   assign(session: string): void {
-    this.#set({ dialog: 'transfer', assigning: session, refused: null })
+    this.#set({ dialog: 'transfer', assigningSession: session, actionError: null })
   }
 
-  showCover(cover: ScreenState['cover']): void {
-    this.#set({ cover })
+  showOverlay(overlay: ScreenState['overlay']): void {
+    this.#set({ overlay })
   }
 
   /** Shows or hides the visitor pane, which is an overlay in a narrow window. */
   toggleVisitor(): void {
-    if (matchMedia('(max-width: 1180px)').matches) this.showCover(this.#state.cover === 'visitor' ? null : 'visitor')
-    else this.#set({ hasVisitor: !this.#state.hasVisitor })
+    if (matchMedia('(max-width: 1180px)').matches)
+      this.showOverlay(this.#state.overlay === 'visitor' ? null : 'visitor')
+    else this.#set({ showsVisitorPane: !this.#state.showsVisitorPane })
   }
 
   stop(): void {
@@ -213,7 +223,7 @@ export class Screen extends Observable<ScreenState> {
   }
 
   write(mode?: Mode): void {
-    this.#set({ dialog: null, cover: null })
+    this.#set({ dialog: null, overlay: null })
     this.composer?.focus(mode)
   }
 
@@ -225,10 +235,10 @@ export class Screen extends Observable<ScreenState> {
 
   /** Moves to the next or previous conversation, and checks both. */
   extendSelection(by: 1 | -1): void {
-    const { chosen } = this.#state
+    const { activeSession } = this.#state
     this.moveSelection(by)
-    const next = this.#state.chosen
-    if (next && this.selection.isAvailable) this.selection.extendTo(next, chosen, this.lists.state.entries)
+    const next = this.#state.activeSession
+    if (next && this.selection.isAvailable) this.selection.extendTo(next, activeSession, this.lists.state.entries)
   }
 
   runBulk(action: BulkAction): void {
@@ -242,19 +252,19 @@ export class Screen extends Observable<ScreenState> {
   // --- The open conversation
 
   /** Whether the action is allowed, given the conversation's state and assignee and the agent's role. */
-  can(what: ConversationAction): boolean {
-    const { chosen } = this.#state
-    const view = chosen ? this.desk.conversation(chosen).state.view : null
+  can(action: ConversationAction): boolean {
+    const { activeSession } = this.#state
+    const view = activeSession ? this.desk.conversation(activeSession).state.view : null
     const { agent, role } = this.desk.state.me
     if (!view || role === 'viewer') return false
     const isMine = view.state === 'open' && view.agent === agent
-    switch (what) {
+    switch (action) {
       case 'write':
         return isMine
       case 'snooze':
       case 'resolve':
       case 'transfer':
-        return canChange(what, { state: view.state, agent: view.agent ?? view.last_agent }, { agent, role })
+        return canChange(action, { state: view.state, agent: view.agent ?? view.last_agent }, { agent, role })
       case 'take':
         return view.state === 'waiting'
       case 'takeOver':
@@ -266,8 +276,11 @@ export class Screen extends Observable<ScreenState> {
         )
       case 'invite':
         // The visitor must be online and have no open conversation.
-        return view.state === 'closed' && this.lists.state.entries.some(each => each.session === chosen && each.online)
-      case 'begin':
+        return (
+          view.state === 'closed' &&
+          this.lists.state.entries.some(each => each.session === activeSession && each.online)
+        )
+      case 'start':
         return view.state === 'closed' && !this.can('invite')
       case 'note':
         return true
@@ -286,27 +299,27 @@ export class Screen extends Observable<ScreenState> {
 
   /** Transfers to an agent or a team. With neither, the conversation returns to the queue. */
   transfer(to: Recipient): void {
-    const { assigning } = this.#state
-    if (assigning) this.desk.transfer(assigning, to).catch(() => this.#set({ refused: 'failed' }))
+    const { assigningSession } = this.#state
+    if (assigningSession) this.desk.transfer(assigningSession, to).catch(() => this.#set({ actionError: 'failed' }))
     else this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
   /** Starts the action, and opens the next conversation without waiting for the result. */
   #actAndAdvance(
-    what: 'resolve' | 'snooze' | 'transfer',
-    undo: Undo['what'] | null,
+    kind: 'resolve' | 'snooze' | 'transfer',
+    undo: Undo['outcome'] | null,
     action: (session: string, conversation: number) => Promise<void>,
   ) {
-    const session = this.#state.chosen
+    const session = this.#state.activeSession
     const conversation = session && this.desk.conversation(session).state.view?.conversation
-    if (!session || !conversation || !this.can(what)) return
+    if (!session || !conversation || !this.can(kind)) return
     const name = this.lists.row(session)?.name ?? null
     this.select(this.#nextAfter(session))
-    this.#offerUndo(undo && { session, conversation, what: undo, name, view: this.lists.state.view })
+    this.#offerUndo(undo && { session, conversation, outcome: undo, name, view: this.lists.state.view })
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
       this.select(session)
-      this.#set({ refused: what === 'transfer' ? 'full' : 'failed' })
+      this.#set({ actionError: kind === 'transfer' ? 'at_capacity' : 'failed' })
     })
   }
 
@@ -316,8 +329,8 @@ export class Screen extends Observable<ScreenState> {
     if (at < 0) return session
     // A reply moves a conversation to the end of the inbox, away from the visitors who are waiting.
     const [first] = entries
-    const isAnswered = view === 'mine' && order === 'wait' && entries[at]?.line?.waitsSince === null
-    if (isAnswered && first?.line?.waitsSince) return first.session
+    const isAnswered = view === 'mine' && order === 'wait' && entries[at]?.row?.waitingSince === null
+    if (isAnswered && first?.row?.waitingSince) return first.session
     return (entries[at + 1] ?? entries[at - 1])?.session ?? null
   }
 
@@ -335,32 +348,32 @@ export class Screen extends Observable<ScreenState> {
   }
 
   /** Reopens the session's last conversation, whether it was resolved or snoozed. */
-  async reopen(session = this.#state.chosen, conversation?: number): Promise<void> {
+  async reopen(session = this.#state.activeSession, conversation?: number): Promise<void> {
     if (!session) return
     const last = conversation ?? (await this.desk.conversation(session).lastConversation())
-    if (!last) return this.#set({ refused: 'failed' })
+    if (!last) return this.#set({ actionError: 'failed' })
     void this.desk.reopen(session, last)
     this.lists.markReopened(session)
-    this.#set({ claimed: session })
+    this.#set({ claimedSession: session })
     this.select(session)
   }
 
   /** Starts a conversation with an offline visitor, who reads it when they return, and focuses the composer. */
   async startConversation(): Promise<void> {
-    const { chosen } = this.#state
-    if (!chosen || !this.can('begin')) return
+    const { activeSession } = this.#state
+    if (!activeSession || !this.can('start')) return
     // The mode is left unchanged, because the agent may have started a note meanwhile.
-    if ((await this.reclaim(chosen)) && this.#state.chosen === chosen) this.write()
+    if ((await this.reclaim(activeSession)) && this.#state.activeSession === activeSession) this.write()
   }
 
   /** Reopens a resolved or snoozed conversation. Returns whether this agent got it, and shows the reason if not. */
   async reclaim(session: string): Promise<boolean> {
     const conversation = this.desk.conversation(session)
-    this.#set({ refused: null, claimed: session })
+    this.#set({ actionError: null, claimedSession: session })
     await this.desk.reopen(session, (await conversation.lastConversation()) ?? 0)
     const isMine = conversation.state.view?.state !== 'closed' && (await conversation.whenMine())
-    if (!isMine && this.#state.chosen === session) {
-      this.#set({ refused: conversation.state.view?.state === 'closed' ? 'failed' : 'full' })
+    if (!isMine && this.#state.activeSession === session) {
+      this.#set({ actionError: conversation.state.view?.state === 'closed' ? 'failed' : 'at_capacity' })
     }
     return isMine
   }
@@ -369,18 +382,18 @@ export class Screen extends Observable<ScreenState> {
 
   async accept(offer = this.desk.state.offers[0]): Promise<void> {
     if (!offer) return
-    const { chosen } = this.#state
-    this.#set({ claimed: offer.session })
+    const { activeSession } = this.#state
+    this.#set({ claimedSession: offer.session })
     const isTaken = await this.desk.accept(offer)
-    if (isTaken) return this.#openTaken(offer.session, chosen)
+    if (isTaken) return this.#openTaken(offer.session, activeSession)
     this.select(offer.session)
-    this.#set({ refused: 'gone' })
+    this.#set({ actionError: 'reassigned' })
   }
 
-  /** Focuses the composer unless the agent has left `before` for another conversation and may be typing there. */
+  /** Opens the conversation. Focuses its composer unless the agent has since opened another one and may be typing. */
   #openTaken(session: string, before: string | null): void {
-    const { chosen } = this.#state
-    if ((chosen === before || chosen === session) && !isPhone()) this.selectAndFocus(session)
+    const { activeSession } = this.#state
+    if ((activeSession === before || activeSession === session) && !isPhone()) this.selectAndFocus(session)
     else this.select(session)
   }
 
@@ -390,18 +403,18 @@ export class Screen extends Observable<ScreenState> {
   }
 
   /** Takes the open conversation out of the queue. */
-  async take(session = this.#state.chosen): Promise<void> {
+  async take(session = this.#state.activeSession): Promise<void> {
     const offer = this.desk.state.offers.find(each => each.session === session)
     if (offer) return this.accept(offer)
-    const { chosen } = this.#state
-    this.#set({ claimed: session })
+    const { activeSession } = this.#state
+    this.#set({ claimedSession: session })
     const conversation = session && (await this.desk.conversation(session).lastConversation())
     if (!session || !conversation) return
     const isTaken = await this.desk.take(session, conversation)
-    if (isTaken) return this.#openTaken(session, chosen)
+    if (isTaken) return this.#openTaken(session, activeSession)
     const { site, me } = this.desk.state
     const seat = site?.seats.find(({ agent }) => agent === me.agent)
-    this.#set({ refused: seat && seat.open >= seat.capacity ? 'full' : 'gone' })
+    this.#set({ actionError: seat && seat.open >= seat.capacity ? 'at_capacity' : 'reassigned' })
   }
 
   /** Takes the conversation that has waited longest. */
@@ -411,18 +424,21 @@ export class Screen extends Observable<ScreenState> {
   }
 
   takeOver(): void {
-    const { chosen } = this.#state
-    if (!chosen || !this.can('takeOver')) return
-    this.#set({ claimed: chosen })
-    if (this.desk.conversation(chosen).state.view?.state === 'bot') void this.#takeFromBot(chosen)
-    else this.desk.transfer(chosen, { agent: this.desk.state.me.agent }).catch(() => this.#set({ refused: 'failed' }))
+    const { activeSession } = this.#state
+    if (!activeSession || !this.can('takeOver')) return
+    this.#set({ claimedSession: activeSession })
+    if (this.desk.conversation(activeSession).state.view?.state === 'bot') void this.#takeFromBot(activeSession)
+    else
+      this.desk
+        .transfer(activeSession, { agent: this.desk.state.me.agent })
+        .catch(() => this.#set({ actionError: 'failed' }))
   }
 
   async #takeFromBot(session: string): Promise<void> {
     const isTaken = await this.desk.takeFromBot(session)
-    if (this.#state.chosen !== session) return
+    if (this.#state.activeSession !== session) return
     if (isTaken) return this.#openTaken(session, session)
     const hasBot = this.desk.conversation(session).state.view?.state === 'bot'
-    this.#set({ refused: hasBot ? 'failed' : 'no_bot' })
+    this.#set({ actionError: hasBot ? 'failed' : 'no_bot' })
   }
 }

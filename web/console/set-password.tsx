@@ -22,11 +22,11 @@ const ERROR_TEXTS: Record<number, ConsoleKey> = {
   429: 'sign_in.rate_limited',
 }
 
-/** The page behind a password link: the agent chooses a password or uses single sign-on, and is signed in. */
+/** The page that a password link opens: the agent chooses a password or uses single sign-on, and is signed in. */
 export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
   const t = useWords()
   const [site, setSite] = useState(new URLSearchParams(location.search).get('site') ?? '')
-  // A link need not name its site, but single sign-on needs the name.
+  // Single sign-on needs the site's name, which a link may not include.
   const [asksForSite, setAsksForSite] = useState(false)
   const [ticket, setTicket] = useState<string | null>(null)
   if (ticket) return <SecondStep nodes={nodes} ticket={ticket} onLogin={onLogin} onBack={onBack} />

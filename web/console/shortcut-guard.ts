@@ -1,7 +1,7 @@
 // Distinguishes single-letter shortcuts from text that is typed while no field has the focus.
 
-/** Keys that follow text within this time are text, too. */
-const RUN_GAP_MS = 1000
+/** A key that is pressed this soon after typed text also counts as text. */
+const TYPING_GAP_MS = 1000
 /** How long a delayed shortcut waits for a second letter. */
 const CONFIRM_MS = 400
 
@@ -9,19 +9,19 @@ export class ShortcutGuard {
   #typedAt = Number.NEGATIVE_INFINITY
   #delayed: ReturnType<typeof setTimeout> | undefined
 
-  /** The next letter continues some text, or turns a delayed shortcut into the start of a word. */
+  /** Whether the next letter counts as text: the agent has just typed, or a delayed shortcut is pending. */
   get isTyping(): boolean {
-    return this.#delayed !== undefined || Date.now() - this.#typedAt < RUN_GAP_MS
+    return this.#delayed !== undefined || Date.now() - this.#typedAt < TYPING_GAP_MS
   }
 
   /** Records a key that was text, and cancels a delayed shortcut. */
-  typed(): void {
+  recordTyping(): void {
     this.cancel()
     this.#typedAt = Date.now()
   }
 
   /** The agent has stopped typing, so the next letter can be a shortcut. */
-  endRun(): void {
+  endTyping(): void {
     this.#typedAt = Number.NEGATIVE_INFINITY
   }
 

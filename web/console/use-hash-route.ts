@@ -10,9 +10,9 @@ export function useHashRoute(screen: Screen): void {
     const write = () => {
       const [before, next] = [parseRoute(location.hash), screen.route]
       if (formatRoute(before) === formatRoute(next)) return
-      const isRedirect = before.place === 'mine' && screen.desk.state.me.role === 'viewer'
+      const isRedirect = before.destination === 'mine' && screen.desk.state.me.role === 'viewer'
       // On a phone, the browser's Back button must not reopen a conversation that the agent has just closed.
-      const isClosing = isPhone() && before.place === next.place && !next.session
+      const isClosing = isPhone() && before.destination === next.destination && !next.session
       history[isRedirect || isClosing ? 'replaceState' : 'pushState'](null, '', formatRoute(next))
     }
     // One action can change both the view and the conversation, and must add only one history entry.

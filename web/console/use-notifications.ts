@@ -24,12 +24,12 @@ export function useNotifications(screen: Screen): void {
   useEffect(() => {
     const tracker = new AlertTracker()
     const check = () => {
-      const { chosen, claimed } = screen.state
+      const { activeSession, claimedSession } = screen.state
       const isAway = document.hidden || !document.hasFocus()
       const sla = tracker.updateSla(screen.lists.state.ownRows, Date.now() + screen.desk.api.skewMs)
       const alerts = [...tracker.update(screen.desk.state), ...sla].filter(({ kind, session }) => {
-        if (kind === 'assigned' && session === claimed) return false
-        return isAway || session !== chosen || (kind !== 'message' && kind !== 'assigned')
+        if (kind === 'assigned' && session === claimedSession) return false
+        return isAway || session !== activeSession || (kind !== 'message' && kind !== 'assigned')
       })
       if (alerts.length === 0 || !hasSound()) return
       playChime().catch(() => {})
@@ -50,10 +50,10 @@ export function useNotifications(screen: Screen): void {
 }
 
 async function notify({ kind, session }: Alert, screen: Screen, t: ConsoleTranslator) {
-  const line = screen.lists.row(session)
-  const name = visitorName(line, session, t)
+  const row = screen.lists.row(session)
+  const name = visitorName(row, session, t)
   const title = kind === 'message' ? name : t(TITLES[kind], { name })
-  const options = { body: kind === 'mention' ? '' : (line?.lastQuestion.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
+  const options = { body: kind === 'mention' ? '' : (row?.lastQuestion.slice(0, BODY_CHARS_MAX) ?? ''), tag: session }
   if (await showViaWorker(title, options).catch(() => false)) return
   const notification = new Notification(title, options)
   notification.onclick = () => {

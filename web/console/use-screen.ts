@@ -8,7 +8,7 @@ export const ScreenContext = createContext<Screen | null>(null)
 /** Returns the `Screen` of the enclosing `Workspace`. */
 export function useScreen(): Screen {
   const screen = useContext(ScreenContext)
-  if (!screen) throw new Error('useScreen must be called inside Workplace')
+  if (!screen) throw new Error('useScreen must be called inside Workspace')
   return screen
 }
 
@@ -17,7 +17,7 @@ export const useDesk = () => useStore(useScreen().desk)
 /** Whether the one-column layout is in use. The breakpoint matches console.css. */
 export const isPhone = () => matchMedia('(max-width: 700px)').matches
 
-/** Returns the current time, and renders again at this interval. */
+/** Returns the current time, and re-renders at this interval. */
 export function useNow(every_ms: number): number {
   const [now, setNow] = useState(Date.now)
   useEffect(() => {

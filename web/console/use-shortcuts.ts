@@ -22,11 +22,11 @@ export function useShortcuts(screen: Screen): void {
     let prefix = { key: '', at: 0 }
     const run = (command: Command) => {
       if (!command.isDelayed) return command.run(screen)
-      const { chosen } = screen.state
+      const { activeSession } = screen.state
       const offer = screen.desk.state.offers[0]?.offer
       guard.delay(() => {
-        const isSameOffer = command.group === 'talk' || screen.desk.state.offers[0]?.offer === offer
-        if (screen.state.chosen === chosen && isSameOffer) command.run(screen)
+        const isSameOffer = command.group === 'conversation' || screen.desk.state.offers[0]?.offer === offer
+        if (screen.state.activeSession === activeSession && isSameOffer) command.run(screen)
       })
     }
     const onKeyDown = (event: KeyboardEvent) => {
@@ -34,7 +34,7 @@ export function useShortcuts(screen: Screen): void {
       const key = event.key.toLowerCase()
       const isPalette = (event.ctrlKey || event.metaKey) && key === 'k'
       if (isPalette) {
-        guard.endRun()
+        guard.endTyping()
         screen.open(screen.state.dialog === 'palette' ? null : 'palette')
         return event.preventDefault()
       }
@@ -47,12 +47,12 @@ export function useShortcuts(screen: Screen): void {
         run(command)
         return event.preventDefault()
       }
-      if (event.key === 'Escape' || event.key === 'Tab') guard.endRun()
+      if (event.key === 'Escape' || event.key === 'Tab') guard.endTyping()
       if (event.key === 'Escape') return handleEscape(screen, event)
       const isLetter = key.length === 1
       const isCapital = event.shiftKey && key !== key.toUpperCase()
       // Record typing inside fields too, because a field can disappear in the middle of a sentence.
-      if (isLetter && (isTextField(event.target) || isCapital || guard.isTyping)) return guard.typed()
+      if (isLetter && (isTextField(event.target) || isCapital || guard.isTyping)) return guard.recordTyping()
       if (isTextField(event.target) || (isLetter && !hasSingleKeyShortcuts())) return
       const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
       const usesArrowKeys = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
@@ -61,7 +61,7 @@ export function useShortcuts(screen: Screen): void {
         else screen.moveSelection(step)
         return event.preventDefault()
       }
-      // Enter activates a focused control. Only if there is none does it focus the composer.
+      // Enter activates a focused control. If no control has the focus, it focuses the composer.
       const isOnList = !(event.target as Element | null)?.closest?.('button, a, summary')
       const chord = Date.now() - prefix.at < CHORD_WITHIN_MS ? `${prefix.key} ${key}` : key
       const isAfterPrefix = chord !== key
@@ -74,7 +74,7 @@ export function useShortcuts(screen: Screen): void {
       if (command) {
         run(command)
         event.preventDefault()
-      } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
+      } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.recordTyping()
     }
     // Runs before the composer, which has its own uses for the arrow keys.
     const onAltArrow = (event: KeyboardEvent) => {
@@ -86,7 +86,7 @@ export function useShortcuts(screen: Screen): void {
       event.preventDefault()
       event.stopPropagation()
     }
-    const onPointerDown = () => guard.endRun()
+    const onPointerDown = () => guard.endTyping()
     document.addEventListener('keydown', onKeyDown)
     document.addEventListener('keydown', onAltArrow, true)
     document.addEventListener('pointerdown', onPointerDown)
@@ -105,7 +105,7 @@ function commandFor(key: string, screen: Screen): Command | undefined {
 }
 
 function handleEscape(screen: Screen, event: KeyboardEvent) {
-  if (screen.state.cover) screen.showCover(null)
+  if (screen.state.overlay) screen.showOverlay(null)
   else if (isTextField(event.target)) {
     ;(event.target as HTMLElement).blur()
     document.querySelector<HTMLElement>('.options')?.focus()

@@ -10,7 +10,7 @@ export function useTitle(screen: Screen): void {
   const { mine, offers, site } = useStore(screen.desk)
   const { view } = useStore(screen.lists)
   const { page } = useStore(screen)
-  const unread = mine.filter(({ line }) => line && line.unread > 0).length + offers.length
+  const unread = mine.filter(({ row }) => row && row.unread > 0).length + offers.length
   const title = page ? t(`inbox.${page.name}`) : titleOf(view, t, site?.teams ?? [])
   useEffect(() => {
     document.title = `${unread ? `(${unread}) ` : ''}${title} · Everdesk`

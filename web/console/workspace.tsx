@@ -27,9 +27,9 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   snooze: lazy(() => import('./dialogs/snooze.tsx').then(file => file.Snooze)),
   labels: lazy(() => import('./dialogs/labels.tsx').then(file => file.Labels)),
   filter: lazy(() => import('./dialogs/filter.tsx').then(file => file.Filter)),
-  view: lazy(() => import('./dialogs/save-view.tsx').then(file => file.SaveView)),
-  you: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
-  keys: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
+  saveView: lazy(() => import('./dialogs/save-view.tsx').then(file => file.SaveView)),
+  account: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
+  shortcuts: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
   bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
   bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
   bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),
@@ -38,7 +38,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
 
 /** Lays out the sidebar, list, conversation and visitor pane, with their overlays and dialogs. */
 export function Workspace({ screen }: { screen: Screen }) {
-  const { chosen, target, page, dialog, cover } = useStore(screen)
+  const { activeSession, target, page, dialog, overlay } = useStore(screen)
   useShortcuts(screen)
   useHashRoute(screen)
   useTitle(screen)
@@ -57,18 +57,22 @@ export function Workspace({ screen }: { screen: Screen }) {
   const Opened = dialog && DIALOGS[dialog]
   return (
     <ScreenContext.Provider value={screen}>
-      <div class={`workspace ${chosen ? 'has-conversation' : ''} ${cover ? `shows-${cover}` : ''}`}>
+      <div class={`workspace ${activeSession ? 'has-conversation' : ''} ${overlay ? `shows-${overlay}` : ''}`}>
         <Sidebar />
         {page ? <FullPage {...page} /> : <ConversationList />}
-        {chosen ? <ConversationPane key={chosen} session={chosen} target={target} /> : !page && <NoConversation />}
-        {chosen && <VisitorPane key={chosen} session={chosen} />}
-        {cover && (
+        {activeSession ? (
+          <ConversationPane key={activeSession} session={activeSession} target={target} />
+        ) : (
+          !page && <NoConversation />
+        )}
+        {activeSession && <VisitorPane key={activeSession} session={activeSession} />}
+        {overlay && (
           <button
             type="button"
             class="backdrop"
             tabIndex={-1}
             aria-hidden="true"
-            onClick={() => screen.showCover(null)}
+            onClick={() => screen.showOverlay(null)}
           />
         )}
         <Tabs />

@@ -9,8 +9,13 @@ import tent from './pictures/tent.svg'
 import './shop.css'
 import { type Language, type Texts, texts } from './texts.ts'
 
-type Name = keyof Texts['articles']
-const PRODUCTS: readonly { name: Name; picture: string; price: number; section: 'tents' | 'cooking' | 'sleeping' }[] = [
+type ProductName = keyof Texts['products']
+const PRODUCTS: readonly {
+  name: ProductName
+  picture: string
+  price: number
+  section: 'tents' | 'cooking' | 'sleeping'
+}[] = [
   { name: 'tent', picture: tent, price: 289, section: 'tents' },
   { name: 'bag', picture: bag, price: 149, section: 'sleeping' },
   { name: 'pack', picture: pack, price: 129, section: 'tents' },
@@ -31,7 +36,7 @@ function withLanguage(language: Language) {
 
 export function Shop({ language, site, chat }: { language: Language; site: string; chat: Queue }) {
   const text = texts[language]
-  const [cart, setCart] = useState<readonly Name[]>([])
+  const [cart, setCart] = useState<readonly ProductName[]>([])
   const [section, setSection] = useState<(typeof SECTIONS)[number] | null>(null)
   const price = new Intl.NumberFormat(language, { style: 'currency', currency: 'EUR', maximumFractionDigits: 0 })
   const other: Language = language === 'en' ? 'zh-CN' : 'en'
@@ -42,7 +47,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
           <b>{text.note}</b> {text.steps.replace('{site}', () => site)}
         </p>
         <a href={consolePage()} target="_blank" rel="noopener">
-          {text.agent}
+          {text.openConsole}
         </a>
       </aside>
       <header class="topbar">
@@ -74,22 +79,22 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
             <h1>{text.headline}</h1>
             <p>{text.intro}</p>
             <a class="button" href="#new">
-              {text.see}
+              {text.shopNow}
             </a>
           </div>
           <img src={tent} alt="" />
         </section>
         <section id="new">
-          <h2>{text.fresh}</h2>
+          <h2>{text.newThisWeek}</h2>
           <ul class="articles">
             {PRODUCTS.filter(each => !section || each.section === section).map(({ name, picture, price: amount }) => {
-              const [title = '', about] = text.articles[name]
+              const [title = '', description] = text.products[name]
               const isAdded = cart.includes(name)
               return (
                 <li key={name}>
                   <img src={picture} alt="" loading="lazy" />
                   <h3>{title}</h3>
-                  <p>{about}</p>
+                  <p>{description}</p>
                   <p class="price">{price.format(amount)}</p>
                   <div class="buttons">
                     <button
@@ -114,7 +119,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
           </ul>
         </section>
       </main>
-      <footer class="footer">{text.foot}</footer>
+      <footer class="footer">{text.footer}</footer>
     </>
   )
 }

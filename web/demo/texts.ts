@@ -4,21 +4,21 @@ const en = {
   title: 'Pinemoss: an Everdesk demo shop',
   note: 'This is a demo shop with a working chat.',
   steps: 'Send a message, then reply to it as an agent of the site “{site}”:',
-  agent: 'Open the console',
+  openConsole: 'Open the console',
   tents: 'Tents',
   cooking: 'Cooking',
   sleeping: 'Sleeping',
   cart: 'Cart',
   headline: 'Sleep well under the stars',
   intro: 'Compact camping gear for two, with free repairs for life.',
-  see: 'Shop new arrivals',
-  fresh: 'New this week',
+  shopNow: 'Shop new arrivals',
+  newThisWeek: 'New this week',
   add: 'Add to cart',
   added: 'Added to cart',
   ask: 'Ask a question',
   question: 'I have a question about the {name}: ',
-  foot: "These products aren't for sale, but feel free to ask about them.",
-  articles: {
+  footer: "These products aren't for sale, but feel free to ask about them.",
+  products: {
     tent: ['Ridgeline 2 tent', 'Sleeps two, weighs 1.9 kg, sets up in 4 minutes'],
     pack: ['Hollow 45 backpack', 'Carries up to 14 kg, plus a sleeping pad'],
     stove: ['Ember stove', 'Boils a liter of water in 3 minutes'],
@@ -28,27 +28,27 @@ const en = {
   },
 }
 
-export type Texts = Omit<typeof en, 'articles'> & { articles: Record<keyof typeof en.articles, readonly string[]> }
+export type Texts = Omit<typeof en, 'products'> & { products: Record<keyof typeof en.products, readonly string[]> }
 
 const zhCN: Texts = {
   title: 'Pinemoss：Everdesk 演示商店',
   note: '这是演示商店，在线客服可以实际体验。',
   steps: '先在右下角发条消息，再以站点“{site}”的客服身份回复：',
-  agent: '打开工作台',
+  openConsole: '打开工作台',
   tents: '帐篷',
   cooking: '炊具',
   sleeping: '睡袋',
   cart: '购物车',
   headline: '在野外，也能睡个好觉',
   intro: '轻便好收纳的双人露营装备，终身免费维修。',
-  see: '选购新品',
-  fresh: '本周新品',
+  shopNow: '选购新品',
+  newThisWeek: '本周新品',
   add: '加入购物车',
   added: '已加入',
   ask: '咨询客服',
   question: '想咨询一下“{name}”：',
-  foot: '本店商品仅供演示，欢迎随时咨询。',
-  articles: {
+  footer: '本店商品仅供演示，欢迎随时咨询。',
+  products: {
     tent: ['Ridgeline 2 帐篷', '双人款，仅重 1.9 千克，4 分钟快速搭建'],
     pack: ['Hollow 45 背包', '承重 14 千克，可外挂防潮垫'],
     stove: ['Ember 炉具', '3 分钟烧开 1 升水'],

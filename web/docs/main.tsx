@@ -4,7 +4,7 @@ import { setTranslator } from '../ui/translator.ts'
 import { App } from './app.tsx'
 import { loadDocsTranslator } from './words.ts'
 
-/** The node's address, with the sub-path of a proxy and no trailing slash. */
+/** The node's base URL, including any proxy path prefix, without a trailing slash. */
 const base = location.origin + location.pathname.replace(/\/docs\/?(index\.html)?$/, '')
 const locale = new URLSearchParams(location.search).get('lang') ?? navigator.language
 

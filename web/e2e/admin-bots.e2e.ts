@@ -7,7 +7,7 @@ import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { until } from './cluster.ts'
 import { removeDemoBot } from './demo-bot.ts'
-import { openWidget, SingleNode, writeInWidget } from './single-node.ts'
+import { openWidget, TestSite, writeInWidget } from './test-site.ts'
 
 const TRAINED_WITHIN_MS = 30_000
 const FAQ = [
@@ -40,18 +40,18 @@ const FAQ = [
 const QUESTION = 'send it back?'
 const ANSWER = 'You can return any item within 30 days.'
 
-const node = new SingleNode()
+const site = new TestSite()
 let admin: Page
 const errors: string[] = []
 
 beforeAll(async () => {
-  await node.start()
-  await removeDemoBot(node.base, node.token)
-  node.addShopPage('/repairs')
-  admin = await node.logIn('/desk/admin/#bots')
+  await site.start()
+  await removeDemoBot(site.base, site.token)
+  site.addShopPage('/repairs')
+  admin = await site.logIn('/desk/admin/#bots')
   admin.on('pageerror', error => errors.push(String(error)))
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const dialog = () => admin.getByRole('dialog').last()
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
@@ -68,7 +68,7 @@ async function chooseFile(name: string, content: string | Buffer) {
     .setInputFiles({ name, mimeType: 'application/octet-stream', buffer: Buffer.from(content) })
 }
 
-/** Runs the test box until it shows `text`, because training happens in the background. */
+/** Repeats the bot test until it shows `text`, because training happens in the background. */
 async function expectTestResult(question: string, text: string) {
   await admin.getByLabel('Question').fill(question)
   await until(`the test shows "${text}"`, TRAINED_WITHIN_MS, async () => {
@@ -79,7 +79,7 @@ async function expectTestResult(question: string, text: string) {
 
 /** A new visitor asks a question on a page of the shop. */
 async function visit(path: string, question: string, check: (widget: FrameLocator) => Promise<unknown>) {
-  const page = await node.open(path)
+  const page = await site.open(path)
   const widget = await openWidget(page)
   await widget.getByRole('button', { name: 'Send us a message' }).click()
   await writeInWidget(widget, question)
@@ -93,7 +93,7 @@ const getsAnswer = (answer: string) => (widget: FrameLocator) => widget.getByRol
 async function expectNoBot(path: string, question: string) {
   await visit(path, question, async widget => {
     await until('the conversation is in the queue', TRAINED_WITHIN_MS, async () => {
-      const { lines } = await node.api<{ lines: { text: string }[] }>('GET', 'inbox?state=waiting')
+      const { lines } = await site.api<{ lines: { text: string }[] }>('GET', 'inbox?state=waiting')
       return lines.some(({ text }) => text === question)
     })
     expect(await widget.getByText('Shop assistant').count()).toBe(0)
@@ -109,7 +109,7 @@ test('importing entries and creating a bot makes the bot answer', async () => {
   await chooseFile('faq.csv', ['Title;Question;Answer', ...rows, 'Stores;Where are your stores?;'].join('\r\n'))
   await dialog().getByText('Found 3 entries: 3 new, 0 changed').waitFor()
   await expect.poll(() => dialog().locator('.notice').innerText()).toContain('no answer')
-  expect(await node.api('GET', 'knowledge')).toMatchObject({ total: 0 })
+  expect(await site.api('GET', 'knowledge')).toMatchObject({ total: 0 })
   await click('Import 3 entries')
   await dialog().getByText('Imported 3 entries').waitFor()
   await submit('Done')
@@ -159,7 +159,7 @@ test('a condition limits the bot to one page', async () => {
 })
 
 test('a link opens an entry, and visitors get its new answer', async () => {
-  await admin.goto(`${node.base}admin/#bots/knowledge/${encodeURIComponent('Delivery time')}`)
+  await admin.goto(`${site.base}admin/#bots/knowledge/${encodeURIComponent('Delivery time')}`)
   await dialog().getByLabel('Title').fill('Payment')
   await click('Save')
   await dialog().getByText('This name is already in use').waitFor()
@@ -172,7 +172,7 @@ test('a link opens an entry, and visitors get its new answer', async () => {
   await visit('/repairs', 'How fast is delivery?', getsAnswer('Delivery now takes two days.'))
 })
 
-test('a phrasing that another entry has gets a warning', async () => {
+test('a phrasing that another entry already uses triggers a warning', async () => {
   await openTab('Knowledge base')
   await click('New entry')
   await dialog().getByLabel('Title').fill('Cards')
@@ -247,7 +247,7 @@ test('the reports and the entries count what the bot did', async () => {
   await row.waitFor()
   // Six conversations, five answers, none resolved, and all handed off when the bot was switched off.
   await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '6'])
-  await admin.goto(`${node.base}admin/#bots/knowledge`)
+  await admin.goto(`${site.base}admin/#bots/knowledge`)
   await admin.getByRole('listitem').filter({ hasText: 'Returns' }).getByText('4 answered').waitFor()
 })
 
@@ -271,7 +271,7 @@ test('a large knowledge base is paged and searched', async () => {
 })
 
 test("an LLM's key is kept until it is removed, and a bot can select the LLM", async () => {
-  const saved = async () => (await node.api<{ connectors: object[] }>('GET', 'connectors')).connectors
+  const saved = async () => (await site.api<{ connectors: object[] }>('GET', 'connectors')).connectors
   await openTab('LLMs')
   await click('Connect an LLM')
   await dialog().getByLabel('Name').fill('main')

@@ -4,19 +4,19 @@ import type { Page } from 'playwright-core'
 import { encode } from 'uqr'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD, until } from './cluster.ts'
-import { openWidget, SingleNode, WITHIN_MS } from './single-node.ts'
 import { SmtpServer, textOf } from './smtp.ts'
+import { openWidget, TestSite, WITHIN_MS } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 const smtp = new SmtpServer()
 let admin: Page
 
 beforeAll(async () => {
-  await node.start(1, await smtp.start())
-  admin = await node.logIn('/desk/admin/')
+  await site.start(1, await smtp.start())
+  admin = await site.logIn('/desk/admin/')
 })
 afterAll(async () => {
-  await node.stop()
+  await site.stop()
   smtp?.stop()
 })
 
@@ -47,8 +47,8 @@ test('logo, bubble, branding and a German greeting reach the preview and the wid
   await click('Publish')
   await admin.getByText('Saved').waitFor()
 
-  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { corner: 'left' } })
-  const shop = await node.open('/')
+  await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { corner: 'left' } })
+  const shop = await site.open('/')
   const bubble = shop.getByRole('button').filter({ hasText: 'Ask us' })
   await expect
     .poll(() => bubble.evaluate(button => [getComputedStyle(button).left, getComputedStyle(button).bottom]))
@@ -66,7 +66,7 @@ test('the chat link opens the chat, and the QR code contains it', async () => {
   await admin.getByRole('heading', { name: 'QR code' }).waitFor()
   await field('Language').selectOption('de')
   const link = await admin.locator('pre').innerText()
-  await (await node.open(link.replace(node.proxy.origin, ''))).getByText('Hallo aus dem Wald').waitFor()
+  await (await site.open(link.replace(site.proxy.origin, ''))).getByText('Hallo aus dem Wald').waitFor()
 
   const { size, data } = encode(link, { ecc: 'M', border: 4 })
   const png = await download(() => click('Download PNG'))
@@ -96,7 +96,7 @@ test('a teammate joins through an emailed invitation', async () => {
   await click('Send invitation')
   await admin.getByText('was sent to clover@shop.example').waitFor()
   const [link = ''] = /\/desk\/console\/(\?site=demo)?#invite\.[\w.-]+/.exec(textOf(smtp.emails[0]?.data ?? '')) ?? []
-  const teammatePage = await node.open(link)
+  const teammatePage = await site.open(link)
   await teammatePage.getByLabel('Password').fill(PASSWORD)
   await teammatePage.keyboard.press('Enter')
   await teammatePage.getByText("You're all caught up").waitFor()
@@ -107,7 +107,7 @@ test('a teammate joins through an emailed invitation', async () => {
 })
 
 test("exports contain the page's figures and the conversations", async () => {
-  for (const name of ['Omar', '李静']) await node.customer(name)
+  for (const name of ['Omar', '李静']) await site.customer(name)
   await follow('Reports')
   await field('Date range').selectOption('Today')
   await admin.getByText('Conversations per hour').first().waitFor()
@@ -132,10 +132,10 @@ test("exports contain the page's figures and the conversations", async () => {
 })
 
 test("a switch hides the team's pictures in the widget", async () => {
-  await node.api('PUT', 'me/profile', { name: 'Olga' })
+  await site.api('PUT', 'me/profile', { name: 'Olga' })
   const countAvatarGroups = async (settings: object) => {
-    await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
-    const panel = await openWidget(await node.open('/'))
+    await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject(settings)
+    const panel = await openWidget(await site.open('/'))
     await panel.locator('.start-card').waitFor()
     return panel.locator('.avatars').count()
   }

@@ -7,7 +7,7 @@ import type { SessionEvent } from '../protocol/frames.ts'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockLlm } from './mock-llm.ts'
-import { openWidget, SingleNode, writeInWidget } from './single-node.ts'
+import { openWidget, TestSite, writeInWidget } from './test-site.ts'
 
 const SLOW_MS = 30_000
 const BOT = { display_name: 'Tent helper', priority: 200, answer_s: 120 }
@@ -26,7 +26,7 @@ const UNKNOWN = 'Do you rent out canoes?'
 const AGENT_REPLY = 'Yes, canoes cost 40 euros a day.'
 const ANSWER_START = '{"action": "answer", "sources": ["S1"], "upset": false, "text": "'
 
-const site = new SingleNode()
+const site = new TestSite()
 const llm = new MockLlm()
 let llmUrl: string
 let agent: Page

@@ -37,7 +37,7 @@ export async function launch(): Promise<Browser> {
   const newContext = browser.newContext.bind(browser)
   browser.newContext = async options => {
     const context = await newContext(options)
-    // Without DOM snapshots, which add globals to pages and use their memory.
+    // DOM snapshots stay off, because they add globals to pages and increase their memory use.
     await context.tracing.start()
     contexts.add(context.on('close', () => contexts.delete(context)))
     return context

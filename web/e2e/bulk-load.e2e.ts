@@ -6,14 +6,14 @@ import { afterAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import { SHARDED } from './cluster.ts'
 import { writeAsVisitor } from './desk.ts'
-import { SingleNode } from './single-node.ts'
+import { TestSite } from './test-site.ts'
 
 const COUNT = 1000
 const CONCURRENCY = 20
 const DONE_WITHIN_MS = 180_000
 
-const node = new SingleNode()
-afterAll(() => node.stop())
+const site = new TestSite()
+afterAll(() => site.stop())
 
 /** Runs a step, and prints its duration and the page's tasks above 50 ms. */
 async function measure(page: Page, name: string, step: () => Promise<void>) {
@@ -42,15 +42,15 @@ async function followProgress(page: Page) {
 test.runIf(process.env.MEASURE)(
   'measures selecting, labeling and resolving 1,000 conversations',
   async () => {
-    await node.start(1, SHARDED)
-    node.proxy.servesDist = true
-    await node.api('PUT', 'teams/t2', { name: 'Advice' })
+    await site.start(1, SHARDED)
+    site.proxy.servesDist = true
+    await site.api('PUT', 'teams/t2', { name: 'Advice' })
     for (let created = 0; created < COUNT; created += CONCURRENCY) {
       await Promise.all(
-        Array.from({ length: CONCURRENCY }, (_, at) => writeAsVisitor(node.base, `Spam ${created + at}`, 't2')),
+        Array.from({ length: CONCURRENCY }, (_, at) => writeAsVisitor(site.base, `Spam ${created + at}`, 't2')),
       )
     }
-    const page = await node.logIn('/desk/console/#waiting')
+    const page = await site.logIn('/desk/console/#waiting')
     const see = (text: string) => page.getByText(text).waitFor({ timeout: DONE_WITHIN_MS })
     const actions = page.getByRole('region', { name: 'Bulk actions' })
     await page.locator('.options .check').first().click()
@@ -71,7 +71,7 @@ test.runIf(process.env.MEASURE)(
       await followProgress(page)
       await see('1,000 resolved')
     })
-    await expect.poll(async () => (await node.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)
+    await expect.poll(async () => (await site.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)
   },
   600_000,
 )

@@ -4,27 +4,27 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockWechat } from './mock-wechat.ts'
-import { SingleNode } from './single-node.ts'
 import { SmtpServer, textOf } from './smtp.ts'
+import { TestSite } from './test-site.ts'
 
 const WINDOW_CLOSED = 45015
 
-const node = new SingleNode()
+const site = new TestSite()
 const wechat = new MockWechat()
 const smtp = new SmtpServer()
 beforeAll(async () => {
   await wechat.start()
-  await node.start(1, ['--webhook-allow', '127.0.0.1/32', ...(await smtp.start())])
-  node.proxy.servesDist = true
+  await site.start(1, ['--webhook-allow', '127.0.0.1/32', ...(await smtp.start())])
+  site.proxy.servesDist = true
 })
 afterAll(async () => {
   wechat.stop()
   smtp.stop()
-  await node.stop()
+  await site.stop()
 })
 
 test('WeChat replies count against the quota, and a failed one is resent', async () => {
-  const admin = await node.logIn('/desk/admin/#channels')
+  const admin = await site.logIn('/desk/admin/#channels')
   await admin.getByRole('button', { name: 'Add channel' }).click()
   const sheet = admin.getByRole('dialog')
   await sheet.getByLabel('Name', { exact: true }).fill('shop')
@@ -40,7 +40,7 @@ test('WeChat replies count against the quota, and a failed one is resent', async
   await expect.poll(() => tokenField.inputValue()).toBe('')
   const callback = { token, url: await sheet.getByRole('figure', { name: 'Callback URL' }).locator('pre').innerText() }
 
-  const agent = await node.logIn()
+  const agent = await site.logIn()
   await wechat.write(callback, 'Where is my tent?')
   await sheet.getByText('Last message:').waitFor()
   await agent.getByRole('option').filter({ hasText: 'WeChat' }).click()
@@ -72,8 +72,8 @@ test('WeChat replies count against the quota, and a failed one is resent', async
 })
 
 test('an agent writes an email to a new customer', async () => {
-  await node.api('PUT', 'channel-accounts/support', { platform: 'email', fields: { address: 'help@shop.example' } })
-  const agent = await node.logIn('/desk/console/#customers')
+  await site.api('PUT', 'channel-accounts/support', { platform: 'email', fields: { address: 'help@shop.example' } })
+  const agent = await site.logIn('/desk/console/#customers')
   await agent.getByRole('button', { name: 'New email' }).click()
   await agent.getByLabel('To', { exact: true }).fill('Ada@Example.org')
   await agent.getByLabel('Subject').fill('Your refund')
@@ -96,13 +96,13 @@ test('an agent writes an email to a new customer', async () => {
 
 test('an agent sends the template after the reply window of WhatsApp', async () => {
   const fields = { phone_number_id: '1001', access_token: 'access', app_secret: 'secret', verify_token: 'verify' }
-  await node.api('PUT', 'channel-accounts/orders', { platform: 'whatsapp', base_url: wechat.url, fields })
-  const agent = await node.logIn()
+  await site.api('PUT', 'channel-accounts/orders', { platform: 'whatsapp', base_url: wechat.url, fields })
+  const agent = await site.logIn()
   const message = { id: 'wamid.1', from: '15550101', type: 'text', text: { body: 'Is it in stock?' } }
   const value = { metadata: { phone_number_id: '1001' }, messages: [message] }
   const body = JSON.stringify({ entry: [{ changes: [{ field: 'messages', value }] }] })
   const headers = { 'X-Hub-Signature-256': `sha256=${createHmac('sha256', 'secret').update(body).digest('hex')}` }
-  await fetch(`${node.base}v1/channels/demo/orders`, { method: 'POST', headers, body })
+  await fetch(`${site.base}v1/channels/demo/orders`, { method: 'POST', headers, body })
   await agent.getByRole('option').filter({ hasText: 'WhatsApp' }).click()
   await agent.getByText('You can reply until').waitFor()
 
@@ -111,7 +111,7 @@ test('an agent sends the template after the reply window of WhatsApp', async () 
   const button = agent.getByRole('button', { name: 'Send follow-up template' })
   await button.click()
   await agent.getByText('This channel has no template').waitFor()
-  await node.api('PUT', 'channel-accounts/orders', { fields: { template_name: 'follow_up', template_language: 'en' } })
+  await site.api('PUT', 'channel-accounts/orders', { fields: { template_name: 'follow_up', template_language: 'en' } })
   await button.click()
   await agent.getByText('[Template: follow_up]').first().waitFor()
   expect(await until('WhatsApp has the template', 10_000, () => wechat.bodies.at(-1)?.includes('follow_up'))).toBe(true)

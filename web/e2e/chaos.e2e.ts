@@ -100,16 +100,16 @@ function isNoticeable({ kind, line, clients }: Fault): boolean {
 function isShown({ kind, nodes }: Fault, { tone, up, down, drained, warnings }: PageState): boolean {
   // If a node is shown as down, its other faults need no warning.
   if (nodes.length > 0 && nodes.every(node => down.includes(node))) return true
-  const named = (text: RegExp) => warnings.some(each => text.test(each) && nodes.some(node => each.includes(node)))
-  if (kind.startsWith('clock-')) return named(/clock/)
-  if (kind === 'fsync-slow') return named(/disk/)
-  if (['delay', 'loss'].includes(kind)) return named(/network|packet loss/i)
-  if (kind === 'clients-cut') return named(/clients/)
+  const hasWarning = (text: RegExp) => warnings.some(each => text.test(each) && nodes.some(node => each.includes(node)))
+  if (kind.startsWith('clock-')) return hasWarning(/clock/)
+  if (kind === 'fsync-slow') return hasWarning(/disk/)
+  if (['delay', 'loss'].includes(kind)) return hasWarning(/network|packet loss/i)
+  if (kind === 'clients-cut') return hasWarning(/clients/)
   if (kind === 'drain') return nodes.some(node => drained.includes(node))
   if (kind === 'joined') return nodes.some(node => up.includes(node))
-  if (kind === 'disk-full' && named(/disk/)) return true
-  if (kind === 'flapping' && named(/network|packet loss/i)) return true
-  return tone === 'bad' || nodes.some(node => down.includes(node)) || named(/can't reach/)
+  if (kind === 'disk-full' && hasWarning(/disk/)) return true
+  if (kind === 'flapping' && hasWarning(/network|packet loss/i)) return true
+  return tone === 'bad' || nodes.some(node => down.includes(node)) || hasWarning(/can't reach/)
 }
 
 const readPageState = async (page: Page): Promise<PageState> => {
@@ -256,17 +256,17 @@ test.skipIf(!process.env.MEASURE)(
         const name = names[at] ?? ''
         if (!shown.up.includes(name)) shownDownAt.set(name, startedAt)
         const since = Math.max(silentSince ?? 0, shownDownAt.get(name) ?? 0)
-        silent.record(name, silentSince !== null && shown.up.includes(name), since, `${name} does not answer`)
+        silent.record(name, silentSince !== null && shown.up.includes(name), since, `${name} does not respond`)
       })
       for (const fault of faults.filter(fault => fault.seen_ms === undefined && isShown(fault, shown))) {
         fault.seen_ms = Date.now() - fault.at
       }
       const real = leadersOf(nodes.flatMap(({ view }) => view ?? []))
       for (const [shard, leader] of Object.entries(shown.leaders)) {
-        const now = real.get(shard)
+        const actual = real.get(shard)
         // During an election, there is no leader to compare with.
-        const isWrong = Boolean(leader && now && now !== leader)
-        leaders.record(shard, isWrong, startedAt, `${shard}: ${leader}, which is led by ${now}`)
+        const isWrong = Boolean(leader && actual && actual !== leader)
+        leaders.record(shard, isWrong, startedAt, `${shard}: ${leader} is shown, but the leader is ${actual}`)
       }
       await pause()
     }

@@ -49,19 +49,19 @@ async function actualLeaders(node: Node): Promise<Leaders> {
   return Object.fromEntries(shards.map(({ shard, leader }) => [shard, leader ?? '']))
 }
 
-/** Returns the shards whose leader on the page differs from the one that `witness` reports. */
-async function wrongShards(witness: Node): Promise<string[]> {
-  const [shown, real] = await Promise.all([shownLeaders(page), actualLeaders(witness)])
+/** Returns the shards whose leader on the page differs from the one that `referenceNode` reports. */
+async function wrongShards(referenceNode: Node): Promise<string[]> {
+  const [shown, real] = await Promise.all([shownLeaders(page), actualLeaders(referenceNode)])
   // During an election, there is no leader to compare with.
   return Object.keys(real).filter(shard => real[shard] && shown[shard] && shown[shard] !== real[shard])
 }
 
 /** Returns the longest time for which the page showed a wrong leader. */
-async function longestWrong(witness: Node, during_ms: number): Promise<number> {
+async function longestWrong(referenceNode: Node, during_ms: number): Promise<number> {
   let wrongSince = new Map<string, number>()
   let longest = 0
   for (const end = Date.now() + during_ms; Date.now() < end; ) {
-    const wrong = await wrongShards(witness)
+    const wrong = await wrongShards(referenceNode)
     const now = Date.now()
     wrongSince = new Map(wrong.map(shard => [shard, wrongSince.get(shard) ?? now]))
     for (const since of wrongSince.values()) longest = Math.max(longest, now - since)
@@ -73,9 +73,9 @@ async function longestWrong(witness: Node, during_ms: number): Promise<number> {
 const card = (name: string) => nodeCard(page, name)
 
 /** Waits until the page shows the node as down, and shows the new leaders of its shards. */
-async function expectShownDown(name: string, witness: Node, within_ms = SEEN_WITHIN_MS): Promise<void> {
+async function expectShownDown(name: string, referenceNode: Node, within_ms = SEEN_WITHIN_MS): Promise<void> {
   const since = Date.now()
-  const wrong = MEASURE ? longestWrong(witness, 15_000) : undefined
+  const wrong = MEASURE ? longestWrong(referenceNode, 15_000) : undefined
   await card(name).getByText(/^Down/).waitFor()
   if (wrong) {
     expect(Date.now() - since).toBeLessThan(within_ms)
@@ -85,7 +85,7 @@ async function expectShownDown(name: string, witness: Node, within_ms = SEEN_WIT
     const leaders = Object.values(await shownLeaders(page))
     return leaders.every(leader => leader && leader !== name)
   })
-  await expect.poll(() => wrongShards(witness)).toEqual([])
+  await expect.poll(() => wrongShards(referenceNode)).toEqual([])
 }
 
 test('a dead node is shown as down, and its shards with their new leaders', async () => {

@@ -135,7 +135,7 @@ export class Cluster {
     rmSync(this.#root, { recursive: true, force: true })
   }
 
-  /** Runs `everdesk admin` with these arguments at the first node, and returns its output. */
+  /** Runs `everdesk admin` with these arguments against the first node, and returns its output. */
   admin(...args: string[]): string {
     const [node] = this.nodes
     if (!node) throw new Error('no node')

@@ -5,24 +5,24 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { seededRandom } from '../protocol/testing/random.ts'
 import { until } from './cluster.ts'
-import { attachFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { attachFile, type Customer, TestSite, WITHIN_MS } from './test-site.ts'
 
 const { SEED, SEEDS = 2 } = process.env
 const seeds = SEED ? [Number(SEED)] : Array.from({ length: Number(SEEDS) }, (_, at) => at + 1)
 const STEPS = 100
 const OPEN_MAX = 4
 
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 
 beforeAll(async () => {
-  await node.start()
-  node.proxy.servesDist = true
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await node.api('PUT', 'macros/thanks', { actions: [{ say: 'Thank you' }] })
-  page = await node.logIn()
+  await site.start()
+  site.proxy.servesDist = true
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('PUT', 'macros/thanks', { actions: [{ say: 'Thank you' }] })
+  page = await site.logIn()
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 class Shift {
   readonly steps: string[] = []
@@ -92,7 +92,7 @@ class Shift {
 
   async arrive() {
     if (this.#open.length >= OPEN_MAX) return
-    const customer = await node.customer(`Customer ${this.#seed}.${this.customers.length}`)
+    const customer = await site.customer(`Customer ${this.#seed}.${this.customers.length}`)
     this.customers.push(customer)
     this.#open.push(customer)
   }
@@ -105,7 +105,7 @@ class Shift {
     customer.chat.endConversation()
   }
 
-  /** The agent reads which field is shown only here. After that, only their own clicks may change it. */
+  /** Only this action reads the composer's mode from the page. Afterward, only the agent's clicks may change it. */
   async clickRow() {
     this.#current = this.#pick(this.#open)
     const row = page.locator(`#row-${this.#current.session}`)
@@ -190,7 +190,7 @@ test.each(seeds)('everything sent has the intended recipient and kind (seed %i)'
   const seen = new Set<string>()
   const kinds = new Set<string>()
   for (const customer of shift.customers) {
-    const sent = await node.sentTo(customer.session)
+    const sent = await site.sentTo(customer.session)
     for (const line of sent) {
       const kind = line.slice(0, line.indexOf(':'))
       kinds.add(kind)

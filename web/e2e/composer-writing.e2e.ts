@@ -4,36 +4,36 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { CannedView } from '../api/types.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { PASSWORD } from './cluster.ts'
-import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { type Customer, TestSite, WITHIN_MS } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 
 beforeAll(async () => {
-  await node.start()
-  node.proxy.servesDist = true
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await node.api('POST', 'agents', { name: 'alder', password: PASSWORD })
-  await node.api('PUT', `canned/${encodeURIComponent('退货')}`, { text: '七天内可退' })
-  await node.api('PUT', 'canned/hi', { text: 'Hi {{visitor.name}} from {{visitor.city}}!' })
-  for (let at = 0; at < 6; at++) await node.api('PUT', `canned/more${at}`, { text: 'More' })
-  page = await node.logIn()
+  await site.start()
+  site.proxy.servesDist = true
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('POST', 'agents', { name: 'alder', password: PASSWORD })
+  await site.api('PUT', `canned/${encodeURIComponent('退货')}`, { text: '七天内可退' })
+  await site.api('PUT', 'canned/hi', { text: 'Hi {{visitor.name}} from {{visitor.city}}!' })
+  for (let at = 0; at < 6; at++) await site.api('PUT', `canned/more${at}`, { text: 'More' })
+  page = await site.logIn()
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const field = () => page.locator('.composer textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
 const press = (key: string) => page.keyboard.press(key)
-const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
+const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => site.sentTo(session)).toEqual(sent)
 
 async function open(name: string): Promise<Customer> {
-  const customer = await node.customer(name)
+  const customer = await site.customer(name)
   await page.locator(`#row-${customer.session}`).click()
   await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return customer
 }
 
-test('text copied with a picture of it is pasted as text', async () => {
+test('a clipboard with both text and an image is pasted as text', async () => {
   await open('Pat')
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
   await page.evaluate(() => {
@@ -95,7 +95,7 @@ test('canned replies open after Chinese text and are found by pinyin', async () 
   await expect.poll(() => field().inputValue()).toBe('您好，七天内可退')
 })
 
-test('a variable without a value is marked, and holds the reply back', async () => {
+test('a variable without a value is marked, and blocks the reply', async () => {
   const dan = await open('Dan')
   await page.keyboard.type('/hi')
   await page.getByRole('option', { name: 'Hi Dan from {{visitor.city}}!' }).waitFor()
@@ -130,7 +130,7 @@ test('a note shows whom it notifies', async () => {
   await page.getByText('No teammate matches @Samuel').waitFor()
   await press('Enter')
   await expectSent(fay, ['note: 请＠ALDER看看, @Samuel too'])
-  const { events } = await node.api<{ events: SessionEvent[] }>('GET', `conversations/${fay.session}/events`)
+  const { events } = await site.api<{ events: SessionEvent[] }>('GET', `conversations/${fay.session}/events`)
   expect(events.find(({ kind }) => kind === 'note')?.mentions).toEqual(['a2'])
   await expect.poll(() => page.locator('.mention-name').allTextContents()).toEqual(['＠ALDER'])
 })
@@ -140,7 +140,7 @@ test('a personal canned reply is saved from the composer, used, renamed and dele
     expect
       .poll(
         async () => {
-          const { canned } = await node.api<{ canned: CannedView[] }>('GET', 'canned')
+          const { canned } = await site.api<{ canned: CannedView[] }>('GET', 'canned')
           return canned.filter(({ mine }) => mine).map(({ shortcut, text }) => `${shortcut}: ${text}`)
         },
         { timeout: WITHIN_MS },
@@ -183,7 +183,7 @@ test('the emoji picker opens after the node is gone', async () => {
   await loaded
   const button = other.getByRole('button', { name: 'Emoji' })
   await button.waitFor()
-  for (const each of node.cluster.nodes) node.cluster.kill(each)
+  for (const each of site.cluster.nodes) site.cluster.kill(each)
   await button.click()
   await other.getByRole('button', { name: '🎉' }).click()
   await expect.poll(() => other.locator('.composer textarea').inputValue()).toBe('🎉')

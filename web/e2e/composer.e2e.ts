@@ -3,27 +3,27 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TestAgent } from './agent.ts'
 import { PASSWORD } from './cluster.ts'
-import { attachFile, type Customer, SingleNode } from './single-node.ts'
+import { attachFile, type Customer, TestSite } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 
 beforeAll(async () => {
-  await node.start()
-  node.proxy.servesDist = true
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await node.api('PUT', 'macros/refund', {
+  await site.start()
+  site.proxy.servesDist = true
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('PUT', 'macros/refund', {
     actions: [{ say: 'Refunded. '.repeat(30) }, { label: 'paid' }, { close: 'done' }],
   })
-  page = await node.logIn()
+  page = await site.logIn()
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const field = (where = page) => where.locator('.composer textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
-const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
+const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => site.sentTo(session)).toEqual(sent)
 const expectDraft = (text: string, where = page) => expect.poll(() => field(where).inputValue()).toBe(text)
-const stateOf = ({ session }: Customer) => node.api('GET', `conversations/${session}`)
+const stateOf = ({ session }: Customer) => site.api('GET', `conversations/${session}`)
 
 const storedRows = () =>
   page.evaluate(
@@ -38,7 +38,7 @@ const storedRows = () =>
   )
 
 async function open(name: string): Promise<Customer> {
-  const customer = await node.customer(name)
+  const customer = await site.customer(name)
   await page.locator(`#row-${customer.session}`).click()
   await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return customer
@@ -50,7 +50,7 @@ async function send(text: string) {
 }
 
 test('a click on a row focuses the reply field', async () => {
-  await node.customer('Other')
+  await site.customer('Other')
   const ann = await open('Ann')
   await send('Here is your refund')
   await expectSent(ann, ['message: Here is your refund'])
@@ -76,7 +76,7 @@ test('the composer stays on Note after a note is sent', async () => {
   await expectSent(cat, ['note: Checked the order', 'note: Looks like fraud'])
 })
 
-test("a note's files stay with the note, and never join a reply", async () => {
+test("a note's files stay with the note, and are never attached to a reply", async () => {
   const dan = await open('Dan')
   await click('Note')
   await attachFile(page, 'drop', 'dropped.txt')
@@ -117,7 +117,7 @@ test('a note is edited and deleted in place, also after the chat has ended', asy
   await choose('Delete')
   await click('Delete')
   await page.getByText('This note was deleted').waitFor()
-  expect(JSON.stringify(await node.api('GET', `conversations/${dot.session}/events`))).not.toContain('Card')
+  expect(JSON.stringify(await site.api('GET', `conversations/${dot.session}/events`))).not.toContain('Card')
 })
 
 test('macros run only from a reply, and list every step', async () => {
@@ -192,9 +192,9 @@ test('a reply is kept when the chat ends, and sent after reopening', async () =>
 })
 
 test('the palette transfers only if the query starts with "transfer"', async () => {
-  const customer = await node.customer('Sam Hill')
+  const customer = await site.customer('Sam Hill')
   const ida = await open('Ida')
-  const colleague = new TestAgent([node.base], await node.cluster.agent('Sam'))
+  const colleague = new TestAgent([site.base], await site.cluster.agent('Sam'))
   try {
     await page.reload()
     const search = async (text: string, first: RegExp) => {
@@ -216,10 +216,10 @@ test('the palette transfers only if the query starts with "transfer"', async () 
 
 test('a reply is kept when a supervisor takes over, and does not become a note', async () => {
   const jo = await open('Jo')
-  const supervisor = new TestAgent([node.base], await node.cluster.agent('sue', 'supervisor'))
+  const supervisor = new TestAgent([site.base], await site.cluster.agent('sue', 'supervisor'))
   try {
     await field().pressSequentially('Your number is ')
-    const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+    const { agents } = await site.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
     await supervisor.post('transfer', { agent: agents.find(({ name }) => name === 'sue')?.agent }, jo.session)
     await page.getByRole('button', { name: 'Take over' }).waitFor()
     await send('R-1234')
@@ -238,7 +238,7 @@ test('a draft is shown after a forced sign-in, and typing continues it', async (
   const kim = await open('Kim')
   await field().fill('Before the break')
   await expect.poll(storedRows).toContain('Before the break')
-  await node.api('DELETE', 'agents/a1/logins')
+  await site.api('DELETE', 'agents/a1/logins')
   await page.getByLabel('Username').fill('fern')
   await page.getByLabel('Password').fill(PASSWORD)
   await page.keyboard.press('Enter')

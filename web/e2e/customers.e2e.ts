@@ -7,31 +7,31 @@ import type { SiteResponse } from '../api/schemas.ts'
 import type { ConversationView } from '../api/types.ts'
 import { SHARDED } from './cluster.ts'
 import { axe, axeViolations } from './screens.ts'
-import { SingleNode, WITHIN_MS } from './single-node.ts'
+import { TestSite, WITHIN_MS } from './test-site.ts'
 
 type Customer = SiteResponse<'Customer'>
 
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 
 beforeAll(async () => {
-  await node.start(1, SHARDED)
-  await node.api('PUT', 'attributes/visitor/plan', { type: 'choice', title: 'Plan', options: ['Free', 'Pro'] })
+  await site.start(1, SHARDED)
+  await site.api('PUT', 'attributes/visitor/plan', { type: 'choice', title: 'Plan', options: ['Free', 'Pro'] })
   const options = [{ value: 'ret', label: { en: 'Returns', 'zh-CN': '退货' } }]
   const label = { en: 'What is it about?', 'zh-CN': '咨询类型' }
-  await node.api('PUT', 'appearance', { fields: [{ name: 'topic', type: 'select', label, options }] })
-  node.proxy.servesDist = true
-  page = await node.logIn()
+  await site.api('PUT', 'appearance', { fields: [{ name: 'topic', type: 'select', label, options }] })
+  site.proxy.servesDist = true
+  page = await site.logIn()
   await page.evaluate(axe)
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const goTo = (hash: string) => page.evaluate(target => location.assign(target), hash)
 const button = (name: string) => page.getByRole('button', { name, exact: true })
 const dialog = () => page.getByRole('dialog')
 const poll = <T>(read: () => Promise<T>) => expect.poll(read)
-const customerOf = (session: string) => node.api<Customer>('GET', `customers/${session}`)
-const conversationOf = (session: string) => node.api<ConversationView>('GET', `conversations/${session}`)
+const customerOf = (session: string) => site.api<Customer>('GET', `customers/${session}`)
+const conversationOf = (session: string) => site.api<ConversationView>('GET', `conversations/${session}`)
 const names = () => page.locator('.customer-table a > .truncate').allTextContents()
 
 async function expectAccessible(name: string) {
@@ -45,7 +45,7 @@ async function edit(control: string, text: string, on = page) {
 }
 
 test('contact details are corrected beside a conversation, and a block takes effect', async () => {
-  const { chat, session } = await node.customer('Mia')
+  const { chat, session } = await site.customer('Mia')
   chat.about({ email: 'mia@hme.example', topic: 'ret' })
   await poll(async () => (await customerOf(session)).email).toBe('mia@hme.example')
   await goTo(`#all/${session}`)
@@ -114,7 +114,7 @@ test('a supervisor imports, finds and exports customers', async () => {
 })
 
 test('a supervisor adds a customer and merges them with a visitor', async () => {
-  const { session } = await node.customer('Bo')
+  const { session } = await site.customer('Bo')
   await goTo('#customers')
   await button('Add customer').click()
   await dialog().getByLabel('Name').fill('Bo Tamarack')
@@ -139,10 +139,10 @@ test('a supervisor adds a customer and merges them with a visitor', async () => 
   expect(email).toBe('tamarack@home.example')
   expect(preview).toEqual([name, email, String(conversations)])
 
-  const earlier = await node.customer('Bo at work')
+  const earlier = await site.customer('Bo at work')
   earlier.chat.about({ name: 'Bo at work', phone: '555 0199' })
   await poll(() => customerOf(earlier.session)).toMatchObject({ phone: '555 0199' })
-  await node.api('POST', `conversations/${earlier.session}/close`, {})
+  await site.api('POST', `conversations/${earlier.session}/close`, {})
   await button('Merge').click()
   await dialog().getByRole('option', { name: 'Bo at work' }).click()
   await button('Merge customers').click()
@@ -151,15 +151,15 @@ test('a supervisor adds a customer and merges them with a visitor', async () => 
 })
 
 test('the team view follows the queue, and a supervisor assigns and resolves from it', async () => {
-  const { agent } = await node.api<{ agent: { agent: string } }>('GET', 'me').then(me => me.agent)
-  await node.api('PUT', 'me/seat', { state: 'busy' })
-  await node.api('PUT', 'teams/t1', { name: 'Advice' })
-  await node.api('PUT', 'sla', { first_response_seconds: 1 })
+  const { agent } = await site.api<{ agent: { agent: string } }>('GET', 'me').then(me => me.agent)
+  await site.api('PUT', 'me/seat', { state: 'busy' })
+  await site.api('PUT', 'teams/t1', { name: 'Advice' })
+  await site.api('PUT', 'sla', { first_response_seconds: 1 })
   await goTo('#team')
   const region = (name: string) => page.getByRole('region', { name })
   const [queue, risk, agents] = [region('Queue'), region('SLA at risk'), region('Agents')]
   await agents.getByRole('button', { name: /fern Busy/ }).click()
-  const [ida, spam] = [await node.customer('Ida'), await node.customer('Spammer')]
+  const [ida, spam] = [await site.customer('Ida'), await site.customer('Spammer')]
   await risk.getByRole('button', { name: /^Spammer.*Overdue/ }).waitFor({ timeout: 2 * WITHIN_MS })
   await expectAccessible('team')
 
@@ -180,9 +180,9 @@ test('the team view follows the queue, and a supervisor assigns and resolves fro
 })
 
 test("an agent corrects an email address, but is not offered a supervisor's actions", async () => {
-  await node.cluster.agent('ash')
-  const { session } = await node.api<Customer>('POST', 'customers', { email: 'kim@hme.example' })
-  const agent = await node.logIn(`/desk/console/#customers/${session}`, 'ash')
+  await site.cluster.agent('ash')
+  const { session } = await site.api<Customer>('POST', 'customers', { email: 'kim@hme.example' })
+  const agent = await site.logIn(`/desk/console/#customers/${session}`, 'ash')
   await edit('Edit email', 'kim@home.example', agent)
   await poll(() => customerOf(session)).toMatchObject({ email: 'kim@home.example' })
   expect(await agent.getByRole('button', { name: /^(Merge|Block)$/ }).count()).toBe(0)

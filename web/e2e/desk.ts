@@ -76,7 +76,7 @@ export class ConsoleHarness {
   async expectLogInSync(page: Page): Promise<void> {
     const session = sessionIn(page)
     let [shown, expected] = ['', '?']
-    await until('the log equals the server', SYNC_TIMEOUT_MS, async () => {
+    await until('the log matches the API', SYNC_TIMEOUT_MS, async () => {
       const { events } = await this.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events?limit=200`)
       const texts = events.flatMap(({ kind, text }) => ((kind === 'message' || kind === 'note') && text ? [text] : []))
       expected = texts.join('\n')
@@ -92,7 +92,7 @@ export class ConsoleHarness {
     // Move the mouse away, because the list does not reorder while the pointer is over it.
     await page.mouse.move(900, 300)
     let [shown, expected] = ['', '?']
-    await until(`the list "${view}" equals the server`, SYNC_TIMEOUT_MS, async () => {
+    await until(`the list "${view}" matches the API`, SYNC_TIMEOUT_MS, async () => {
       const { lines } = await this.api<InboxPage>('GET', `inbox?${query}&sort=wait&limit=200`)
       expected = lines.map(({ session, text }) => `${session} ${text}`).join('\n')
       const rows = await page

@@ -9,9 +9,9 @@ import { createSiteKey, generateOwnerKey } from '../protocol/end-to-end/owner.ts
 import type { SessionEvent } from '../protocol/frames.ts'
 import { replyField } from './desk.ts'
 import { axe, axeViolations } from './screens.ts'
-import { openWidget, SingleNode, startConversation, writeInWidget } from './single-node.ts'
+import { openWidget, startConversation, TestSite, writeInWidget } from './test-site.ts'
 
-/** Every text, file name and file in these tests contains it. */
+/** Every message, file name and file in these tests contains this word. */
 const SECRET = 'zebrafinch'
 const QUESTION = `My ${SECRET} card <b>被锁了</b>`
 const REPLY = `I have unlocked the ${SECRET} card`
@@ -19,7 +19,7 @@ const NOTE = `Check the ${SECRET} limit`
 const FILE = { name: `${SECRET}.html`, mimeType: 'text/html', buffer: Buffer.from(`<h1>${SECRET} statement</h1>`) }
 const KEY_PATH = '/desk/v1/sites/demo/end-to-end'
 
-const node = new SingleNode()
+const site = new TestSite()
 /** Every HTTP request and socket frame that a page has sent. */
 const sent: string[] = []
 let admin: Page
@@ -31,26 +31,27 @@ let recoveryCode: string
 let session: string
 
 beforeAll(async () => {
-  await node.start(2)
-  node.proxy.servesDist = true
-  node.proxy.pages['/blank'] = { body: '' }
-  node.proxy.onRequest = (url, body) => sent.push(`${url} ${body}`)
-  await node.cluster.agent('alder')
-  await node.api('PUT', 'knowledge/cards', { questions: ['My card is locked'], answer: 'Call us.' })
+  await site.start(2)
+  site.proxy.servesDist = true
+  site.proxy.pages['/blank'] = { body: '' }
+  site.proxy.onRequest = (url, body) => sent.push(`${url} ${body}`)
+  await site.cluster.agent('alder')
+  await site.api('PUT', 'knowledge/cards', { questions: ['My card is locked'], answer: 'Call us.' })
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const button = (scope: Page | FrameLocator | Locator, name: string | RegExp) =>
   scope.getByRole('button', { name, exact: true })
-const shown = (scope: Page | FrameLocator, text: string) => scope.locator('.log').getByText(text).first().waitFor()
+const waitForMessage = (scope: Page | FrameLocator, text: string) =>
+  scope.locator('.log').getByText(text).first().waitFor()
 const eventsOf = async (id: string) =>
-  (await node.api<{ events: SessionEvent[] }>('GET', `conversations/${id}/events?limit=200`)).events
+  (await site.api<{ events: SessionEvent[] }>('GET', `conversations/${id}/events?limit=200`)).events
 const encryptedIn = async (id: string) => (await eventsOf(id)).filter(({ kind }) => kind === 'encrypted')
 
 async function visit(path: string, existingPage?: Page): Promise<Page> {
-  const page = existingPage ?? (await node.open('/blank'))
+  const page = existingPage ?? (await site.open('/blank'))
   page.on('websocket', socket => socket.on('framesent', ({ payload }) => sent.push(String(payload))))
-  await page.goto(node.proxy.origin + path)
+  await page.goto(site.proxy.origin + path)
   return page
 }
 
@@ -96,12 +97,12 @@ test('a site without encryption loads no cryptography', async () => {
   expect(loaded).not.toMatch(/assets\/(suite|visitor-keys)-/)
   await button(chat, 'More').click()
   await chat.getByRole('menuitem', { name: 'End conversation' }).click()
-  await shown(chat, 'You ended')
+  await waitForMessage(chat, 'You ended')
   await page.close()
 })
 
 test('an owner sets up encryption, and the install code gets the fingerprint', async () => {
-  admin = await node.logIn('/desk/admin/#encryption')
+  admin = await site.logIn('/desk/admin/#encryption')
   await button(admin, 'Set up encryption').click()
   recoveryCode = await admin.getByRole('dialog').locator('pre').innerText()
   await admin.getByLabel('I have saved the recovery code').check()
@@ -112,7 +113,7 @@ test('an owner sets up encryption, and the install code gets the fingerprint', a
   const fingerprint = await admin.locator('pre').innerText()
   await admin.getByRole('link', { name: 'Get the install code' }).click()
   const snippet = await admin.locator('pre', { hasText: `fingerprint: "${fingerprint}"` }).innerText()
-  node.proxy.pages['/bank'] = { body: `<!doctype html><title>Bank</title>${snippet}` }
+  site.proxy.pages['/bank'] = { body: `<!doctype html><title>Bank</title>${snippet}` }
   await admin.goBack()
 })
 
@@ -124,8 +125,8 @@ test('a visitor and an agent exchange texts and files', async () => {
   await attach(panel)
   await writeInWidget(panel, QUESTION)
   await fern.locator('.options .row', { hasText: QUESTION }).click()
-  session = (await node.api<InboxPage>('GET', 'inbox?state=open')).lines[0]?.session ?? ''
-  await shown(fern, QUESTION)
+  session = (await site.api<InboxPage>('GET', 'inbox?state=open')).lines[0]?.session ?? ''
+  await waitForMessage(fern, QUESTION)
   expect(await download(fern.locator('button.document'))).toBe(String(FILE.buffer))
 
   // Drafts stay in both fields for long enough to be sent as a preview or a search.
@@ -134,13 +135,13 @@ test('a visitor and an agent exchange texts and files', async () => {
   await fern.locator('.is-draft', { hasText: '…' }).waitFor()
   await attach(fern)
   await reply(fern, REPLY)
-  await shown(panel, REPLY)
+  await waitForMessage(panel, REPLY)
   expect(await download(panel.locator('.they button.document'))).toBe(String(FILE.buffer))
   await expectAccessible(fern)
 })
 
 test('an agent can read transferred history once their device is approved', async () => {
-  alder = await visit('/desk/console/', await node.logIn('/desk/console/', 'alder'))
+  alder = await visit('/desk/console/', await site.logIn('/desk/console/', 'alder'))
   await button(alder, 'Request access').click()
   const fingerprint = await alder.locator('.device-fingerprint').innerText()
   await fern
@@ -150,7 +151,7 @@ test('an agent can read transferred history once their device is approved', asyn
   await fern.getByRole('dialog').locator('textarea').fill(NOTE)
   await fern.getByRole('option', { name: /alder/ }).click()
   await alder.locator('.options .row').click()
-  await shown(alder, "can't be read on this device")
+  await waitForMessage(alder, "can't be read on this device")
   expect(await alder.content()).not.toContain(SECRET)
   expect(await replyField(alder).count()).toBe(0)
   await expectAccessible(alder)
@@ -162,20 +163,20 @@ test('an agent can read transferred history once their device is approved', asyn
   await admin.getByLabel('Device fingerprint').fill(fingerprint.toUpperCase())
   await submit(admin, 'Approve')
   await expectAccessible(admin)
-  for (const text of [QUESTION, REPLY, NOTE]) await shown(alder, text)
+  for (const text of [QUESTION, REPLY, NOTE]) await waitForMessage(alder, text)
   await reply(alder, `Anything else, ${SECRET}?`)
-  await shown(panel, 'Anything else')
+  await waitForMessage(panel, 'Anything else')
 })
 
 test('a message survives a reload without a network, and keeps the conversation key', async () => {
-  node.proxy.cut()
+  site.proxy.cut()
   await writeInWidget(panel, `No, ${SECRET} works`)
   await panel.getByText('Not sent yet').waitFor()
   await shop.reload()
-  node.proxy.restore()
+  site.proxy.restore()
   panel = await openWidget(shop)
-  await shown(panel, REPLY)
-  await shown(alder, `No, ${SECRET} works`)
+  await waitForMessage(panel, REPLY)
+  await waitForMessage(alder, `No, ${SECRET} works`)
   const messages = (await encryptedIn(session)).filter(({ encrypted }) => !encrypted?.note)
   expect(messages).toHaveLength(4)
   expect(new Set(messages.map(({ encrypted }) => encrypted?.wrapped)).size).toBe(1)
@@ -183,9 +184,9 @@ test('a message survives a reload without a network, and keeps the conversation 
 
 test('both sides save a transcript without the notes', async () => {
   await button(panel, 'More').click()
-  const visitors = await download(panel.getByRole('menuitem', { name: 'Transcript' }))
+  const visitorTranscript = await download(panel.getByRole('menuitem', { name: 'Transcript' }))
   await alder.locator('.conversation > .bar').getByRole('button', { name: /^More/ }).click()
-  for (const page of [visitors, await download(alder.getByRole('menuitem', { name: /transcript/i }))]) {
+  for (const page of [visitorTranscript, await download(alder.getByRole('menuitem', { name: /transcript/i }))]) {
     expect(page).toContain(REPLY)
     expect(page).toContain('&#60;b&#62;被锁了')
     expect(page).not.toContain(NOTE)
@@ -194,9 +195,9 @@ test('both sides save a transcript without the notes', async () => {
 
 test("an agent must accept the key of a visitor's second device", async () => {
   // The host page's copy of the token, without the keys in IndexedDB.
-  const context = await node.browser.newContext({ storageState: await shop.context().storageState() })
+  const context = await site.browser.newContext({ storageState: await shop.context().storageState() })
   const other = await openWidget(await visit('/bank', await context.newPage()))
-  await shown(other, "can't be read on this device")
+  await waitForMessage(other, "can't be read on this device")
   await writeInWidget(other, `My other ${SECRET}`)
   await button(alder, 'Accept new key').waitFor()
   await reply(alder, `Which ${SECRET}?`)
@@ -204,11 +205,11 @@ test("an agent must accept the key of a visitor's second device", async () => {
   await expect.poll(() => replyField(alder).inputValue()).toBe(`Which ${SECRET}?`)
   await button(alder, 'Accept new key').click()
   await replyField(alder).press('Enter')
-  await shown(other, 'Which')
+  await waitForMessage(other, 'Which')
   await context.close()
 })
 
-test('a removed device gets no new site key, and the recovery code opens everything', async () => {
+test('a removed device gets no new site key, and the recovery code decrypts everything', async () => {
   await button(alder, 'Resolve').click()
   await panel.getByText('Great').click()
   expect(await panel.getByRole('textbox').count()).toBe(0)
@@ -217,17 +218,17 @@ test('a removed device gets no new site key, and the recovery code opens everyth
   await admin.getByText('A removed device has the current site key').waitFor()
   await button(admin, 'New site key').click()
   await submit(admin, 'Create')
-  const { devices } = await node.api<EndToEndView>('GET', 'end-to-end')
+  const { devices } = await site.api<EndToEndView>('GET', 'end-to-end')
   expect(devices.map(({ approval }) => approval?.number)).toEqual([2])
   await button(panel, 'New conversation').click()
   await writeInWidget(panel, `A second ${SECRET} question`)
   await expect.poll(async () => (await encryptedIn(session)).at(-1)?.encrypted?.key).toBe(2)
-  await alder.goto(`${node.base}console/#all/${session}`)
-  await shown(alder, "can't be read on this device")
+  await alder.goto(`${site.base}console/#all/${session}`)
+  await waitForMessage(alder, "can't be read on this device")
   expect(await alder.content()).not.toContain(SECRET)
   await alder.close()
 
-  const laptop = await node.logIn('/desk/admin/#encryption')
+  const laptop = await site.logIn('/desk/admin/#encryption')
   await button(laptop, 'Enter recovery code').click()
   await laptop.getByRole('textbox').fill((await generateOwnerKey()).recoveryCode)
   await laptop.keyboard.press('Enter')
@@ -237,21 +238,21 @@ test('a removed device gets no new site key, and the recovery code opens everyth
   await button(laptop, 'Approve this browser').click()
   await button(laptop, 'Approve this browser').waitFor({ state: 'detached' })
   await visit(`/desk/console/#all/${session}`, laptop)
-  for (const text of [QUESTION, NOTE, 'A second']) await shown(laptop, text)
+  for (const text of [QUESTION, NOTE, 'A second']) await waitForMessage(laptop, text)
   await laptop.close()
 })
 
 // `make hpke-test` installs pyhpke and sets this variable.
-test.runIf(process.env.HPKE_PYTHON)('pyhpke opens what Chromium encrypted', async () => {
+test.runIf(process.env.HPKE_PYTHON)('pyhpke decrypts what Chromium encrypted', async () => {
   const input = JSON.stringify({
-    node: `http://127.0.0.1:${node.cluster.nodes[1]?.port}`,
+    node: `http://127.0.0.1:${site.cluster.nodes[1]?.port}`,
     recoveryCode,
-    site: await node.api('GET', 'end-to-end'),
+    site: await site.api('GET', 'end-to-end'),
     events: await encryptedIn(session),
   })
   const script = join(import.meta.dirname, '../../scripts/hpke-open.py')
   const opened = JSON.parse(execFileSync(process.env.HPKE_PYTHON ?? '', [script], { input, encoding: 'utf8' }))
-  expect(node.proxy.pages['/bank']?.body).toContain(`"${opened.fingerprint}"`)
+  expect(site.proxy.pages['/bank']?.body).toContain(`"${opened.fingerprint}"`)
   expect(opened.texts).toEqual([
     QUESTION,
     REPLY,
@@ -278,21 +279,21 @@ async function expectStopped(page: Page) {
 }
 
 test('a swapped site key stops the widget', async () => {
-  const real = await node.api<object>('GET', 'sites/demo/end-to-end')
+  const real = await site.api<object>('GET', 'sites/demo/end-to-end')
   const { owner } = await generateOwnerKey()
   const other = await createSiteKey(owner)
   for (const swap of [{ ...other, signing_key: owner.signingKey }, { public_key: other.public_key }]) {
-    node.proxy.pages[KEY_PATH] = {
+    site.proxy.pages[KEY_PATH] = {
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ ...real, ...swap }),
     }
     await expectStopped(await visit('/bank'))
   }
-  delete node.proxy.pages[KEY_PATH]
+  delete site.proxy.pages[KEY_PATH]
 })
 
 test('a browser without WebCrypto stops the widget', async () => {
-  const page = await node.open('/blank')
+  const page = await site.open('/blank')
   await page.addInitScript('delete Crypto.prototype.subtle')
   await expectStopped(await visit('/', page))
 })
@@ -303,10 +304,10 @@ test('turning encryption off stops pages with a fingerprint, and open conversati
   await button(admin, 'Delete all keys').waitFor()
   await expectStopped(await visit('/bank'))
   const { length } = await encryptedIn(session)
-  node.addShopPage('/sends', '', `["send","Still ${SECRET}"]`)
+  site.addShopPage('/sends', '', `["send","Still ${SECRET}"]`)
   // Routing disables the browser's cache, which has the site's earlier settings.
   await shop.route('**/widget', route => route.continue())
-  await shop.goto(`${node.proxy.origin}/sends`)
+  await shop.goto(`${site.proxy.origin}/sends`)
   await expect.poll(() => encryptedIn(session)).toHaveLength(length + 1)
 })
 
@@ -315,8 +316,8 @@ test('no text, file or recovery code reaches a node', () => {
   for (const seen of ['A plain question', '"typing"', 'encrypted.bin EDE1']) expect(traffic).toContain(seen)
   const secrets = [SECRET, recoveryCode, recoveryCode.replaceAll(' ', '')]
   expect(sent.filter(each => secrets.some(secret => each.includes(secret)))).toEqual([])
-  for (const each of node.cluster.nodes) node.cluster.freeze(each)
-  const files = node.cluster.nodes.flatMap(({ data }) => [
+  for (const each of site.cluster.nodes) site.cluster.freeze(each)
+  const files = site.cluster.nodes.flatMap(({ data }) => [
     `${data}.log`,
     ...readdirSync(data, { recursive: true, encoding: 'utf8' }).map(name => join(data, name)),
   ])

@@ -9,7 +9,7 @@ import { launch } from './browser.ts'
 import { Cluster, PASSWORD } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { freePort } from './ports.ts'
-import { attachFile, openWidget, writeInWidget } from './single-node.ts'
+import { attachFile, openWidget, writeInWidget } from './test-site.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'everdesk-https-'))
 let browser: Browser

@@ -52,7 +52,7 @@ test('a conversation continues on every device after identify', async () => {
   await until('the laptop has the conversation', 10_000, () => texts(laptop).includes('It is me, by the way'))
   expect(laptop.state.visitor).toEqual(phone.state.visitor)
   await agent.post('close', {})
-  await until('the phone may rate', 10_000, () => phone.state.canRate)
+  await until('the phone can rate the conversation', 10_000, () => phone.state.canRate)
   phone.rate(5, 'quick')
   await until('the laptop has the rating', 10_000, () => laptop.state.conversation?.rating?.score === 5)
   await expect(laptop.identify({ hmac: { user: 'u18', hash: '00' } })).rejects.toThrow('401')
@@ -65,7 +65,7 @@ const identityOf = (user: string) => ({ hmac: { user, hash: createHmac('sha256',
 /** Sends a message, and returns the facts that the node has for its sender. */
 async function factsAfterMessage(chat: Chat): Promise<Record<string, string>> {
   const key = chat.send('Hello')
-  await until('it is delivered', 10_000, () => chat.state.items.find(item => item.key === key)?.seq)
+  await until('the message is delivered', 10_000, () => chat.state.items.find(item => item.key === key)?.seq)
   const headers = { Authorization: `Bearer ${token}` }
   const response = await fetch(`${base}v1/conversations/${chat.state.visitor?.session}`, { headers })
   const { facts } = (await response.json()) as { facts: { name: string; value: string }[] }

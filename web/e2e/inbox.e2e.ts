@@ -5,9 +5,9 @@ import type { InboxPage } from '../api/types.ts'
 import { TestAgent } from './agent.ts'
 import { SHARDED, until } from './cluster.ts'
 import { axe, axeViolations } from './screens.ts'
-import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { type Customer, TestSite, WITHIN_MS } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 let alder: TestAgent
 let ids: Record<string, string>
@@ -18,21 +18,21 @@ const row = ({ session }: Customer) => page.locator(`#row-${session}`)
 const hash = () => new URL(page.url()).hash
 const chimes = () => page.evaluate(() => Number(document.body.dataset.tones ?? 0) / 2)
 const openView = (name: string) => page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
-const listed = async (query: string) => (await node.api<InboxPage>('GET', `inbox?${query}`)).lines
+const listed = async (query: string) => (await site.api<InboxPage>('GET', `inbox?${query}`)).lines
 const assign = ({ session }: Customer, agent: string | undefined) =>
-  node.api('POST', `conversations/${session}/transfer`, { agent })
+  site.api('POST', `conversations/${session}/transfer`, { agent })
 
 beforeAll(async () => {
-  await node.start(1, SHARDED)
-  node.proxy.servesDist = true
-  alder = new TestAgent([node.base], await node.cluster.agent('alder', 'supervisor'))
-  const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+  await site.start(1, SHARDED)
+  site.proxy.servesDist = true
+  alder = new TestAgent([site.base], await site.cluster.agent('alder', 'supervisor'))
+  const { agents } = await site.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
   ids = Object.fromEntries(agents.map(({ agent, name }) => [name, agent]))
-  await node.api('PUT', `seats/${ids.alder}`, { capacity: 1 })
-  await node.api('PUT', `seats/${ids.fern}`, { capacity: 1 })
-  wren = await node.customer('Wren')
-  await until('Alder has Wren', WITHIN_MS, () => alder.session)
-  page = await node.logIn()
+  await site.api('PUT', `seats/${ids.alder}`, { capacity: 1 })
+  await site.api('PUT', `seats/${ids.fern}`, { capacity: 1 })
+  wren = await site.customer('Wren')
+  await until('Wren is assigned to Alder', WITHIN_MS, () => alder.session)
+  page = await site.logIn()
   await page.evaluate(() => {
     const { start } = OscillatorNode.prototype
     OscillatorNode.prototype.start = function (when) {
@@ -44,14 +44,14 @@ beforeAll(async () => {
 
 afterAll(async () => {
   alder?.stop()
-  await node.stop()
+  await site.stop()
 })
 
 test('a transfer plays a chime, and the row shows the last message', async () => {
   wren.chat.send('My tent leaks')
   await eventually(async () => (await listed('state=open'))[0]?.unread).toBe(2)
   await openView('Your inbox')
-  await eventually(async () => (await node.api<{ connected: boolean }>('GET', 'me/seat')).connected).toBe(true)
+  await eventually(async () => (await site.api<{ connected: boolean }>('GET', 'me/seat')).connected).toBe(true)
   await assign(wren, ids.fern)
   await row(wren).getByText('My tent leaks').waitFor()
   await row(wren).getByText('2 unread messages').waitFor()
@@ -74,7 +74,7 @@ test('Back and Forward step through views and conversations', async () => {
 })
 
 test('search lists the matching message, and customers by name', async () => {
-  await node.api('POST', `conversations/${wren.session}/events`, { text: 'We can repair it' })
+  await site.api('POST', `conversations/${wren.session}/events`, { text: 'We can repair it' })
   const search = async (text: string) => {
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox').fill(text)
@@ -98,8 +98,8 @@ test('a row keeps its preview through a snooze and its undo', async () => {
 })
 
 test('a supervisor labels and resolves queued conversations in bulk', async () => {
-  await node.customer('Ivy')
-  const spam = [await node.customer('Spam 1'), await node.customer('Spam 2'), await node.customer('Spam 3')]
+  await site.customer('Ivy')
+  const spam = [await site.customer('Spam 1'), await site.customer('Spam 2'), await site.customer('Spam 3')]
   const [first, second, third] = spam.map(row)
   await openView('Queue')
   await first?.locator('.check').click()
@@ -120,7 +120,7 @@ test('a supervisor labels and resolves queued conversations in bulk', async () =
 })
 
 test('undo returns a resolved conversation to an agent who is at capacity again', async () => {
-  const next = await node.customer('Ash')
+  const next = await site.customer('Ash')
   await openView('Your inbox')
   await row(wren).click()
   await page.getByRole('main').getByRole('button', { name: 'Resolve' }).click()
@@ -142,7 +142,7 @@ test('Alt+Arrow and the palette switch conversations without leaving the compose
 })
 
 test('a supervisor assigns a queued conversation to a teammate who is at capacity', async () => {
-  const oak = await node.customer('Oak')
+  const oak = await site.customer('Oak')
   await openView('Queue')
   await row(oak).getByText('Unassigned').waitFor()
   await row(oak).locator('.dot').waitFor()
@@ -158,8 +158,8 @@ test('a supervisor assigns a queued conversation to a teammate who is at capacit
 })
 
 test('a missed SLA warns the agent and stays at risk until the reply', async () => {
-  await node.api('PUT', 'sla', { first_response_seconds: 3600, next_response_seconds: 1 })
-  await page.goto(`${node.base}console/#risk`)
+  await site.api('PUT', 'sla', { first_response_seconds: 3600, next_response_seconds: 1 })
+  await page.goto(`${site.base}console/#risk`)
   await page.reload()
   await page.getByText('No conversations are at risk').waitFor()
   wren.chat.send('Any news?')
@@ -182,12 +182,12 @@ test('the console can be installed as an app under a proxy subpath', async () =>
   const browser = await page.context().newCDPSession(page)
   const { url, data, errors } = await browser.send('Page.getAppManifest')
   const { start_url, display, icons } = JSON.parse(data ?? '')
-  expect([errors, display, new URL(start_url, url).href]).toEqual([[], 'standalone', `${node.base}console/`])
+  expect([errors, display, new URL(start_url, url).href]).toEqual([[], 'standalone', `${site.base}console/`])
   for (const { src } of icons) expect((await fetch(new URL(src, url))).status, src).toBe(200)
 })
 
 test("a supervisor's menu switches the language and links to reports", async () => {
-  const other = await node.logIn('/desk/console/', 'alder')
+  const other = await site.logIn('/desk/console/', 'alder')
   await other.locator('.current-user').click()
   await other.getByRole('menuitem', { name: '简体中文' }).click()
   await other.getByRole('heading', { name: '我的对话' }).waitFor()
@@ -199,6 +199,6 @@ test("a supervisor's menu switches the language and links to reports", async () 
 })
 
 test('a forced sign-out shows its reason', async () => {
-  await node.api('DELETE', 'me/logins')
+  await site.api('DELETE', 'me/logins')
   await page.getByText("You've been signed out").waitFor({ timeout: 3 * WITHIN_MS })
 })

@@ -2,24 +2,24 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { openWidget, TestSite, WITHIN_MS, writeInWidget } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 const TEXTS = ['one', 'two', 'three', 'four', 'five']
 
 beforeAll(async () => {
-  await node.start()
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.start()
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 function limit(name: string, perMinute: number, burst: number) {
-  node.cluster.admin('settings', 'set', `${name}_per_minute`, '--value', String(perMinute))
-  node.cluster.admin('settings', 'set', `${name}_burst`, '--value', String(burst))
+  site.cluster.admin('settings', 'set', `${name}_per_minute`, '--value', String(perMinute))
+  site.cluster.admin('settings', 'set', `${name}_burst`, '--value', String(burst))
 }
 
 async function setQuota(mib: number) {
-  const [{ data = '', admin = 0 } = {}] = node.cluster.nodes
+  const [{ data = '', admin = 0 } = {}] = site.cluster.nodes
   const { token } = JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8'))
   const response = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
     method: 'PUT',
@@ -30,7 +30,7 @@ async function setQuota(mib: number) {
 }
 
 async function startChat(text: string) {
-  const page = await node.open('/')
+  const page = await site.open('/')
   const requested: string[] = []
   page.on('request', request => requested.push(request.url()))
   const frames: string[] = []
@@ -57,7 +57,7 @@ test("a visitor's rate-limited messages arrive once and in order", async () => {
   const { page, panel, session, frames } = await startChat('Hello')
   for (const text of TEXTS) await writeInWidget(panel, text)
   const texts = async () => {
-    const { events } = await node.api<{ events: { text?: string }[] }>('GET', `conversations/${session}/events`)
+    const { events } = await site.api<{ events: { text?: string }[] }>('GET', `conversations/${session}/events`)
     return events.flatMap(({ text }) => text ?? [])
   }
   await expect.poll(texts).toEqual(['Hello', ...TEXTS])
@@ -67,8 +67,8 @@ test("a visitor's rate-limited messages arrive once and in order", async () => {
 
 test("an agent's rate-limited replies arrive once and in order", async () => {
   limit('agent_sends', 60, 1)
-  const page = await node.logIn()
-  const { session } = await node.customer('Ann')
+  const page = await site.logIn()
+  const { session } = await site.customer('Ann')
   let refusals = 0
   page.on('response', response => {
     if (response.status() === 429) refusals++
@@ -79,7 +79,7 @@ test("an agent's rate-limited replies arrive once and in order", async () => {
     await field.fill(text)
     await field.press('Enter')
   }
-  await expect.poll(() => node.sentTo(session)).toEqual(TEXTS.map(text => `message: ${text}`))
+  await expect.poll(() => site.sentTo(session)).toEqual(TEXTS.map(text => `message: ${text}`))
   expect(refusals).toBeGreaterThan(0)
   expect(refusals).toBeLessThanOrEqual(2 * TEXTS.length)
   await page.context().close()
@@ -111,16 +111,16 @@ test('a full quota refuses uploads, and the admin page shows it', async () => {
   await panel.getByRole('button', { name: 'Remove large.bin' }).waitFor()
   await writeInWidget(panel, 'Here it is')
   await setQuota(1)
-  const used = async () => (await node.api<{ used_bytes: number | null }>('GET', 'storage')).used_bytes ?? 0
+  const used = async () => (await site.api<{ used_bytes: number | null }>('GET', 'storage')).used_bytes ?? 0
   await expect.poll(used, { timeout: 6 * WITHIN_MS }).toBeGreaterThan(1 << 20)
   await attach('more.txt')
   await panel.getByText('Storage is full').waitFor()
-  const page = await node.logIn('/desk/admin/#retention')
+  const page = await site.logIn('/desk/admin/#retention')
   await page.getByText('Storage is full').waitFor()
 })
 
 test('a full quota makes chat unavailable, and keeps the unsent message', async () => {
-  const page = await node.open('/')
+  const page = await site.open('/')
   const panel = await openWidget(page)
   await panel.getByRole('button', { name: 'Send us a message' }).click()
   await writeInWidget(panel, 'Is anyone there?')

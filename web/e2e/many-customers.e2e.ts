@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { SHARDED } from './cluster.ts'
-import { SingleNode } from './single-node.ts'
+import { TestSite } from './test-site.ts'
 
 const { MEASURE, MEASURE_COUNT = 100_000 } = process.env
 /** The small size still takes several requests to import and to export. */
@@ -42,11 +42,11 @@ async function measure(page: Page, what: string, action: () => Promise<unknown>)
 test(
   'many customers are imported, listed, found and exported, with progress shown',
   async ({ onTestFinished }) => {
-    const node = new SingleNode()
-    onTestFinished(() => node.stop())
-    await node.start(1, SHARDED)
-    node.proxy.servesDist = true
-    const page = await node.logIn('/desk/console/#customers')
+    const site = new TestSite()
+    onTestFinished(() => site.stop())
+    await site.start(1, SHARDED)
+    site.proxy.servesDist = true
+    const page = await site.logIn('/desk/console/#customers')
     page.setDefaultTimeout(WITHIN_MS)
     const button = (name: string | RegExp) => page.getByRole('button', { name })
     const text = (shown: string) => page.getByText(shown).first().waitFor()

@@ -1,32 +1,32 @@
 // An agent adds an email address, forgets their password, and sets a new one with the emailed link.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD, until } from './cluster.ts'
-import { SingleNode, WITHIN_MS } from './single-node.ts'
 import { SmtpServer, textOf } from './smtp.ts'
+import { TestSite, WITHIN_MS } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 const smtp = new SmtpServer()
 
 beforeAll(async () => {
-  await node.start(1, await smtp.start())
-  node.proxy.servesDist = true
-  await node.api('POST', 'agents', { name: 'kim', password: PASSWORD })
+  await site.start(1, await smtp.start())
+  site.proxy.servesDist = true
+  await site.api('POST', 'agents', { name: 'kim', password: PASSWORD })
 })
 afterAll(async () => {
-  await node.stop()
+  await site.stop()
   smtp.stop()
 })
 
 test('an agent resets a forgotten password by email', async () => {
-  const page = await node.open('/desk/console/')
+  const page = await site.open('/desk/console/')
   await page.getByLabel('Site').fill('demo')
   await page.getByRole('button', { name: 'Forgot password?' }).click()
   await page.getByLabel('Username or email').fill('kim@shop.example')
   await page.keyboard.press('Enter')
   await page.getByText("isn't available for this site").waitFor()
-  await node.api('PUT', 'mail', { on: true, base_url: node.base.slice(0, -1) })
+  await site.api('PUT', 'mail', { on: true, base_url: site.base.slice(0, -1) })
 
-  const profile = await node.logIn('/desk/console/', 'kim')
+  const profile = await site.logIn('/desk/console/', 'kim')
   await profile.keyboard.press('Control+k')
   await profile.getByRole('option', { name: 'Profile', exact: true }).click()
   await profile.getByLabel('Email address').fill('kim@shop.example')

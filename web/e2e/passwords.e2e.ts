@@ -1,16 +1,16 @@
 // Pages explain why a node rejects a new password, and warn about an unused password link.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD } from './cluster.ts'
-import { SingleNode } from './single-node.ts'
+import { TestSite } from './test-site.ts'
 
-const node = new SingleNode()
-beforeAll(() => node.start())
-afterAll(() => node.stop())
+const site = new TestSite()
+beforeAll(() => site.start())
+afterAll(() => site.stop())
 
 test('an invitation explains a refused password, and still works', async () => {
-  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'sam' })
-  const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
-  const page = await node.open(`/desk/console/#${link}`)
+  const { agent } = await site.api<{ agent: string }>('POST', 'agents', { name: 'sam' })
+  const { link } = await site.api<{ link: string }>('POST', `agents/${agent}/link`)
+  const page = await site.open(`/desk/console/#${link}`)
   for (const [password, result] of [
     ['x'.repeat(1025), 'must be at least 8 characters'],
     ['password', 'too easy to guess'],
@@ -23,7 +23,7 @@ test('an invitation explains a refused password, and still works', async () => {
 })
 
 test('the profile distinguishes a wrong password from a common one', async () => {
-  const page = await node.logIn()
+  const page = await site.logIn()
   await page.keyboard.press('Control+k')
   await page.getByRole('option', { name: 'Profile', exact: true }).click()
   for (const [old, next, result] of [
@@ -38,12 +38,12 @@ test('the profile distinguishes a wrong password from a common one', async () =>
 })
 
 test('the console warns of a password link, and revokes it', async () => {
-  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'kim', password: PASSWORD })
-  const page = await node.logIn('/desk/console/', 'kim')
+  const { agent } = await site.api<{ agent: string }>('POST', 'agents', { name: 'kim', password: PASSWORD })
+  const page = await site.logIn('/desk/console/', 'kim')
   const notice = page.getByRole('alert').filter({ hasText: 'A password reset link was created' })
   await page.getByText("You're all caught up").waitFor()
   expect(await notice.count()).toBe(0)
-  const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
+  const { link } = await site.api<{ link: string }>('POST', `agents/${agent}/link`)
   // An open console checks once a minute.
   await page.clock.setSystemTime(Date.now() + 61_000)
   await expect.poll(() => notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
@@ -55,7 +55,7 @@ test('the console warns of a password link, and revokes it', async () => {
   await revoke.click()
   await page.getByLabel('Site').waitFor()
   expect(await page.getByText("You've been signed out").count()).toBe(0)
-  const response = await fetch(`${node.base}v1/agents/password`, {
+  const response = await fetch(`${site.base}v1/agents/password`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ link, password: 'purple tent pegs' }),
@@ -64,8 +64,8 @@ test('the console warns of a password link, and revokes it', async () => {
 })
 
 test('a forced sign-out shows its reason', async () => {
-  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'lee', password: PASSWORD })
-  const page = await node.logIn('/desk/console/', 'lee')
-  await node.api('DELETE', `agents/${agent}/logins`)
+  const { agent } = await site.api<{ agent: string }>('POST', 'agents', { name: 'lee', password: PASSWORD })
+  const page = await site.logIn('/desk/console/', 'lee')
+  await site.api('DELETE', `agents/${agent}/logins`)
   await page.getByText("You've been signed out").waitFor()
 })

@@ -6,7 +6,7 @@ import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { replyField } from './desk.ts'
-import { SingleNode, saveDialog, startConversation, writeInWidget } from './single-node.ts'
+import { saveDialog, startConversation, TestSite, writeInWidget } from './test-site.ts'
 
 /** A module with the required exports, whose functions contain only `unreachable`. */
 const CRASHING = Buffer.from(
@@ -15,7 +15,7 @@ const CRASHING = Buffer.from(
   'hex',
 )
 
-const node = new SingleNode()
+const site = new TestSite()
 const orders = createServer(({ headers }, response) =>
   response.writeHead(headers.authorization === 'Bearer sesame' ? 200 : 401).end('{"status":"shipped"}'),
 )
@@ -25,15 +25,15 @@ let widget: FrameLocator
 
 beforeAll(async () => {
   await new Promise<void>(done => orders.listen(0, '127.0.0.1', done))
-  await node.start(1, ['--webhook-allow', '127.0.0.1/32'])
-  node.proxy.servesDist = true
-  await removeDemoBot(node.base, node.token)
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  admin = await node.logIn('/desk/admin/#plugins')
-  agent = await node.logIn()
+  await site.start(1, ['--webhook-allow', '127.0.0.1/32'])
+  site.proxy.servesDist = true
+  await removeDemoBot(site.base, site.token)
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  admin = await site.logIn('/desk/admin/#plugins')
+  agent = await site.logIn()
 })
 afterAll(async () => {
-  await node.stop()
+  await site.stop()
   orders.close()
 })
 
@@ -64,7 +64,7 @@ test('senders see their messages as the filter stored them', async () => {
   await saveDialog(admin)
   await admin.getByText('Running').waitFor()
 
-  widget = await startConversation(await node.open('/'))
+  widget = await startConversation(await site.open('/'))
   await writeInWidget(widget, 'My card is 4111111111111111')
   await widget.getByRole('log').getByText('My card is ************1111').waitFor()
   await openFirstRow()
@@ -111,14 +111,14 @@ test('an event that failed can be resent after the module is fixed', async () =>
   await admin.getByLabel('Retry period').fill('0.0003')
   await saveDialog(admin)
   await writeInWidget(widget, 'An event')
-  await expect.poll(() => node.api('GET', 'plugins/other')).toMatchObject({ dead: 1 })
+  await expect.poll(() => site.api('GET', 'plugins/other')).toMatchObject({ dead: 1 })
 
   await click('Edit other')
   await chooseSample('card-filter')
   await saveDialog(admin)
   await click('1 undelivered')
   await click('Resend')
-  await expect.poll(() => node.api('GET', 'plugins/other')).toMatchObject({ dead: 0 })
+  await expect.poll(() => site.api('GET', 'plugins/other')).toMatchObject({ dead: 0 })
   await click('Done')
 })
 
@@ -134,7 +134,7 @@ test('a bot answers with a plug-in that uses its host, setting and secret', asyn
   await click('Edit order-lookup')
   await saveDialog(admin)
 
-  await node.api('PUT', 'bots/orders', {})
+  await site.api('PUT', 'bots/orders', {})
   await admin.getByRole('link', { name: 'Bots' }).click()
   await click('Edit orders')
   await admin.getByLabel('order-lookup').check()
@@ -143,18 +143,18 @@ test('a bot answers with a plug-in that uses its host, setting and secret', asyn
   await click('Run test')
   await admin.locator('.test-result').getByText('Plug-in').waitFor()
 
-  const panel = await startConversation(await node.open('/'))
+  const panel = await startConversation(await site.open('/'))
   await writeInWidget(panel, 'Where is order 48213?')
   await panel.getByRole('log').getByText('Status of order 48213: shipped').waitFor()
   await agent.getByRole('button', { name: 'With bot' }).click()
   await agent.locator('.options .row', { hasText: '48213' }).click()
   await agent.locator('.bot-footer').getByText('Plug-in').waitFor()
 
-  await admin.goto(`${node.base}admin/#plugins`)
+  await admin.goto(`${site.base}admin/#plugins`)
   await click('Edit order-lookup')
   await admin.getByLabel('Allowed hosts').fill('127.0.0.1')
   await admin.getByPlaceholder('Enter it again').waitFor()
   await click('Remove api_key')
   await saveDialog(admin)
-  await expect.poll(() => node.api('GET', 'plugins/order-lookup')).toMatchObject({ secrets: [] })
+  await expect.poll(() => site.api('GET', 'plugins/order-lookup')).toMatchObject({ secrets: [] })
 })

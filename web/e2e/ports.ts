@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net'
 
 /** Below the kernel's ephemeral ports, so that a client cannot take the port of a node that restarts. */
 const [PORTS_START, PORTS_END] = [18_000, 32_000]
-/** The process that listens on the first port of a block may give out the others. */
+/** The process that listens on the first port of a block owns the rest of the block. */
 const BLOCK = 50
 
 const available: number[] = []

@@ -3,23 +3,23 @@ import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { attachFile, openWidget, SingleNode, writeInWidget } from './single-node.ts'
+import { attachFile, openWidget, TestSite, writeInWidget } from './test-site.ts'
 
 const RETRY_AFTER_MS = 800
-const node = new SingleNode()
+const site = new TestSite()
 let page: Page
 
 beforeAll(async () => {
-  await node.start()
-  page = await node.logIn()
+  await site.start()
+  page = await site.logIn()
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 const limit = (route: Route, more = {}) =>
   route.fulfill({ status: 429, json: { retry_after_ms: RETRY_AFTER_MS, ...more } })
 
 async function open(name: string): Promise<string> {
-  const { session } = await node.customer(name)
+  const { session } = await site.customer(name)
   await page.locator(`#row-${session}`).click()
   await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return session
@@ -33,7 +33,7 @@ test('rate-limited replies wait for retry_after_ms and keep their order', async 
     await page.keyboard.type(text)
     await page.keyboard.press('Enter')
   }
-  await expect.poll(() => node.sentTo(session)).toEqual(['message: one', 'message: two'])
+  await expect.poll(() => site.sentTo(session)).toEqual(['message: one', 'message: two'])
   expect((times[1] ?? 0) - (times[0] ?? 0)).toBeGreaterThanOrEqual(RETRY_AFTER_MS)
 })
 
@@ -53,7 +53,7 @@ test('an upload is retried after a rate limit, but not if storage is full', asyn
 test('the widget loads its solver for a challenge, and solves it', async () => {
   const keys = { deriveKey, hmacSignatureSecret: 'secret' }
   const challenge = await createChallenge({ ...keys, algorithm: 'PBKDF2/SHA-256', cost: 100, counter: 42 })
-  const shop = await node.open('/')
+  const shop = await site.open('/')
   const steps: string[] = []
   shop.on('request', request => {
     if (request.url().includes('/challenge-')) steps.push('solver')

@@ -2,18 +2,18 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagesFor } from '../admin/sections.ts'
 import { adminEn } from '../ui/words/admin-en.ts'
-import { SingleNode } from './single-node.ts'
+import { TestSite } from './test-site.ts'
 
 const WORDS: Readonly<Record<string, unknown>> = adminEn
 
-const node = new SingleNode()
-beforeAll(() => node.start())
-afterAll(() => node.stop())
+const site = new TestSite()
+beforeAll(() => site.start())
+afterAll(() => site.stop())
 
 test('a lower role is not offered for a colleague with the same role', async () => {
-  await node.api('POST', 'agents', { name: 'olive', role: 'owner' })
-  await node.api('POST', 'agents', { name: 'adam', role: 'admin' })
-  const page = await node.logIn('/desk/admin/#people')
+  await site.api('POST', 'agents', { name: 'olive', role: 'owner' })
+  await site.api('POST', 'agents', { name: 'adam', role: 'admin' })
+  const page = await site.logIn('/desk/admin/#people')
   const dialog = page.getByRole('dialog')
   for (const [name, roles, hint] of [
     ['olive', 1, "You can't demote someone"],
@@ -28,11 +28,11 @@ test('a lower role is not offered for a colleague with the same role', async () 
 })
 
 test('a password link is offered only for an active teammate with a lower role', async () => {
-  await node.api('POST', 'agents', { name: 'oscar', role: 'owner' })
-  await node.api('POST', 'agents', { name: 'alice', role: 'admin' })
-  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'sue' })
-  await node.api('PUT', `agents/${agent}/suspended`, { suspended: true })
-  const page = await node.logIn('/desk/admin/#people')
+  await site.api('POST', 'agents', { name: 'oscar', role: 'owner' })
+  await site.api('POST', 'agents', { name: 'alice', role: 'admin' })
+  const { agent } = await site.api<{ agent: string }>('POST', 'agents', { name: 'sue' })
+  await site.api('PUT', `agents/${agent}/suspended`, { suspended: true })
+  const page = await site.logIn('/desk/admin/#people')
   for (const [name, links] of Object.entries({ alice: 1, oscar: 0, sue: 0, fern: 0 })) {
     await page.getByRole('button', { name: `More actions for ${name}` }).click()
     await page.getByRole('menuitem', { name: 'Sign out on all devices' }).waitFor()
@@ -47,8 +47,8 @@ test.each([
   ['supervisor', ['SLA', 'Triggers and replies', 'Labels and attributes', 'Data and audit log', 'Reports']],
   ['viewer', ['Reports']],
 ] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {
-  await node.cluster.agent(role, role)
-  const page = await node.logIn('/desk/admin/#people', role)
+  await site.cluster.agent(role, role)
+  const page = await site.logIn('/desk/admin/#people', role)
   await page.getByRole('heading', { name: 'Reports' }).waitFor()
   const links = page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link')
   await expect.poll(() => links.allInnerTexts()).toEqual([...pages, 'Open console'])
@@ -56,7 +56,7 @@ test.each([
   page.on('response', response => response.status() === 403 && refused.push(response.url()))
   await page.reload()
   for (const { id, name } of pagesFor(role).flatMap(({ sections }) => sections)) {
-    await page.goto(`${node.base}admin/#${id}`)
+    await page.goto(`${site.base}admin/#${id}`)
     await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
     await page.locator('.skeleton').first().waitFor({ state: 'detached' })
   }

@@ -25,7 +25,7 @@ export interface PreviewParams {
 
 /**
  * The themes and languages that axe checks in a wide window. Each takes minutes, and the narrow window already covers
- * light English, so only `make test-long` checks that twice.
+ * English in the light theme, so only `make test-long` repeats that one in the wide window.
  */
 export const WIDE_VARIANTS: readonly (readonly ['light' | 'dark', string])[] = [
   ['dark', 'zh-CN'],
@@ -171,7 +171,7 @@ export async function findOverflow(page: Page): Promise<string[]> {
   })
 }
 
-/** Returns the overflowing elements for both text directions: left to right, then right to left in the same window. */
+/** Returns the elements that overflow in either text direction. */
 export async function findOverflowInBothDirections(page: Page): Promise<string[]> {
   const found = await findOverflow(page)
   await page.evaluate(() => document.documentElement.setAttribute('dir', 'rtl'))

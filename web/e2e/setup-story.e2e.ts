@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
 import { TestProxy } from './proxy.ts'
-import { openWidget } from './single-node.ts'
+import { openWidget } from './test-site.ts'
 
 const WITHIN_MS = 20_000
 const DAY_MS = 86_400_000
@@ -16,7 +16,7 @@ let cluster: Cluster
 let proxy: TestProxy
 let shop: TestProxy
 let admin: Page
-let console_: Page
+let consolePage: Page
 
 beforeAll(async () => {
   cluster = await Cluster.start(3)
@@ -62,7 +62,7 @@ const follow = (name: string) => admin.getByRole('link', { name, exact: true }).
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
 const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true })
 const widget = (page: Page) => page.frameLocator('iframe')
-const row = (text: string) => console_.getByRole('option').filter({ hasText: text })
+const row = (text: string) => consolePage.getByRole('option').filter({ hasText: text })
 
 async function submit(name = 'Save') {
   await click(name)
@@ -103,9 +103,9 @@ test('the setup link leads to a named site and its install code', async () => {
     shop.pages[path] = { body: `<!doctype html><title>Tents</title><p>Tents</p>${snippet}` }
   await click('Skip setup')
 
-  console_ = await admin.context().newPage()
-  await console_.goto(`${proxy.origin}/console/`)
-  await console_.getByText("You're all caught up").waitFor()
+  consolePage = await admin.context().newPage()
+  await consolePage.goto(`${proxy.origin}/console/`)
+  await consolePage.getByText("You're all caught up").waitFor()
 })
 
 test('a trigger greets a new visitor', async () => {
@@ -126,7 +126,7 @@ test('a custom field is required, and its answer reaches the agent', async () =>
   await widget(page).getByText('This field is required.').first().waitFor()
   await sendForm(widget(page), 'A-1042', 'Where is my tent?')
   await row('Where is my tent?').click()
-  await console_.getByText('A-1042').first().waitFor()
+  await consolePage.getByText('A-1042').first().waitFor()
 })
 
 test('a rule routes visitors by their page', async () => {
@@ -146,11 +146,11 @@ test('a rule routes visitors by their page', async () => {
   await sendForm(widget(await visit('/', openForm)), 'A-1043', 'Do you repair zippers?')
   await sendForm(widget(await visit('/cart', openForm)), 'A-1044', 'My card is declined')
   await row('Do you repair zippers?').waitFor()
-  await console_.reload()
-  await console_.getByRole('navigation').first().getByText('Checkout').click()
+  await consolePage.reload()
+  await consolePage.getByRole('navigation').first().getByText('Checkout').click()
   await row('Do you repair zippers?').waitFor({ state: 'detached' })
   await row('My card is declined').waitFor()
-  await expect.poll(() => console_.getByRole('option').count()).toBe(1)
+  await expect.poll(() => consolePage.getByRole('option').count()).toBe(1)
 })
 
 test('an SLA flags the waiting visitors, and the report counts the breaches', async () => {
@@ -159,8 +159,8 @@ test('an SLA flags the waiting visitors, and the report counts the breaches', as
   await admin.getByLabel('First response within: unit').first().selectOption('seconds')
   await click('Save')
   await admin.getByText('Saved').waitFor()
-  await console_.reload()
-  await console_.getByRole('navigation').first().getByText('At risk').click()
+  await consolePage.reload()
+  await consolePage.getByRole('navigation').first().getByText('At risk').click()
   await row('Where is my tent?').waitFor()
   await until('the report has the breaches', WITHIN_MS, async () => {
     await follow('SLA')

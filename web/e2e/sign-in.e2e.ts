@@ -7,9 +7,9 @@ import { totpCode } from './authenticator-app.ts'
 import { PASSWORD } from './cluster.ts'
 import { CLIENT, startProvider } from './oidc-provider.ts'
 import { axe, axeViolations } from './screens.ts'
-import { SingleNode, WITHIN_MS } from './single-node.ts'
+import { TestSite, WITHIN_MS } from './test-site.ts'
 
-const site = new SingleNode()
+const site = new TestSite()
 /** Passkeys need a domain name. */
 let base: string
 let owner: Page
@@ -68,7 +68,7 @@ async function openProfile(page: Page, name: string) {
   await see(page, 'Sign-in security')
 }
 
-/** Starts a change in the profile, and confirms it. */
+/** Clicks a button in the profile, and confirms the change with the password. */
 async function change(page: Page, name: string) {
   await click(page, name)
   await enter(page, 'Confirm your password', PASSWORD)

@@ -4,22 +4,22 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { axeViolations } from './screens.ts'
-import { SingleNode, startConversation, writeInWidget } from './single-node.ts'
+import { startConversation, TestSite, writeInWidget } from './test-site.ts'
 
 const QUESTION = 'How do I return an item?'
 const ANSWER = 'Returns are free for 30 days.'
 const DRAFT = 'return an item'
 
-const node = new SingleNode()
+const site = new TestSite()
 
 beforeAll(async () => {
-  await node.start()
-  await removeDemoBot(node.base, node.token)
-  await node.api('PUT', 'knowledge/Returns', { questions: [QUESTION, 'Can I send this back?'], answer: ANSWER })
-  await node.api('PUT', 'knowledge/Shipping', { questions: ['When will my parcel arrive?'], answer: 'In 3 days.' })
-  await node.api('PUT', 'bots/shop', {})
+  await site.start()
+  await removeDemoBot(site.base, site.token)
+  await site.api('PUT', 'knowledge/Returns', { questions: [QUESTION, 'Can I send this back?'], answer: ANSWER })
+  await site.api('PUT', 'knowledge/Shipping', { questions: ['When will my parcel arrive?'], answer: 'In 3 days.' })
+  await site.api('PUT', 'bots/shop', {})
 })
-afterAll(() => node.stop())
+afterAll(() => site.stop())
 
 async function expectPlainChat(page: Page) {
   const panel = await startConversation(page)
@@ -30,7 +30,7 @@ async function expectPlainChat(page: Page) {
 }
 
 test('nothing is loaded for suggestions by default', async () => {
-  const page = await node.open('/')
+  const page = await site.open('/')
   const urls: string[] = []
   page.on('request', request => urls.push(request.url()))
   await expectPlainChat(page)
@@ -38,12 +38,12 @@ test('nothing is loaded for suggestions by default', async () => {
 })
 
 test('after an admin turns them on, a chosen suggestion is sent as a message', async () => {
-  const admin = await node.logIn('/desk/admin/#appearance')
+  const admin = await site.logIn('/desk/admin/#appearance')
   await admin.getByRole('switch', { name: 'Suggest questions' }).click()
   await admin.getByRole('button', { name: 'Publish' }).click()
-  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { suggestions: true } })
+  await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { suggestions: true } })
 
-  const panel = await startConversation(await node.open('/'))
+  const panel = await startConversation(await site.open('/'))
   await panel.getByRole('textbox').fill(DRAFT)
   await panel.getByRole('option', { name: QUESTION }).click()
   await panel.getByRole('log').getByText(QUESTION).waitFor()
@@ -52,7 +52,7 @@ test('after an admin turns them on, a chosen suggestion is sent as a message', a
 })
 
 test('Enter sends a suggestion only after an arrow key selects it', async () => {
-  const page = await node.open('/desk/widget/?site=demo')
+  const page = await site.open('/desk/widget/?site=demo')
   await page.getByRole('button', { name: 'Send us a message' }).click()
   const typeAndPress = async (key: string) => {
     await page.getByRole('textbox').fill(DRAFT)
@@ -73,7 +73,7 @@ test('Enter sends a suggestion only after an arrow key selects it', async () => 
 })
 
 test('the chat works if the WASM module fails to load', async () => {
-  const page = await node.open('/')
+  const page = await site.open('/')
   const errors: Error[] = []
   page.on('pageerror', error => errors.push(error))
   await page.route('**/*.wasm', route => route.abort())

@@ -1,30 +1,30 @@
-// The widget shows a visitor their own messages, all of them, and nobody else's.
+// The widget shows a visitor all of their own messages, and nobody else's.
 import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
-import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { openWidget, TestSite, WITHIN_MS, writeInWidget } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 let agent: TestAgent
 let identityKey: Buffer
 
 beforeAll(async () => {
-  await node.start()
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
-  node.addShopPage('/welcome')
-  identityKey = Buffer.from((await node.api<{ secret: string }>('PUT', 'identity-keys/page')).secret, 'base64url')
-  agent = new TestAgent([node.base], node.token)
+  await site.start()
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
+  site.addShopPage('/welcome')
+  identityKey = Buffer.from((await site.api<{ secret: string }>('PUT', 'identity-keys/page')).secret, 'base64url')
+  agent = new TestAgent([site.base], site.token)
 })
 afterAll(async () => {
   agent?.stop()
-  await node.stop()
+  await site.stop()
 })
 
 async function startChat(text: string, path = '/'): Promise<Page> {
-  const page = await node.open(path)
+  const page = await site.open(path)
   await write(page, text)
   return page
 }
@@ -50,13 +50,13 @@ test.each([
   ['an identified user opens that page', LOGOUT_PAGE_LINK, 'user-bob'],
 ])('the next visitor gets a new chat after %s', async (name, link, user) => {
   const hash = createHmac('sha256', identityKey).update(user).digest('hex')
-  node.addShopPage('/account', link, user && JSON.stringify(['identify', { hmac: { user, hash } }]))
-  node.addShopPage('/logout', `<script>onload = () => location.replace('/')</script>`, '["shutdown"]')
+  site.addShopPage('/account', link, user && JSON.stringify(['identify', { hmac: { user, hash } }]))
+  site.addShopPage('/logout', `<script>onload = () => location.replace('/')</script>`, '["shutdown"]')
   const page = await startChat(`Before ${name}`, '/account')
   const before = await sessionOf(`Before ${name}`)
-  if (user) expect(JSON.stringify(await node.api('GET', `conversations/${before}`))).toContain(user)
+  if (user) expect(JSON.stringify(await site.api('GET', `conversations/${before}`))).toContain(user)
   await page.getByRole('link', { name: 'Log out' }).click()
-  await page.waitForURL(`${node.proxy.origin}/`)
+  await page.waitForURL(`${site.proxy.origin}/`)
   const session = await write(page, `After ${name}`)
   expect(session).not.toBe(before)
   // The logout is finished, so it does not also end the new visitor's chat.
@@ -74,10 +74,10 @@ test('a logout stays pending while the browser cannot open its database', async 
   await page.addInitScript(() => {
     if (top?.location.search === '?no-database') indexedDB.open = () => new EventTarget() as IDBOpenDBRequest
   })
-  await page.goto(`${node.proxy.origin}/?no-database`)
+  await page.goto(`${site.proxy.origin}/?no-database`)
   await page.evaluate(() => window.$everdesk?.push(['shutdown'], ['boot', { site: 'demo' }]))
   await write(page, 'While the database failed')
-  await page.goto(node.proxy.origin)
+  await page.goto(site.proxy.origin)
   await (await openWidget(page)).getByRole('log').getByText('While the database failed').waitFor()
   await page.context().close()
 })
@@ -94,14 +94,14 @@ test('shutdown emits an event, and a later boot creates a new visitor', async ()
 })
 
 test('U+2028 in a message does not break the event stream', async () => {
-  node.proxy.upgrades = 'refuse'
+  site.proxy.upgrades = 'refuse'
   try {
     const page = await startChat('Over a stream')
     await agent.post('events', { text: 'One\u2028two\u2029three' }, await sessionOf('Over a stream'))
     await page.frameLocator('iframe').getByRole('log').getByText('three').waitFor()
     await page.context().close()
   } finally {
-    node.proxy.upgrades = 'pass'
+    site.proxy.upgrades = 'pass'
   }
 })
 
@@ -110,19 +110,19 @@ test.each([
   ['', []],
   ['?site=demo&site=demo', []],
 ])('a framing page cannot name the site of /widget/%s', async (query, expected) => {
-  node.proxy.pages['/blank'] = { body: '' }
-  const page = await node.open('/blank')
+  site.proxy.pages['/blank'] = { body: '' }
+  const page = await site.open('/blank')
   const requestedSites = new Set<string>()
   page.on('request', request => {
-    const site = /\/v1\/sites\/([^/]+)/.exec(request.url())?.[1]
-    if (site) requestedSites.add(site)
+    const siteName = /\/v1\/sites\/([^/]+)/.exec(request.url())?.[1]
+    if (siteName) requestedSites.add(siteName)
   })
-  node.proxy.pages['/framing'] = {
-    body: `<iframe src="${node.base}widget/${query}" width="400" height="600" onload="
+  site.proxy.pages['/framing'] = {
+    body: `<iframe src="${site.base}widget/${query}" width="400" height="600" onload="
       contentWindow.postMessage(['everdesk', { site: 'other' }], '*')
       contentWindow.postMessage('everdesk', '*', [new MessageChannel().port2])"></iframe>`,
   }
-  await page.goto(`${node.proxy.origin}/framing`)
+  await page.goto(`${site.proxy.origin}/framing`)
   await page
     .frameLocator('iframe')
     .getByText(/Send us a message|isn't set up/)
@@ -132,9 +132,9 @@ test.each([
 })
 
 test.each([
-  ['no trigger fires over it', false],
-  ['it comes before the text of a trigger that has fired', true],
-])('an unread answer is shown first: %s', async (name, hasFired) => {
+  ['no trigger fires', false],
+  ['even if a trigger has already fired', true],
+])('an unread reply is shown first: %s', async (name, hasFired) => {
   const page = await startChat(name)
   const session = await sessionOf(name)
   // An open panel would stay open on the next page.
@@ -153,11 +153,11 @@ test.each([
       if (hasFired) server.send(JSON.stringify({ id: 9999, trigger: { session, trigger: 'welcome' } }))
     })
   })
-  await page.goto(`${node.proxy.origin}/welcome`)
+  await page.goto(`${site.proxy.origin}/welcome`)
   await until('the node offers the trigger', WITHIN_MS, () => isOffered)
   await page.getByRole('button', { name: `Open chat (${hasFired ? 2 : 1})` }).click()
   await page.frameLocator('iframe').getByRole('log').getByText('Your refund is on its way').waitFor()
-  const { events } = await node.api<{ events: { kind: string }[] }>('GET', `conversations/${session}/events`)
+  const { events } = await site.api<{ events: { kind: string }[] }>('GET', `conversations/${session}/events`)
   expect(events.some(({ kind }) => kind === 'prompt')).toBe(hasFired)
   await page.context().close()
 })

@@ -5,34 +5,34 @@ import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { removeDemoBot } from './demo-bot.ts'
 import { TestProxy } from './proxy.ts'
-import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 import { SmtpServer } from './smtp.ts'
+import { openWidget, TestSite, WITHIN_MS, writeInWidget } from './test-site.ts'
 
-const node = new SingleNode()
+const site = new TestSite()
 const smtp = new SmtpServer()
 let shop: TestProxy
 
 beforeAll(async () => {
-  await node.start(1, await smtp.start())
-  node.proxy.servesDist = true
-  await removeDemoBot(node.base, node.token)
+  await site.start(1, await smtp.start())
+  site.proxy.servesDist = true
+  await removeDemoBot(site.base, site.token)
   shop = await TestProxy.start()
-  const body = `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`
+  const body = `<!doctype html><title>Shop</title><script async src="${site.base}widget.js" data-site="demo"></script>`
   shop.pages = { '/': { body }, '/offers': { body } }
   // Create the trigger before the first visit, because the node then caches the site's triggers for a few seconds.
-  await node.api('PUT', 'triggers/offers', { text: 'Can we help?', when: { page: ['*/offers'] } })
+  await site.api('PUT', 'triggers/offers', { text: 'Can we help?', when: { page: ['*/offers'] } })
 })
-afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
+afterEach(() => Promise.all(site.browser.contexts().map(context => context.close())))
 afterAll(async () => {
   shop?.stop()
-  await node.stop()
+  await site.stop()
   smtp.stop()
 })
 
 /** Waits until the node returns these settings, then opens the shop. The node caches settings for a few seconds. */
 async function openShop(settings: object, path = '/'): Promise<Page> {
-  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
-  const context = await node.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })
+  await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject(settings)
+  const context = await site.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })
   context.setDefaultTimeout(WITHIN_MS)
   const page = await context.newPage()
   await page.goto(shop.origin + path)
@@ -48,11 +48,11 @@ async function sessionOf(page: Page): Promise<string> {
 
 async function factsOf(page: Page): Promise<Record<string, string>> {
   const path = `conversations/${await sessionOf(page)}`
-  const { facts } = await node.api<{ facts: { name: string; value: string }[] }>('GET', path)
+  const { facts } = await site.api<{ facts: { name: string; value: string }[] }>('GET', path)
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
-test('an away widget asks for an address but promises no email if that is off', async () => {
+test('with email replies off, an away widget asks for an address but promises no email', async () => {
   const page = await openShop({ available: false, bot: false, email_replies: false })
   const panel = await openWidget(page)
   await panel.getByRole('heading', { name: "We're away right now" }).waitFor()
@@ -69,7 +69,7 @@ test('an away widget asks for an address but promises no email if that is off', 
 })
 
 test('with email on, replies and transcripts can be sent by email', async () => {
-  await node.api('PUT', 'mail', { on: true, base_url: node.base })
+  await site.api('PUT', 'mail', { on: true, base_url: site.base })
   const page = await openShop({ email_replies: true })
   const panel = await openWidget(page)
   await panel.getByRole('button', { name: 'Send us a message' }).click()
@@ -83,7 +83,7 @@ test('with email on, replies and transcripts can be sent by email', async () => 
   await panel.getByRole('menuitem', { name: 'Transcript', exact: true }).waitFor()
   expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
 
-  await node.api('PUT', `customers/${await sessionOf(page)}`, { email: 'kit@work.example' })
+  await site.api('PUT', `customers/${await sessionOf(page)}`, { email: 'kit@work.example' })
   await panel.getByRole('menuitem', { name: 'End conversation' }).click()
   await panel.getByRole('button', { name: 'New conversation' }).waitFor()
   await more.click()
@@ -108,9 +108,9 @@ test('a voice message is recorded, sent and played', async () => {
 
 test('the listed teams can be chosen while an agent is online', async () => {
   const teams = ['t8', 't9']
-  for (const [at, name] of ['Sales', 'Returns'].entries()) await node.api('PUT', `teams/${teams[at]}`, { name })
-  await node.api('PUT', 'appearance', { teams })
-  const agent = new TestAgent([node.base], node.token)
+  for (const [at, name] of ['Sales', 'Returns'].entries()) await site.api('PUT', `teams/${teams[at]}`, { name })
+  await site.api('PUT', 'appearance', { teams })
+  const agent = new TestAgent([site.base], site.token)
   try {
     const page = await openShop({ available: true, choose_team: true })
     const panel = await openWidget(page)
@@ -119,7 +119,7 @@ test('the listed teams can be chosen while an agent is online', async () => {
     await panel.getByRole('radio', { name: 'Returns' }).check()
     await writeInWidget(panel, 'For Returns')
     await expect
-      .poll(async () => (await node.api<{ lines: object[] }>('GET', `inbox?team=${teams[1]}`)).lines)
+      .poll(async () => (await site.api<{ lines: object[] }>('GET', `inbox?team=${teams[1]}`)).lines)
       .toHaveLength(1)
   } finally {
     agent.stop()
@@ -133,10 +133,10 @@ test("the bubble, logo, branding and form follow the site's appearance", async (
     { name: 'address', type: 'textarea' },
   ]
   const appearance = { color: '#ff8800', label: { en: 'Ask us' }, offset_x: 40, offset_y: 90, hide_branding: true }
-  await node.api('PUT', 'appearance', { ...appearance, fields })
-  const logo = await (await node.open('/')).screenshot({ clip: { x: 0, y: 0, width: 96, height: 32 } })
-  const headers = { Authorization: `Bearer ${node.token}` }
-  await fetch(`${node.base}v1/appearance/logo`, { method: 'PUT', headers, body: new Uint8Array(logo) })
+  await site.api('PUT', 'appearance', { ...appearance, fields })
+  const logo = await (await site.open('/')).screenshot({ clip: { x: 0, y: 0, width: 96, height: 32 } })
+  const headers = { Authorization: `Bearer ${site.token}` }
+  await fetch(`${site.base}v1/appearance/logo`, { method: 'PUT', headers, body: new Uint8Array(logo) })
 
   const page = await openShop({ appearance: { ...appearance, logo: expect.any(String) } })
   const first = await page.getByRole('button', { name: 'Ask us' }).evaluate(bubble => {

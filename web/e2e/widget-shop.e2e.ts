@@ -5,30 +5,30 @@ import type { SessionEvent } from '../protocol/frames.ts'
 import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { TestProxy } from './proxy.ts'
-import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { openWidget, TestSite, WITHIN_MS, writeInWidget } from './test-site.ts'
 
 const VIEWPORT_TAG = '<meta name="viewport" content="width=device-width, initial-scale=1">'
 
-const node = new SingleNode()
+const site = new TestSite()
 let shop: TestProxy
 let agent: TestAgent
 
 beforeAll(async () => {
-  await node.start()
-  node.proxy.servesDist = true
+  await site.start()
+  site.proxy.servesDist = true
   shop = await TestProxy.start()
-  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  agent = new TestAgent([node.base], node.token)
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  agent = new TestAgent([site.base], site.token)
 })
-afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
+afterEach(() => Promise.all(site.browser.contexts().map(context => context.close())))
 afterAll(async () => {
   agent?.stop()
   shop?.stop()
-  await node.stop()
+  await site.stop()
 })
 
 async function open(url: string, options: BrowserContextOptions = {}): Promise<Page> {
-  const context = await node.browser.newContext({ locale: 'en-US', reducedMotion: 'reduce', ...options })
+  const context = await site.browser.newContext({ locale: 'en-US', reducedMotion: 'reduce', ...options })
   context.setDefaultTimeout(WITHIN_MS)
   const page = await context.newPage()
   await page.goto(url)
@@ -36,7 +36,7 @@ async function open(url: string, options: BrowserContextOptions = {}): Promise<P
 }
 
 function openShop(html = '', options?: BrowserContextOptions): Promise<Page> {
-  const body = `<!doctype html><title>Shop</title>${html}<script async src="${node.base}widget.js" data-site="demo"></script>`
+  const body = `<!doctype html><title>Shop</title>${html}<script async src="${site.base}widget.js" data-site="demo"></script>`
   shop.pages = { '/': { body }, '/next': { body } }
   return open(shop.origin, options)
 }
@@ -44,7 +44,7 @@ function openShop(html = '', options?: BrowserContextOptions): Promise<Page> {
 const sessionOf = (text: string) =>
   until(`the agent has "${text}"`, WITHIN_MS, () => agent.received.find(event => event.text === text)?.session)
 const eventsOf = async (session: string) =>
-  (await node.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events`)).events
+  (await site.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events`)).events
 const panelFrame = (page: Page) => page.frames().find(frame => frame.url().includes('/widget/'))
 
 async function startChat(page: Page, text: string): Promise<{ panel: FrameLocator; session: string }> {
@@ -140,7 +140,7 @@ test('images open in a viewer, which Escape closes before the panel', async () =
 })
 
 test('the chat link accepts a language and a text, and has no close button', async () => {
-  const page = await open(`${node.base}widget/?site=demo&locale=zh-HK&text=From+a+QR+code`, {
+  const page = await open(`${site.base}widget/?site=demo&locale=zh-HK&text=From+a+QR+code`, {
     timezoneId: 'Asia/Hong_Kong',
   })
   await page.getByRole('button', { name: '傳送', exact: true }).click()
@@ -151,12 +151,12 @@ test('the chat link accepts a language and a text, and has no close button', asy
 })
 
 async function factsOf(session: string) {
-  const { facts } = await node.api<{ facts: { name: string; value: string }[] }>('GET', `conversations/${session}`)
+  const { facts } = await site.api<{ facts: { name: string; value: string }[] }>('GET', `conversations/${session}`)
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
 test("the demo shop uses the console's site and keeps its link clickable", async () => {
-  const page = await open(`${node.base}demo/`, { viewport: { width: 1280, height: 720 } })
+  const page = await open(`${site.base}demo/`, { viewport: { width: 1280, height: 720 } })
   await openWidget(page)
   await page.getByRole('link', { name: 'Open the console' }).click({ trial: true })
   await page.evaluate(() => localStorage.setItem('everdesk.console', JSON.stringify({ site: 'tents' })))

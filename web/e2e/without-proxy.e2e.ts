@@ -33,12 +33,12 @@ async function write(composer: ReturnType<Page['getByRole']>, text: string) {
 }
 
 test('visitor and agent fail over to another node and keep writing', async () => {
-  const console_ = await open('console')
-  await console_.getByLabel('Site').fill('demo')
-  await console_.getByLabel('Username').fill('ann')
-  await console_.getByLabel('Password').fill(PASSWORD)
-  await console_.keyboard.press('Enter')
-  await console_.getByRole('heading', { name: 'Your inbox' }).waitFor()
+  const consolePage = await open('console')
+  await consolePage.getByLabel('Site').fill('demo')
+  await consolePage.getByLabel('Username').fill('ann')
+  await consolePage.getByLabel('Password').fill(PASSWORD)
+  await consolePage.keyboard.press('Enter')
+  await consolePage.getByRole('heading', { name: 'Your inbox' }).waitFor()
 
   const shop = await open('demo')
   await shop.getByRole('button', { name: 'Open chat' }).click()
@@ -47,8 +47,8 @@ test('visitor and agent fail over to another node and keep writing', async () =>
   const toAgent = chat.getByRole('textbox', { name: 'Write a message' })
   await write(toAgent, 'How long does shipping take?')
   await chat.getByRole('button', { name: 'Talk to a person' }).click()
-  await console_.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').click()
-  const toVisitor = replyField(console_)
+  await consolePage.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').click()
+  const toVisitor = replyField(consolePage)
   await write(toVisitor, 'Let me look')
   await chat.getByRole('log').getByText('Let me look').waitFor()
 
@@ -57,11 +57,11 @@ test('visitor and agent fail over to another node and keep writing', async () =>
   await write(toVisitor, 'We have two')
   await chat.getByRole('log').getByText('We have two').waitFor()
   await write(toAgent, 'I take both')
-  await console_.getByRole('log').getByText('I take both').waitFor()
-  for (const log of [chat.getByRole('log'), console_.getByRole('log')])
+  await consolePage.getByRole('log').getByText('I take both').waitFor()
+  for (const log of [chat.getByRole('log'), consolePage.getByRole('log')])
     for (const text of ['Let me look', 'We have two', 'I take both']) expect(await log.getByText(text).count()).toBe(1)
   // Resolving uses HTTP instead of the socket, so it must fail over too.
-  await console_.keyboard.press('Escape')
-  await console_.keyboard.press('e')
+  await consolePage.keyboard.press('Escape')
+  await consolePage.keyboard.press('e')
   await chat.getByText('ended', { exact: false }).first().waitFor()
 })

@@ -17,7 +17,7 @@ window.$everdesk ??= []
 const panelUrl = () => `${base.href}widget/?site=${encodeURIComponent(options?.site ?? '')}`
 const queue = window.$everdesk as Queue & QueuedCommand[] & { isHeard?: boolean }
 const listeners: [event: string, listener: (detail: unknown) => void][] = []
-/** Matches when the panel covers the whole screen. The device's size counts for pages without a viewport tag. */
+/** Matches when the panel covers the whole screen. Pages without a viewport tag match by device size. */
 const small = matchMedia(
   '(max-width:479px),(max-height:479px),(pointer:coarse) and (max-device-width:479px),(pointer:coarse) and (max-device-height:479px)',
 )
@@ -33,12 +33,12 @@ let cause: Cause
 let look: Look
 let unread: number
 let cardHeight: number
-/** The visitor has written, so the widget may use this page's storage. */
+/** The visitor has sent a message, so the widget may use this page's storage. */
 let mayStore: boolean
 const pendingMessages: ToPanel[] = []
 /** Commands that wait for a shutdown to finish; undefined when none is in progress. */
 let afterShutdown: QueuedCommand[] | undefined
-let lastPage = ''
+let lastPageKey = ''
 let scrollDepth = 0
 let tickTimer: ReturnType<typeof setInterval>
 let retryTimer: ReturnType<typeof setTimeout>
@@ -104,9 +104,9 @@ const page = () => ({
 function tick() {
   if (!port) return
   const visited = page()
-  const now = visited.url + visited.title
-  if (now !== lastPage) {
-    lastPage = now
+  const pageKey = visited.url + visited.title
+  if (pageKey !== lastPageKey) {
+    lastPageKey = pageKey
     scrollDepth = 0
     postToPanel('visit', visited)
     render()
@@ -118,7 +118,7 @@ function tick() {
   postToPanel('scroll', scrollDepth)
 }
 
-/** Browsers cache a failed import, so each try has its own URL. */
+/** Browsers cache a failed import, so each attempt has its own URL. */
 function loadLauncher(iframe: HTMLElement, tries = 0) {
   import(/* @vite-ignore */ `${base.href}widget/launcher.js?${tries}`).then(
     ({ mount }: { mount: Mount }) => {
@@ -176,7 +176,7 @@ function connectPanel(newPort: MessagePort) {
   port = newPort
   postToPanel('start', options as BootOptions)
   syncView()
-  lastPage = ''
+  lastPageKey = ''
   tick()
   for (const message of pendingMessages.splice(0)) postToPanel(...message)
 }

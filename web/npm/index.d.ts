@@ -8,13 +8,13 @@ export interface BootOptions {
   /** The widget's language, such as `en` or `zh-CN`. Default: the page's language, or else the browser's. */
   locale?: string
   theme?: 'light' | 'dark' | 'auto'
-  /** The bubble's color (`#rrggbb`) and side. They override the site's settings, like the next three options. */
+  /** The bubble's color (`#rrggbb`) and side. These and the next three options override the site's settings. */
   color?: string
   corner?: 'left' | 'right'
   /** The bubble's distance from the side and from the bottom of the window, in CSS pixels. Default: 20. */
   offsetX?: number
   offsetY?: number
-  /** A text next to the bubble's icon. */
+  /** Text shown next to the bubble's icon. */
   label?: string
   /** Fallback nodes to use if the server is unreachable, such as `https://chat2.example/`. */
   nodes?: string[]

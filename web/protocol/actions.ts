@@ -40,7 +40,7 @@ export interface ChatActions {
   /** Rates the conversation from 1 (bad) to 5 (great). The latest rating replaces earlier ones. */
   rate(score: number, comment?: string): void
   endConversation(): void
-  /** Asks the bot that has the conversation to hand it off to an agent. */
+  /** Asks the bot that is handling the conversation to hand it off to an agent. */
   handOff(): void
   /** Closes the card. If it is an agent's invitation, this also declines it. */
   dismissCard(): void

@@ -13,7 +13,7 @@ const portal = (status = 200) =>
 test("a captive portal's page is a temporary error with any status", async () => {
   for (const status of [200, 403, 404]) {
     vi.stubGlobal('fetch', async () => portal(status))
-    await expect(new VisitorApi(['http://a/'], 'demo').visitor()).rejects.toMatchObject({ isTemporary: true })
+    await expect(new VisitorApi(['http://a/'], 'demo').createOrIdentify()).rejects.toMatchObject({ isTemporary: true })
     await expect(new VisitorApi(['http://a/'], 'demo').mailTranscript('vt_1')).resolves.toBe('later')
   }
 })

@@ -5,7 +5,7 @@ import type { BotDraft } from './state.ts'
 
 const EXPIRES_MS = 6000
 
-/** After such an event, no bot has the conversation. */
+/** Whether the event takes the conversation away from its bot. */
 export const endsBotTurn = ({ kind }: SessionEvent) => kind === 'queued' || kind === 'assigned' || kind === 'closed'
 
 export class BotStream {

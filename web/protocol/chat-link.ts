@@ -1,7 +1,7 @@
 // The chat link: the panel as a page of its own, `/widget/?site=NAME`, for phones and the web views of apps.
 import type { BootOptions } from '../npm/index.d.ts'
 
-/** Anyone can write a link, so it cannot set facts such as the visitor's email address. */
+/** Anyone can craft a link, so it cannot set facts such as the visitor's email address. */
 export function readChatLink({ origin, pathname, search, hash }: Location) {
   const query = new URLSearchParams(search)
   const token = new URLSearchParams(hash.slice(1)).get('token')
@@ -11,7 +11,7 @@ export function readChatLink({ origin, pathname, search, hash }: Location) {
     team: query.get('team') ?? undefined,
     fingerprint: query.get('fingerprint') ?? undefined,
     proactive: false,
-    // In memory, so that a link with someone else's token cannot take over this device's conversations.
+    // Use memory storage, so that a link with someone else's token cannot take over this device's conversations.
     ...(token && { identity: { token }, storage: 'memory' }),
   }
   const page = { url: origin + pathname + search, title: '', referrer: document.referrer }

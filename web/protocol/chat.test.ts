@@ -168,8 +168,8 @@ test('identify switches sessions without moving earlier messages', async () => {
   await vi.advanceTimersByTimeAsync(10_000)
   chat.send('After')
   await vi.advanceTimersByTimeAsync(2000)
-  const [before, own] = [...cluster.sessions.values()].map(({ events }) => events.map(({ text }) => text))
-  expect([before, own]).toEqual([['Before', 'Meanwhile'], ['After']])
+  const [anonymous, identified] = [...cluster.sessions.values()].map(({ events }) => events.map(({ text }) => text))
+  expect([anonymous, identified]).toEqual([['Before', 'Meanwhile'], ['After']])
   expect(messages(chat).map(({ text }) => text)).toEqual(['After'])
   // The next page identifies the same user, which needs no request.
   chat.stop()
@@ -184,7 +184,7 @@ test('identify switches sessions without moving earlier messages', async () => {
 test.each([
   [{}, 'https://shop.example/cart'],
   [{ page: 'checkout' }, 'checkout'],
-])('the fact page arrives before the opening message, with facts %o', async (facts, expected) => {
+])('the `page` fact is sent before the first message, with facts %o', async (facts, expected) => {
   setup(10)
   const chat = await openTab()
   chat.about(facts)

@@ -84,7 +84,7 @@ const INITIAL_STATE = {
 export class Chat extends Observable<ChatState> implements ChatActions {
   /** Called once for each new event in the session. History is not reported. */
   onLive: (event: SessionEvent) => void = () => {}
-  /** The device's store did not open, so a logout cannot delete what it holds. */
+  /** The device's store did not open, so a logout cannot delete its contents. */
   isStoreUnavailable = false
   #options: ChatOptions
   #nodes: string[]
@@ -124,18 +124,18 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       this.#nodes.push(...allowed)
       return chosen
     }
-    const device = store ?? deferredStore(hostNodes?.length ? choose(hostNodes) : open())
+    const deviceStore = store ?? deferredStore(hostNodes?.length ? choose(hostNodes) : open())
     const pendingLogout =
       onLogoutFinished &&
       loadOnline()
-        .then(({ clearVisitor }) => clearVisitor(device, this.#nodes, site))
+        .then(({ clearVisitor }) => clearVisitor(deviceStore, this.#nodes, site))
         .then(onLogoutFinished)
-    this.#store = pendingLogout ? deferredStore(pendingLogout.then(() => device)) : device
+    this.#store = pendingLogout ? deferredStore(pendingLogout.then(() => deviceStore)) : deviceStore
     this.#whenOnline = new Promise(resolve => {
       this.#setOnline = resolve
     })
     this.#outbox = new Outbox(this.#store, site, {
-      request: (body, onAnswer) => this.#online?.send(body, onAnswer) ?? false,
+      request: (body, onResponse) => this.#online?.send(body, onResponse) ?? false,
       onAck: (entry, ack) => this.#online?.handleAck(entry, ack),
       onChange: () => this.#changed(),
       onSenderChange: () => this.#online?.restart(),
@@ -224,16 +224,16 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   send(text: string, { files = [], replyTo }: { files?: readonly string[]; replyTo?: number } = {}): string | null {
     const isTooLong = new TextEncoder().encode(text).length > TEXT_BYTES_MAX
     if (isTooLong || files.length > FILES_MAX || this.#outbox.unsent.length >= UNSENT_MAX) return null
-    const sent = this.#online?.uploads.take(files) ?? []
-    if (!text.trim() && !sent.length) return null
+    const attached = this.#online?.uploads.take(files) ?? []
+    if (!text.trim() && !attached.length) return null
     const body: SendBody = { text }
-    if (sent.length) body.attachments = sent.map(({ id }) => id)
+    if (attached.length) body.attachments = attached.map(({ id }) => id)
     if (replyTo) body.reply_to = replyTo
     this.typing('')
     this.#withOnline(online => online.activate())
     if ((this.state.conversation?.state ?? 'ended') === 'ended')
       this.#withOnline(({ profile }) => profile.setOpeningPage())
-    const { cid } = this.#outbox.add(body, sent)
+    const { cid } = this.#outbox.add(body, attached)
     this.#withOnline(({ profile }) => {
       if (this.state.conversation?.key !== cid) return
       profile.startConversation(cid)

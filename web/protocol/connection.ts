@@ -4,7 +4,7 @@ import { DISCONNECTED, encode, type Requests, type ServerFrame } from './frames.
 import { heartbeatMsMax, isOffline } from './network.ts'
 import type { Connect, Transport } from './transport.ts'
 
-/** A node is considered dead after this much silence while a request is pending. Slow networks get longer. */
+/** A node is considered dead after this much silence while a request is pending. Slow networks get more time. */
 export const SILENCE_MS = 3000
 const SILENCE_MS_MAX = 10_000
 const BACKOFF_MS_MIN = 200
@@ -18,7 +18,7 @@ const STABLE_AFTER_MS = 5000
 const NODE_IDLE_TIMEOUT_MS = 45_000
 
 /** Requests that are sent again after `rate_limited`. The outbox retries messages itself, to keep their order. */
-const RETRIED = new Set<keyof Requests>(['history', 'cursor', 'about'])
+const RETRIED_VERBS = new Set<keyof Requests>(['history', 'cursor', 'about'])
 
 export interface ConnectionEvents {
   /** Returns the credentials and resume positions for the next connection. */
@@ -130,7 +130,8 @@ export class Connection {
     if (!this.#isReady) return false
     if (verb === 'about') this.#lastAbout = body
     this.#write(verb, body, frame => {
-      const wait = RETRIED.has(verb) && frame.error?.code === 'rate_limited' ? frame.error.retry_after_ms : undefined
+      const wait =
+        RETRIED_VERBS.has(verb) && frame.error?.code === 'rate_limited' ? frame.error.retry_after_ms : undefined
       if (wait === undefined) return onResponse?.(frame)
       const timer = setTimeout(() => {
         this.#delayed.delete(timer)

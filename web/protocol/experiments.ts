@@ -1,4 +1,4 @@
-// The visitor's part in experiments: their greeting and their conversions.
+// The visitor's side of experiments: loading the greeting and reporting conversions.
 // Invariant: neither stores anything on the device, and a conversion never creates a visitor.
 import { ApiError } from './api.ts'
 import type { Online } from './online.ts'
@@ -8,7 +8,7 @@ const GREETING_TIMEOUT_MS = 3000
 const CONVERSION_TRIES_MAX = 5
 const RETRY_MS = 2000
 
-/** Enrolls the visitor. Returns no texts, which selects the site's greeting, if that fails or takes too long. */
+/** Enrolls the visitor. On failure or timeout, returns no texts, so the site's default greeting is shown. */
 export function loadGreeting(online: Online, mayCreateVisitor: boolean): Promise<Translations> {
   const deadline = Date.now() + GREETING_TIMEOUT_MS
   const enroll = async () => {

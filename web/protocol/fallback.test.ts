@@ -73,17 +73,25 @@ function setup(nodes: string[], behavior: Record<TransportName, (base: string) =
   return { connection, fallback, onBetterTransport }
 }
 
-const all = (connect: Connect) => () => connect
+const onEveryNode = (connect: Connect) => () => connect
 
 test('a working WebSocket is the only transport that is tried', async () => {
-  const { connection } = setup(['a'], { websocket: all(works), sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], {
+    websocket: onEveryNode(works),
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(60_000)
   expect(tried).toEqual(['websocket a'])
   connection.close()
 })
 
 test('a refused upgrade falls back to Server-Sent Events immediately', async () => {
-  const { connection, fallback } = setup(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
+  const { connection, fallback } = setup(['a'], {
+    websocket: onEveryNode(refused),
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(500)
   expect(tried).toEqual(['websocket a', 'sse a'])
   expect(connection.isReady).toBe(true)
@@ -92,7 +100,11 @@ test('a refused upgrade falls back to Server-Sent Events immediately', async () 
 })
 
 test('a WebSocket that drops frames is replaced within 2 s, with one hello', async () => {
-  const { connection } = setup(['a'], { websocket: all(dropsFrames), sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], {
+    websocket: onEveryNode(dropsFrames),
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(2000)
   expect(connection.isReady).toBe(true)
   expect(cluster.received.filter(({ hello }) => hello)).toHaveLength(1)
@@ -102,7 +114,11 @@ test('a WebSocket that drops frames is replaced within 2 s, with one hello', asy
 
 test('a buffered stream falls back to long-polling within 3 s', async () => {
   for (const sse of [dropsFrames, silent]) {
-    const { connection, fallback } = setup(['a'], { websocket: all(refused), sse: all(sse), polling: all(works) })
+    const { connection, fallback } = setup(['a'], {
+      websocket: onEveryNode(refused),
+      sse: onEveryNode(sse),
+      polling: onEveryNode(works),
+    })
     await vi.advanceTimersByTimeAsync(3000)
     expect(fallback.lastWorking).toBe('polling')
     expect(connection.isReady).toBe(true)
@@ -111,7 +127,11 @@ test('a buffered stream falls back to long-polling within 3 s', async () => {
 })
 
 test('long-polling connects when both other transports are blocked', async () => {
-  const { connection } = setup(['a'], { websocket: all(dropsFrames), sse: all(silent), polling: all(works) })
+  const { connection } = setup(['a'], {
+    websocket: onEveryNode(dropsFrames),
+    sse: onEveryNode(silent),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(5000)
   expect(connection.isReady).toBe(true)
   connection.close()
@@ -144,7 +164,11 @@ test('failover to the next node reuses the working transport', async () => {
 
 test('other transports are tried when the working one is blocked', async () => {
   let websocket = works
-  const { connection } = setup(['a'], { websocket: () => websocket, sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], {
+    websocket: () => websocket,
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(10_000)
   websocket = refused
   for (const socket of cluster.sockets) socket.break(true)
@@ -158,8 +182,8 @@ test('a background probe restores the WebSocket once it works again', async () =
   let websocket = refused
   const { connection, fallback, onBetterTransport } = setup(['a'], {
     websocket: () => websocket,
-    sse: all(works),
-    polling: all(works),
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
   })
   await vi.advanceTimersByTimeAsync(20_000)
   expect(tried).toEqual(['websocket a', 'sse a', 'websocket a'])
@@ -177,7 +201,11 @@ test('a background probe restores the WebSocket once it works again', async () =
 })
 
 test('probing stops when the connection is closed', async () => {
-  const { connection } = setup(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], {
+    websocket: onEveryNode(refused),
+    sse: onEveryNode(works),
+    polling: onEveryNode(works),
+  })
   await vi.advanceTimersByTimeAsync(1000)
   connection.close()
   await vi.advanceTimersByTimeAsync(3_600_000)
@@ -186,7 +214,7 @@ test('probing stops when the connection is closed', async () => {
 
 test('the transport is stored for the next page once the visitor acts', async () => {
   mayStore = false
-  const behavior = { websocket: all(refused), sse: all(works), polling: all(works) }
+  const behavior = { websocket: onEveryNode(refused), sse: onEveryNode(works), polling: onEveryNode(works) }
   const { connection, fallback } = setup(['a'], behavior)
   await vi.advanceTimersByTimeAsync(1000)
   expect(stored.size).toBe(0)

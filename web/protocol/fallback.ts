@@ -7,11 +7,11 @@ export type TransportName = 'websocket' | 'sse' | 'polling'
 export type Transports = readonly (readonly [TransportName, Connect])[]
 
 /** After this long without a frame, the next transport is tried in parallel. The first to respond is used. */
-const NEXT_AFTER_MS = 1200
+const NEXT_TRANSPORT_AFTER_MS = 1200
 /**
  * How many times the last working transport is tried alone. Failures usually mean a dead node, not a blocked transport.
  */
-const TRIES_ALONE = 2
+const EXCLUSIVE_TRIES = 2
 const FAILED_AFTER_MS = 3000
 /** The delay before better transports are probed in the background. It doubles after each probe. */
 const PROBE_AFTER_MS = 15_000
@@ -77,15 +77,15 @@ export class Fallback {
     const isLastWorking = ([name]: Transports[number]) => name === this.lastWorking
     const lastWorking = this.#transports.filter(isLastWorking)
     const others = this.#transports.filter(each => !isLastWorking(each))
-    const isAlone = lastWorking.length > 0 && this.#failures < TRIES_ALONE
-    return new Attempt(base, isAlone ? lastWorking : [...lastWorking, ...others], events, {
+    const isExclusive = lastWorking.length > 0 && this.#failures < EXCLUSIVE_TRIES
+    return new Attempt(base, isExclusive ? lastWorking : [...lastWorking, ...others], events, {
       onSuccess: name => this.#markWorking(name, base),
       onFailed: () => this.#failures++,
       onEnd: () => this.#stopProbe(),
     })
   }
 
-  /** Remembers the transport for the next page of this tab, if anything may be stored. */
+  /** Remembers the transport for the next page of this tab, if storage is allowed. */
   store(): void {
     try {
       if (this.lastWorking && this.#events.mayStore()) sessionStorage.setItem(KEY, this.lastWorking)
@@ -220,7 +220,7 @@ class Attempt implements Transport {
       onClose: () => this.#handleClose(transport),
     })
     this.#candidates.set(transport, false)
-    this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_AFTER_MS)
+    this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_TRANSPORT_AFTER_MS)
   }
 
   #choose(name: TransportName, chosen: Transport) {

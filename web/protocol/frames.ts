@@ -104,7 +104,7 @@ export interface SessionEvent {
   text?: string
   /** Kept when the client converts the event to a message or a note. */
   encrypted?: Encrypted
-  /** Added by the client if decryption failed: the event as it arrived, for another attempt. */
+  /** Added by the client if decryption failed: the original event, kept so that decryption can be retried. */
   unreadable?: SessionEvent
   attachments?: readonly WireFile[]
   reply_to?: number
@@ -131,7 +131,7 @@ export interface SessionEvent {
   delivery?: Delivery
 }
 
-/** A change in the state of the message at `of`, on its way to a messaging platform. */
+/** The status of delivering the message with seq `of` to a messaging platform. */
 export interface Delivery {
   of: number
   state: 'queued' | 'sent' | 'failed'

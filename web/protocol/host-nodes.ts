@@ -1,10 +1,10 @@
 // Lets a host page use fallback nodes that the serving node does not list.
-// Invariant: such nodes receive only what was stored by pages that named the same nodes.
+// Invariant: unlisted nodes receive only data stored by pages that specified the same nodes.
 import { isListed } from './nodes.ts'
 import type { Store } from './store.ts'
 
 /**
- * Returns the store for a chat whose host page names `nodes`, and the nodes that the chat may use.
+ * Returns the store for a chat whose host page specifies `nodes`, and the nodes that the chat may use.
  * A visitor who is already in the shared store keeps their conversations, but cannot use unlisted nodes.
  */
 export async function chooseStore(

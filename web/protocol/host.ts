@@ -119,7 +119,7 @@ function startChat(
     fingerprint,
   })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
-  // Transcripts and emails use the visitor's clock.
+  // Transcripts and emails use the visitor's time zone.
   chat.about({ timezone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...facts })
   if (team) chat.setTeam(team)
   void loadOnline().then(({ reportEvents }) =>

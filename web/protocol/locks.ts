@@ -4,11 +4,11 @@
 /** Holds the lock until this page closes. Resolves to false if another page holds it. */
 export function holdLock(name: string): Promise<boolean> {
   return new Promise(resolve => {
-    const held = globalThis.navigator?.locks?.request(`everdesk.${name}`, { ifAvailable: true }, lock => {
+    const request = globalThis.navigator?.locks?.request(`everdesk.${name}`, { ifAvailable: true }, lock => {
       resolve(lock !== null)
       return lock ? new Promise(() => {}) : undefined
     })
-    if (held) held.catch(() => resolve(true))
+    if (request) request.catch(() => resolve(true))
     else resolve(true)
   })
 }

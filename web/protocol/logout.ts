@@ -4,7 +4,7 @@ import { type Account, keyOf, type OutboxEntry } from './outbox.ts'
 import type { Store } from './store.ts'
 
 /** The keys that the device stores for each site, apart from unsent messages. */
-const STORED = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'conversation-keys']
+const STORED_KEYS = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'conversation-keys']
 
 /**
  * Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has
@@ -29,7 +29,7 @@ export async function clearVisitor(
       }),
   )
   const revoked = Promise.allSettled(requests)
-  const keys = [...STORED.map(name => [name, site]), ...unsent.map(entry => keyOf(site, entry))]
+  const keys = [...STORED_KEYS.map(name => [name, site]), ...unsent.map(entry => keyOf(site, entry))]
   await store.write(keys.map(key => [key, undefined])).catch(() => {})
   return { revoked }
 }

@@ -17,7 +17,7 @@ export const isOffline = (): boolean => globalThis.navigator?.onLine === false
 
 /**
  * Returns the longest ping interval, given the node's `requested_ms`. Hidden pages and metered networks ping less
- * often, because each ping wakes a phone's radio. Nobody waits on a hidden page, and the node sends its own pings.
+ * often, because each ping wakes a phone's radio. A hidden page is not urgent, and the node sends its own pings.
  */
 export function heartbeatMsMax(requested_ms: number): number {
   const isHidden = typeof document !== 'undefined' && document.hidden

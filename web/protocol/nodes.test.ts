@@ -60,7 +60,7 @@ function choose(site: string, ...nodes: string[]) {
   return chooseStore(site, nodes, name => openStore(undefined, name))
 }
 
-test('unlisted nodes share a store only with pages that name the same ones', async () => {
+test('unlisted nodes share a store only with pages that specify the same nodes', async () => {
   const key = ['account', 'shop']
   const [store, nodes] = await choose('shop', 'https://a/', 'https://b/')
   expect(nodes).toEqual(['https://a/', 'https://b/'])
@@ -76,7 +76,7 @@ test.each([
   ['https://n2:8080', 'https://n2:8080/'],
   ['other.example/desk', 'https://other.example/desk/'],
   ['/n2/', '/n2/'],
-])('a host page can name a node as %s', async (named, url) => {
+])('a host page can specify a node as %s', async (named, url) => {
   expect((await choose('spellings', named))[1]).toEqual([url])
 })
 

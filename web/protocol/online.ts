@@ -254,7 +254,7 @@ export class Online {
   }
 
   async #createVisitor(): Promise<Account> {
-    const account = await this.api.visitor(this.#identity)
+    const account = await this.api.createOrIdentify(this.#identity)
     if (!this.#identity) this.#accounts.allowBackup(account)
     return account
   }
@@ -266,14 +266,14 @@ export class Online {
   identify(identity: Identity): Promise<void> {
     const logouts = this.#logouts
     const user = userOf(identity)
-    const held = this.profile.hold()
+    const pendingProfile = this.profile.hold()
     const releaseIfSameUser = () => {
       // An anonymous session is merged into the user's, so it is the same person.
       const isSame = !this.account?.user || this.account.user === user
-      if (isSame && logouts === this.#logouts) this.profile.release(held)
+      if (isSame && logouts === this.#logouts) this.profile.release(pendingProfile)
     }
     const previous = this.#identifying
-    // Synchronously if possible, so that the facts arrive before the next message.
+    // Release synchronously if possible, so that the facts arrive before the next message.
     if (this.account && !previous) releaseIfSameUser()
     const run = async () => {
       try {
@@ -284,7 +284,7 @@ export class Online {
         if (logouts === this.#logouts) await this.#switchUser(identity, user)
       } finally {
         releaseIfSameUser()
-        this.profile.discard(held)
+        this.profile.discard(pendingProfile)
         if (this.#identifying === settled) this.#identifying = null
       }
     }
@@ -312,7 +312,7 @@ export class Online {
   async #verifyIdentity(identity: Identity): Promise<Account & { isMerged: boolean }> {
     for (;;) {
       try {
-        return await this.api.visitor(identity, this.account?.token)
+        return await this.api.createOrIdentify(identity, this.account?.token)
       } catch (error) {
         if (!(error instanceof ApiError && error.isTemporary) || !this.#ready) throw error
         await sleep(await retryDelayMs(error))
@@ -350,9 +350,9 @@ export class Online {
   /** The connection's token is no longer valid, because the visitor has logged out or was erased. */
   async #handleUnauthorized(): Promise<void> {
     const { outbox } = this.#options
-    const isOurs = outbox.sender.who?.token === this.account?.token
+    const isCurrentAccount = outbox.sender.who?.token === this.account?.token
     outbox.dropSender()
-    if (!isOurs) return this.#connection.open()
+    if (!isCurrentAccount) return this.#connection.open()
     this.profile.replaceVisitor()
     await this.#clearAccount()
     if (outbox.unsent.length) await this.ensureVisitor()
@@ -517,11 +517,11 @@ export class Online {
     const { triggers } = this.profile
     const { hasHistory, myRead = null, log } = this.session ?? {}
     const isKnown = hasHistory === true && myRead !== null
-    const hasUnreadAnswer =
+    const hasUnreadReply =
       isKnown &&
       log?.events.some(({ kind, from, seq }) => seq > myRead && kind === 'message' && from?.kind !== 'visitor')
-    if (hasUnreadAnswer) triggers.stop()
-    triggers.setPaused(!isKnown || hasUnreadAnswer === true)
+    if (hasUnreadReply) triggers.stop()
+    triggers.setPaused(!isKnown || hasUnreadReply === true)
   }
 
   #heads() {
@@ -531,10 +531,10 @@ export class Online {
 
   #handleWelcome(sessions: readonly { session: string; head: number }[]) {
     this.#requestedBefore = 0
-    const ours = sessions.find(({ session }) => session === this.session?.id)
-    if (ours) {
-      this.profile.handleWelcome(ours.session)
-      this.session?.handleWelcome(ours.head)
+    const current = sessions.find(({ session }) => session === this.session?.id)
+    if (current) {
+      this.profile.handleWelcome(current.session)
+      this.session?.handleWelcome(current.head)
     }
     this.#options.outbox.restart()
   }
@@ -551,8 +551,8 @@ export class Online {
 }
 
 /**
- * Returns the site's user ID without verifying it. The node verifies it before it issues the token that is stored with
- * it.
+ * Returns the site's user ID without verifying it. That is safe, because the ID is stored only with a token, which the
+ * node issues after verifying the identity.
  */
 function userOf(identity: Identity): string | undefined {
   if ('hmac' in identity) return identity.hmac.user

@@ -1,7 +1,7 @@
 // Holds everything that the visitor has sent and no node has acked yet. It survives page loads.
 //
 // Invariant: an entry stays here until it is acked or rejected. Nodes deduplicate by (session, device, n), so:
-// - A device numbers its sends 1, 2, 3, ..., and the `cid` and text of a number never change.
+// - A device numbers its sends 1, 2, 3, ..., and a number always keeps the same `cid` and text.
 // - Each page generates a new device ID and never assigns numbers for another device. A closed tab's entries are sent
 //   under that tab's device ID, so it is harmless if two tabs send them, or if the store lost the last ones.
 import {
@@ -180,8 +180,8 @@ export class Outbox {
    */
   dropSender(): void {
     const lane = this.#activeLane
-    const isFresh = (entry: OutboxEntry) => lane === this.#ownLane && !this.#tried.has(entry)
-    for (const entry of lane.unsent.filter(each => !isFresh(each))) this.#markFailed(entry, 'refused')
+    const isNeverSent = (entry: OutboxEntry) => lane === this.#ownLane && !this.#tried.has(entry)
+    for (const entry of lane.unsent.filter(each => !isNeverSent(each))) this.#markFailed(entry, 'refused')
     if (lane === this.#ownLane) this.#claim(lane, null)
     void this.#save(lane.unsent)
   }

@@ -130,7 +130,7 @@ export class Profile {
   }
 
   /**
-   * Sets the fact `page` before a message that opens a conversation. Setting it on every view would cost a write each.
+   * Sets the fact `page` before a message that opens a conversation. Otherwise each page view would cost a write.
    */
   setOpeningPage(): void {
     const page = this.#visit?.trail.at(-1)?.url
@@ -175,7 +175,7 @@ export class Profile {
     this.#store.write(rows).catch(() => {})
   }
 
-  /** Holds back what the page sets from now on. The first call also includes earlier data, such as boot options. */
+  /** Buffers data that the page sets from now on. The first call also includes earlier data, such as boot options. */
   hold(): HeldProfile {
     const held = this.#early ?? { facts: {}, since: Date.now() }
     this.#early = null
@@ -207,7 +207,7 @@ export class Profile {
     this.save()
   }
 
-  /** Another person uses the chat now. They keep the page's facts and team, but not the previous visitor's facts. */
+  /** Called when the user changes. Keeps the page's facts and team, but not the previous visitor's facts. */
   replaceVisitor(): void {
     const { team, facts } = this.#about
     this.#about = { facts: splitFacts(facts)[0], ...(team && { team }) }

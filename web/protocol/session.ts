@@ -9,7 +9,7 @@ const HISTORY_PAGE = 100
 const TYPING_TIMEOUT_MS = 6000
 /** Batches a burst of events into one cursor frame. */
 const CURSOR_DELAY_MS = 200
-/** Events that a pong announced count as missing if they have not been pushed after this long. */
+/** If a pong reports events that are still not pushed after this long, they count as missing. */
 const MISSING_AFTER_MS = 2000
 
 export type SendRequest = <V extends keyof Requests>(
@@ -37,7 +37,7 @@ export class Session {
   /** The ID of the agent who is typing. */
   typing: string | null = null
   readonly botStream = new BotStream(() => this.#events.onChange())
-  /** The bot that was seen typing in the open conversation. It has the conversation even before its first message. */
+  /** The bot that was seen typing in the open conversation. It counts as assigned even before its first message. */
   bot: Bot | undefined
   isAgentOnline: boolean | null = null
   isLoading = false

@@ -53,15 +53,15 @@ describe('shrinkPhoto', () => {
   it('decodes one photo at a time and skips cancelled ones', async () => {
     const [first, second, third] = [1, 2, 3].map(() => pictureOf(10, 10, () => 1))
     const order: string[] = []
-    const opening = (name: string, of: typeof first) => async () => {
+    const recordedDecode = (name: string, picture: typeof first) => async () => {
       order.push(`${name} ${first?.calls.includes('closed')}`)
-      return (of as NonNullable<typeof first>).decode()
+      return (picture as NonNullable<typeof first>).decode()
     }
     let isWanted = true
     const result = [
-      shrinkPhoto(photo(), MAX, always, opening('first', first)),
-      shrinkPhoto(photo(), MAX, () => isWanted, opening('second', second)),
-      shrinkPhoto(photo(), MAX, always, opening('third', third)),
+      shrinkPhoto(photo(), MAX, always, recordedDecode('first', first)),
+      shrinkPhoto(photo(), MAX, () => isWanted, recordedDecode('second', second)),
+      shrinkPhoto(photo(), MAX, always, recordedDecode('third', third)),
     ]
     isWanted = false
     expect((await Promise.all(result)).map(Boolean)).toEqual([true, false, true])

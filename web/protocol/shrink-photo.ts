@@ -67,7 +67,7 @@ async function encode(bitmap: ImageBitmap, width: number, height: number): Promi
   context.imageSmoothingQuality = 'high'
   context.drawImage(bitmap, 0, 0, width, height)
   const jpeg = await new Promise<Blob | null>(done => canvas.toBlob(done, 'image/jpeg', QUALITY))
-  // Safari has little canvas memory and frees it late.
+  // Release the canvas now, because Safari has little canvas memory and is slow to free it.
   canvas.width = canvas.height = 0
   return jpeg
 }

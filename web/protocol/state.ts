@@ -12,7 +12,7 @@ export interface ChatState {
   refused: 'identity_required' | 'no_site' | 'encryption' | null
   /** New messages are end-to-end encrypted. */
   isEncrypted?: boolean | undefined
-  /** The server accepts no new visitors for now. Unsent messages are kept, and sent when it does again. */
+  /** The server accepts no new visitors for now. Unsent messages are kept, and sent once it recovers. */
   isUnavailable: boolean
   site: SiteInfo
   /** The greeting of the visitor's experiment variant. Empty for the site's default, and undefined until known. */
@@ -67,7 +67,7 @@ export interface SiteInfo {
   agents: readonly Agent[]
   /** The typical reply time. */
   replyMinutes: number | null
-  /** False if no agent is online. Older nodes send none of the following. */
+  /** False if no agent is online. Older nodes omit this field and the following ones. */
   isAvailable?: boolean
   /** A bot answers first. */
   hasBot?: boolean
@@ -156,7 +156,7 @@ export interface MessageItem extends Item {
   agent: Agent | null
   /** The bot that wrote it. */
   bot?: Bot
-  /** Markdown if a bot or an agent wrote it. Empty with `files`, or when it was recalled. */
+  /** Markdown if a bot or an agent wrote it. Empty if it has only files or was recalled. */
   text: string
   files: readonly FileInfo[]
   /** The seq of the message that this one replies to. */

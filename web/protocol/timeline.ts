@@ -70,7 +70,7 @@ class TimelineBuilder {
   /** The newest conversation has been queued or assigned, so no bot can have it again. */
   #isWithAgents = false
   #unread = 0
-  #hasUnreadAnswer = false
+  #hasUnreadReply = false
   #firstUnread: number | null = null
 
   constructor(input: TimelineInput) {
@@ -87,7 +87,7 @@ class TimelineBuilder {
       items: this.#items,
       conversations: this.#conversations,
       // An unread reply takes precedence over the card.
-      card: this.#hasUnreadAnswer ? null : this.#card,
+      card: this.#hasUnreadReply ? null : this.#card,
       unread: this.#unread,
       firstUnread: this.#firstUnread,
       count: this.#count,
@@ -194,7 +194,7 @@ class TimelineBuilder {
     this.#recordMessage(item)
     this.#assignToBot(event.bot)
     if (isMine) this.#card = null
-    else if (this.#countUnread(seq)) this.#hasUnreadAnswer = true
+    else if (this.#countUnread(seq)) this.#hasUnreadReply = true
   }
 
   #assignToBot(bot: Bot | undefined) {
@@ -250,8 +250,8 @@ class TimelineBuilder {
     this.#items.push({ kind: 'prompt', key, seq, at, from: agent ? 'agent' : 'system', agent, name, text })
     this.#countUnread(seq)
     const { now, myRead } = this.#input
-    const isOver = event.until !== undefined && event.until <= now
-    if (isOver || myRead === null || seq <= myRead) return
+    const isExpired = event.until !== undefined && event.until <= now
+    if (isExpired || myRead === null || seq <= myRead) return
     this.#card = { key, kind: agent ? 'invitation' : 'prompt', text, name: agent?.name ?? name, agent }
   }
 

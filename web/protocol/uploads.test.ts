@@ -93,7 +93,7 @@ it.each([
   [403, 5, { state: 'failed', failure: 'refused' }],
   [200, 20, { state: 'uploading', failure: null }],
   [502, 20, { state: 'uploading', failure: null }],
-])('an HTML page with status %i is tried %i times of 20', (status, tries, outcome) => {
+])('an HTML page with status %i gets %i of at most 20 attempts', (status, tries, outcome) => {
   vi.useFakeTimers()
   const uploads = start()
   uploads.add('a', small)

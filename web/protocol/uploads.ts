@@ -13,13 +13,13 @@ const RETRY_MS = 3000
 const FAILED_TRIES_MAX = 5
 const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'quota', 507: 'storage_full' }
 
-type Entry = { -readonly [K in keyof Upload]: Upload[K] }
+type MutableUpload = { -readonly [K in keyof Upload]: Upload[K] }
 
 interface ActiveUpload {
   source: File
   /** Kept for retries, which must send the same bytes. */
   encrypted?: EncryptedFile
-  shown: Entry
+  view: MutableUpload
   sent: WireFile | null
   request: XMLHttpRequest | null
   retry: ReturnType<typeof setTimeout> | undefined
@@ -46,15 +46,15 @@ export class Uploads {
   }
 
   get list(): Upload[] {
-    return Array.from(this.#running.values(), ({ shown }) => ({ ...shown }))
+    return Array.from(this.#running.values(), ({ view }) => ({ ...view }))
   }
 
   add(key: string, file: File): void {
     const isTooLarge = file.size > FILE_BYTES_MAX && !PHOTO.test(file.type)
     const failure = isTooLarge ? 'too_large' : file.size === 0 ? 'empty' : null
     const state = failure ? 'failed' : 'uploading'
-    const shown: Entry = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
-    this.#running.set(key, { source: file, shown, sent: null, request: null, retry: undefined, failedTries: 0 })
+    const view: MutableUpload = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
+    this.#running.set(key, { source: file, view, sent: null, request: null, retry: undefined, failedTries: 0 })
     if (!failure) this.#start(key)
     this.#onChange()
   }
@@ -76,17 +76,17 @@ export class Uploads {
 
   /** Resumes waiting uploads once the visitor exists or the network is back. */
   wake(): void {
-    for (const [key, { shown }] of this.#running) if (shown.state === 'waiting') this.#start(key)
+    for (const [key, { view }] of this.#running) if (view.state === 'waiting') this.#start(key)
   }
 
   #start(key: string) {
     const upload = this.#running.get(key)
     if (!upload) return
     clearTimeout(upload.retry)
-    const { shown, source } = upload
+    const { view, source } = upload
     if (source.size > FILE_BYTES_MAX) return void this.#shrink(upload)
     const target = this.#target()
-    shown.state = target ? 'uploading' : 'waiting'
+    view.state = target ? 'uploading' : 'waiting'
     if (!target) return
     if (target.isEncrypted && !upload.encrypted) return void this.#encrypt(upload)
     const file = upload.encrypted?.upload ?? source
@@ -97,7 +97,7 @@ export class Uploads {
     request.setRequestHeader('Authorization', `Bearer ${target.token}`)
     request.setRequestHeader('Idempotency-Key', key)
     request.upload.onprogress = ({ loaded, total }) => {
-      shown.progress = total ? loaded / total : 0
+      view.progress = total ? loaded / total : 0
       this.#onChange()
     }
     request.onloadend = () => {
@@ -111,37 +111,37 @@ export class Uploads {
   async #encrypt(upload: ActiveUpload) {
     try {
       upload.encrypted = await (await import('./end-to-end/files.ts')).encryptFile(upload.source)
-      this.#start(upload.shown.key)
+      this.#start(upload.view.key)
     } catch {
-      Object.assign(upload.shown, { state: 'failed', failure: 'refused' })
+      Object.assign(upload.view, { state: 'failed', failure: 'refused' })
     }
     this.#onChange()
   }
 
   /** Replaces the selected photo with a smaller one and continues the upload. */
   async #shrink(upload: ActiveUpload) {
-    const { shown, source } = upload
-    const isWanted = () => this.#running.get(shown.key) === upload
-    shown.state = 'uploading'
+    const { view, source } = upload
+    const isWanted = () => this.#running.get(view.key) === upload
+    view.state = 'uploading'
     const shrinker = await import('./shrink-photo.ts').catch(() => null)
     const photo = await shrinker?.shrinkPhoto(source, FILE_BYTES_MAX, isWanted)
     if (!isWanted()) return
     if (photo) {
       upload.source = photo
-      Object.assign(shown, { name: photo.name, bytes: photo.size })
-      this.#start(shown.key)
+      Object.assign(view, { name: photo.name, bytes: photo.size })
+      this.#start(view.key)
     } else if (!shrinker && (!navigator.onLine || ++upload.failedTries < FAILED_TRIES_MAX)) this.#retryLater(upload)
-    else Object.assign(shown, { state: 'failed', failure: 'too_large' })
+    else Object.assign(view, { state: 'failed', failure: 'too_large' })
     this.#onChange()
   }
 
-  #retryLater(upload: ActiveUpload, limited_ms?: number) {
-    Object.assign(upload.shown, { state: 'waiting', progress: 0, isLimited: limited_ms !== undefined })
-    upload.retry = setTimeout(() => this.#start(upload.shown.key), limited_ms ?? RETRY_MS)
+  #retryLater(upload: ActiveUpload, retryAfter_ms?: number) {
+    Object.assign(upload.view, { state: 'waiting', progress: 0, isLimited: retryAfter_ms !== undefined })
+    upload.retry = setTimeout(() => this.#start(upload.view.key), retryAfter_ms ?? RETRY_MS)
   }
 
   #handleResponse(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
-    const { shown } = upload
+    const { view } = upload
     // An HTML page comes from a captive portal, which is temporary, or from a proxy that always rejects the file.
     const isHtml = request.getResponseHeader('Content-Type')?.startsWith('text/html')
     const isRejected = () =>
@@ -155,13 +155,13 @@ export class Uploads {
       upload.sent = encrypted
         ? { ...stored, name: source.name, type: source.type, bytes: source.size, key: encrypted.key }
         : stored
-      Object.assign(shown, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
+      Object.assign(view, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
     } else if (status === 429) {
       this.#retryLater(upload, retryDelayMs(request.responseText))
     } else if (status === 0 || status === 409 || (status >= 500 && !FAILURES[status])) {
       this.#retryLater(upload)
     } else {
-      Object.assign(shown, { state: 'failed', failure: FAILURES[status] ?? 'refused' })
+      Object.assign(view, { state: 'failed', failure: FAILURES[status] ?? 'refused' })
     }
   }
 }

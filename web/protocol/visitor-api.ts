@@ -18,9 +18,9 @@ export class VisitorApi {
     this.#site = site
   }
 
-  /** Creates a visitor, or finds the identified one. The session of the token `was` is merged into theirs. */
-  async visitor(identity?: Identity, was?: string): Promise<Account & { isMerged: boolean }> {
-    const body = identity ? { identity, was } : {}
+  /** Creates a visitor, or finds the identified one. The session of `previousToken` is merged in. */
+  async createOrIdentify(identity?: Identity, previousToken?: string): Promise<Account & { isMerged: boolean }> {
+    const body = identity ? { identity, was: previousToken } : {}
     const path = `sites/${encodeURIComponent(this.#site)}/visitors`
     const response = await requestAnyNode(this.#nodes, path, post(body)).catch(async error => {
       const altcha = await solveChallengeOf(error)
@@ -36,7 +36,7 @@ export class VisitorApi {
     return (await (await requestAnyNode(this.#nodes, 'visitors/experiments', post({}, token))).json()).greeting
   }
 
-  /** The request continues if the visitor leaves the page. */
+  /** Records a conversion. The request continues if the visitor leaves the page. */
   async convert(token: string, goal?: string): Promise<void> {
     await requestAnyNode(this.#nodes, 'visitors/conversions', { ...post({ goal }, token), keepalive: true })
   }

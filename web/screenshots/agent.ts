@@ -44,13 +44,13 @@ export async function workAsAgent(studio: Studio, owner: Page, agent: Page): Pro
   await agent.keyboard.press('Escape')
 }
 
-async function setDisplayName(studio: Studio, console_: Page, name: string): Promise<void> {
-  await studio.click(console_, 'seat.online')
-  await studio.click(console_, 'profile.title', 'menuitem')
-  await studio.field(console_, 'profile.display_name').fill(name)
-  await studio.click(console_.getByRole('dialog'), 'visitor.save')
-  await studio.see(console_, 'profile.saved')
-  await console_.keyboard.press('Escape')
+async function setDisplayName(studio: Studio, consolePage: Page, name: string): Promise<void> {
+  await studio.click(consolePage, 'seat.online')
+  await studio.click(consolePage, 'profile.title', 'menuitem')
+  await studio.field(consolePage, 'profile.display_name').fill(name)
+  await studio.click(consolePage.getByRole('dialog'), 'visitor.save')
+  await studio.see(consolePage, 'profile.saved')
+  await consolePage.keyboard.press('Escape')
 }
 
 async function resolveWithMacro(studio: Studio, agent: Page, customer: readonly [string, string]): Promise<void> {

@@ -25,16 +25,16 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   await studio.save('first-message', shop)
   await studio.click(widget, 'chat.handoff')
 
-  const console_ = await studio.open(studio.url('console/'), admin.context())
-  await select(console_, question, '')
-  await send(composer(console_), answer, widget)
-  await studio.savePair('first-reply', shop, console_)
-  await studio.click(console_.getByRole('main'), 'action.resolve')
+  const consolePage = await studio.open(studio.url('console/'), admin.context())
+  await select(consolePage, question, '')
+  await send(composer(consolePage), answer, widget)
+  await studio.savePair('first-reply', shop, consolePage)
+  await studio.click(consolePage.getByRole('main'), 'action.resolve')
   await studio.see(widget, 'rating.title')
   await shop.close()
   await install(studio, admin, snippet)
   await admin.close()
-  return console_
+  return consolePage
 }
 
 export async function killNode(studio: Studio): Promise<void> {
@@ -47,9 +47,9 @@ export async function killNode(studio: Studio): Promise<void> {
   const { shop, widget, field } = await openChat(studio, admin, `demo/?nodes=${others}`)
   await send(field, question, widget.getByRole('log'))
   await studio.click(widget, 'chat.handoff')
-  const console_ = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
-  await select(console_, question, '')
-  await send(composer(console_), before, widget)
+  const consolePage = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
+  await select(consolePage, question, '')
+  await send(composer(consolePage), before, widget)
 
   const cluster = await studio.open(`http://127.0.0.1:${studio.node(1).admin}/cluster/`)
   await studio.field(cluster, 'cluster_sign_in.secret').fill(await studio.secret('admin-password'))
@@ -58,10 +58,10 @@ export async function killNode(studio: Studio): Promise<void> {
   await studio.see(cluster, 'health.ok')
 
   studio.cluster.kill(studio.node(0))
-  await send(composer(console_), after, widget)
-  await send(field, thanks, console_.getByRole('log'))
+  await send(composer(consolePage), after, widget)
+  await send(field, thanks, consolePage.getByRole('log'))
   await studio.see(cluster, 'health.down', { nodes: 'n1', n: 1 })
-  await studio.savePair('failover', shop, console_)
+  await studio.savePair('failover', shop, consolePage)
   await studio.save('cluster', cluster)
 
   await studio.cluster.run(studio.node(0))

@@ -11,9 +11,9 @@ import { setBusinessHours, setUpTeam, supervise } from './team-lead.ts'
 const FONTS = { Roboto: 'fonts-roboto-unhinted', 'Noto Sans CJK SC': 'fonts-noto-cjk' }
 
 beforeAll(() => {
-  for (const [font, package_] of Object.entries(FONTS)) {
+  for (const [font, debianPackage] of Object.entries(FONTS)) {
     if (execFileSync('fc-list', [font]).length === 0)
-      throw new Error(`The font ${font} is missing. On Debian, run: sudo apt-get install ${package_}`)
+      throw new Error(`The font ${font} is missing. On Debian, run: sudo apt-get install ${debianPackage}`)
   }
 })
 

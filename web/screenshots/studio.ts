@@ -25,8 +25,9 @@ import { shops } from './shop.ts'
 
 const IMAGES = resolve(import.meta.dirname, '../../docs/images')
 const TIMEOUT_MS = 15_000
+const SIGNED = new Intl.NumberFormat('en', { signDisplay: 'always' })
 /** The time zone in which it is now about 2 PM. */
-const AFTERNOON = `Etc/GMT${new Intl.NumberFormat('en', { signDisplay: 'always' }).format(new Date().getUTCHours() - 14)}`
+const AFTERNOON_TIME_ZONE = `Etc/GMT${SIGNED.format(new Date().getUTCHours() - 14)}`
 const WORDS = {
   en: { ...clusterEn, ...en, ...consoleEn, ...adminEn, ...adminSystemsEn, ...adminBotsEn },
   'zh-CN': { ...clusterZhCN, ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN, ...adminBotsZhCN },
@@ -74,7 +75,7 @@ export class Studio {
     return `http://127.0.0.1:${this.node(0).port}/${path}`
   }
 
-  /** Reads a file that the first start writes when it has no terminal. */
+  /** Reads a file that a node writes on its first start if it has no terminal. */
   secret(file: 'setup-link' | 'admin-password'): Promise<string> {
     const path = join(this.node(0).data, file)
     return until(`${file} exists`, TIMEOUT_MS, () => (existsSync(path) ? readFileSync(path, 'utf8').trim() : null))
@@ -85,7 +86,7 @@ export class Studio {
     const { locale } = this.shop
     const options = {
       locale,
-      timezoneId: AFTERNOON,
+      timezoneId: AFTERNOON_TIME_ZONE,
       viewport: { width: 1200, height: 720 },
       reducedMotion: 'reduce',
     } as const
@@ -135,10 +136,10 @@ export class Studio {
   }
 
   /** Saves the widget and the console side by side. */
-  async savePair(name: string, shop: Page, console_: Page): Promise<void> {
+  async savePair(name: string, shop: Page, consolePage: Page): Promise<void> {
     // In a window this narrow, the widget fills the page.
     await shop.setViewportSize({ width: 400, height: 720 })
-    const images = [await this.#capture(shop), await this.#capture(console_)]
+    const images = [await this.#capture(shop), await this.#capture(consolePage)]
     const page = await this.open('about:blank')
     await page.setViewportSize({ width: 2000, height: 1000 })
     await page.setContent(`<style>
@@ -180,7 +181,7 @@ function replaceTexts(pairs: [string, string][]): void {
   }
 }
 
-export const composer = (console_: Page): Locator => console_.locator('.composer textarea')
+export const composer = (consolePage: Page): Locator => consolePage.locator('.composer textarea')
 
 /** Sends a message, and waits until the other side shows it. */
 export async function send(field: Locator, text: string, receiver: Scope): Promise<void> {
@@ -190,10 +191,10 @@ export async function send(field: Locator, text: string, receiver: Scope): Promi
 }
 
 /** Opens the conversation that contains `text`. `preview` is what its row shows; empty matches the only row. */
-export async function select(console_: Page, text: string, preview = text): Promise<void> {
-  const row = console_.getByRole('option').filter({ hasText: preview })
+export async function select(consolePage: Page, text: string, preview = text): Promise<void> {
+  const row = consolePage.getByRole('option').filter({ hasText: preview })
   // The list does not reorder while the pointer is over it.
   await row.hover()
   await row.click()
-  await console_.getByRole('main').getByText(text).first().waitFor()
+  await consolePage.getByRole('main').getByText(text).first().waitFor()
 }

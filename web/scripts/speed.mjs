@@ -17,24 +17,24 @@ const host = createServer((request, response) => {
 await new Promise(done => host.listen(0, '127.0.0.1', done))
 const origin = `http://127.0.0.1:${host.address().port}`
 
-/** Runs in both the page and the panel, which share a time origin. `read_ms` is the delay before the chat is opened. */
-function watch(read_ms) {
+/** Runs in both the page and the panel, which share a time origin. The chat is opened after `openAfter_ms`. */
+function watch(openAfter_ms) {
   const now = () => performance.timeOrigin + performance.now()
-  const seen = { task: 0 }
-  Object.assign(window, { seen })
+  const timings = { task: 0 }
+  Object.assign(window, { timings })
   new PerformanceObserver(list => {
-    for (const { duration } of list.getEntries()) seen.task = Math.max(seen.task, duration)
+    for (const { duration } of list.getEntries()) timings.task = Math.max(timings.task, duration)
   }).observe({ type: 'longtask', buffered: true })
   const isPage = window === top
   const poll = () => {
     const bubble = document.documentElement?.lastElementChild?.shadowRoot?.querySelector('button')
     if (!(isPage ? bubble : document.querySelector('main button:enabled'))) requestAnimationFrame(poll)
-    else if (!isPage) seen.usable = now()
-    else if (read_ms !== null) {
+    else if (!isPage) timings.usable = now()
+    else if (openAfter_ms !== null) {
       setTimeout(() => {
-        seen.clicked = now()
+        timings.clicked = now()
         bubble.click()
-      }, read_ms)
+      }, openAfter_ms)
     }
   }
   poll()
@@ -46,17 +46,17 @@ const browser = await chromium.launch({
 })
 
 /** Opens the page with an empty cache. It avoids Playwright's locators, whose scripts take longer than the chat. */
-async function run(path, read_ms, slowdown) {
+async function run(path, openAfter_ms, slowdown) {
   const context = await browser.newContext()
   const page = await context.newPage()
   // A new window spends about a second loading Chromium's internal pages.
   await page.waitForTimeout(2000)
-  await page.addInitScript(watch, read_ms)
+  await page.addInitScript(watch, openAfter_ms)
   const devtools = await context.newCDPSession(page)
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: slowdown })
   await page.goto(origin + path)
-  await page.waitForTimeout(4000 + (read_ms ?? 0))
-  const frames = await Promise.all(page.frames().map(frame => frame.evaluate(() => window.seen)))
+  await page.waitForTimeout(4000 + (openAfter_ms ?? 0))
+  const frames = await Promise.all(page.frames().map(frame => frame.evaluate(() => window.timings)))
   const [outer, panel] = frames
   await context.close()
   // The result is 0 if the panel was ready before the click.
@@ -75,11 +75,14 @@ const scenarios = [
   ['opened at once, slowed', '/chat', 0, 4],
   ['opened after 3 s, slowed', '/chat', 3000, 4],
 ]
-for (const [what, path, read_ms, slowdown] of scenarios.filter(([what]) => what.includes(process.argv[3] ?? ''))) {
+for (const [scenario, path, openAfter_ms, slowdown] of scenarios.filter(([scenario]) =>
+  scenario.includes(process.argv[3] ?? ''),
+)) {
   const runs = []
-  for (let i = 0; i < RUNS; i++) runs.push(await run(path, read_ms, slowdown))
-  console.log(`${what}: longest task ${summarize(runs.map(({ longest }) => longest))} (0: none of 50 or more)`)
-  if (read_ms !== null) console.log(`${what}: usable ${summarize(runs.map(({ opened }) => opened))} after the click`)
+  for (let i = 0; i < RUNS; i++) runs.push(await run(path, openAfter_ms, slowdown))
+  console.log(`${scenario}: longest task ${summarize(runs.map(({ longest }) => longest))} (0: none of 50 or more)`)
+  if (openAfter_ms !== null)
+    console.log(`${scenario}: usable ${summarize(runs.map(({ opened }) => opened))} after the click`)
 }
 await browser.close()
 host.close()

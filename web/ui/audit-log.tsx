@@ -15,13 +15,13 @@ interface AuditLogProps {
   /** Returns the display name of an actor, such as `agent:a17`. */
   nameOf: (who: string) => string
   /** Describes the target of an action in the user's language. */
-  aboutOf?: (target: string) => string | null
+  describeTarget?: (target: string) => string | null
 }
 
 const PAGE = 200
 
 /** Lists the actions of admins or operators, newest first. */
-export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogProps) {
+export function AuditLog({ read, act, nameOf, describeTarget = () => null }: AuditLogProps) {
   const t = useSharedWords()
   const [entries, setEntries] = useState<readonly Entry[] | null>(null)
   const [next, setNext] = useState<number | null>(null)
@@ -63,7 +63,7 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
                   <td class="numeric">{time.format(ts_ms)}</td>
                   <td dir="auto">{nameOf(who)}</td>
                   <td>
-                    {aboutOf(target) && <span>{aboutOf(target)} </span>}
+                    {describeTarget(target) && <span>{describeTarget(target)} </span>}
                     <code class="muted">
                       {method} {target.replace(/^\/(admin\/)?v1\//, '')}
                     </code>

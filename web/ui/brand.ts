@@ -1,7 +1,7 @@
 // Derives text and background colors from a site's brand color, so that they are readable in both themes.
 
 export interface Brand {
-  /** The brand color, and the text color on it. Either white or black always has a contrast of 4.5:1. */
+  /** The brand color, and the text color on it. Either white or black always reaches a contrast of 4.5:1. */
   brand: string
   onBrand: string
   /** The overlay for the hover and pressed states. */

@@ -1,6 +1,6 @@
 // The channels through which a visitor can reach a site. Each has a text with the key `channel.NAME`.
 
-/** The channels that need an account. Their visitors have no web page. */
+/** The channels that need a channel account. Their visitors do not use the widget. */
 export const PLATFORMS = ['wechat', 'wecom', 'feishu', 'telegram', 'whatsapp', 'email', 'api'] as const
 export const CHANNELS = ['web', 'app', ...PLATFORMS] as const
 

@@ -6,7 +6,7 @@ import './file-view.css'
 import { Icon } from './icon.tsx'
 import { ImageViewer, type ViewedImage } from './image-viewer.tsx'
 import { isPlayable, MediaPlayer } from './media-player.tsx'
-import { fileKind, fileSize } from './sizes.ts'
+import { fileExtension, fileSize } from './sizes.ts'
 import { safeHref, sanitizeName } from './text.ts'
 import { useTranslator } from './translator.ts'
 
@@ -22,7 +22,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   const [viewed, setViewed] = useState<{ images: ViewedImage[]; first: number } | null>(null)
   const href = safeHref(file.url) ?? undefined
   const name = sanitizeName(file.name)
-  const details = [fileKind(name), fileSize(file.bytes, t.locale)].filter(Boolean).join(' · ')
+  const details = [fileExtension(name), fileSize(file.bytes, t.locale)].filter(Boolean).join(' · ')
   if (file.secret) return <EncryptedFile url={file.url} secret={file.secret} name={name} details={details} />
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
@@ -62,7 +62,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   }
   return (
     <a class="document" href={href} target="_blank" rel="noopener noreferrer" download={name}>
-      <DocumentLines name={name} below={details} />
+      <FileLabel name={name} details={details} />
     </a>
   )
 }
@@ -90,18 +90,18 @@ function EncryptedFile({ url, secret, name, details }: Record<'url' | 'secret' |
       aria-busy={state === 'busy'}
       onClick={() => void download()}
     >
-      <DocumentLines name={name} below={state === 'failed' ? t('end.later') : details} />
+      <FileLabel name={name} details={state === 'failed' ? t('end.later') : details} />
     </button>
   )
 }
 
-/** The images of the log that contains `link`, and its position among them. */
+/** Returns all images in the log that contains `link`, and the index of that link among them. */
 function imagesAround(link: HTMLAnchorElement) {
   const links = [...(link.closest('.log')?.querySelectorAll<HTMLAnchorElement>('a.picture') ?? [link])]
   return { images: links.map(({ href, dataset }) => ({ href, name: dataset.name ?? '' })), first: links.indexOf(link) }
 }
 
-export function DocumentLines({ name, below }: { name: string; below: string }) {
+export function FileLabel({ name, details }: { name: string; details: string }) {
   return (
     <>
       <span class="document-icon">
@@ -111,7 +111,7 @@ export function DocumentLines({ name, below }: { name: string; below: string }) 
         <b class="truncate" dir="auto">
           {name}
         </b>
-        <small>{below}</small>
+        <small>{details}</small>
       </span>
     </>
   )

@@ -18,11 +18,11 @@ interface ImageViewerProps {
 /** Shows a conversation's images one at a time, as large as the window allows. */
 export function ImageViewer({ images, first, onClose }: ImageViewerProps) {
   const t = useTranslator()
-  const [at, setAt] = useState(first)
-  const step = (by: number) => setAt((at + by + images.length) % images.length)
-  const { href, name } = images[at] ?? { href: '', name: '' }
+  const [index, setIndex] = useState(first)
+  const step = (by: number) => setIndex((index + by + images.length) % images.length)
+  const { href, name } = images[index] ?? { href: '', name: '' }
   const onKeyDown = (event: KeyboardEvent) => {
-    // The page behind has shortcuts of its own, and the widget closes on Escape.
+    // Otherwise keys would trigger the page's shortcuts, and Escape would close the widget.
     event.stopPropagation()
     const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key]
     if (by) step(t.direction === 'rtl' ? -by : by)
@@ -48,7 +48,7 @@ export function ImageViewer({ images, first, onClose }: ImageViewerProps) {
             <button type="button" class="icon-button" aria-label={t('file.previous')} onClick={() => step(-1)}>
               <Icon path={back} flips />
             </button>
-            <span class="numeric" dir="ltr">{`${at + 1} / ${images.length}`}</span>
+            <span class="numeric" dir="ltr">{`${index + 1} / ${images.length}`}</span>
             <button type="button" class="icon-button" aria-label={t('file.next')} onClick={() => step(1)}>
               <Icon path={nextIcon} flips />
             </button>

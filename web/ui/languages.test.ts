@@ -18,7 +18,7 @@ it.each(WIDGET_LANGUAGES)('%s has the keys and placeholders of English, and its 
     expect(placeholders(general(word)), key).toEqual(expected)
     if (typeof word === 'string') continue
     expect(Object.keys(word), key).toEqual(expect.arrayContaining([...countsByForm.keys()]))
-    // Only a form for a single number may spell it out: Russian uses `one` for 21, too.
+    // A plural form may omit `{n}` only if it covers a single number. Russian also uses `one` for 21.
     for (const [form, text] of Object.entries(word))
       if (countsByForm.get(form) !== 1) expect(placeholders(text), `${key}.${form}`).toEqual(expected)
   }
@@ -35,7 +35,7 @@ it.each([
   for (const locale of locales) expect((await loadTranslator(locale)).language, locale).toBe(language)
 })
 
-it("formats dates and numbers for the reader's region if the language fits", async () => {
+it("formats dates and numbers for the reader's region if the language matches", async () => {
   const locales = await Promise.all(['en-GB', 'fr-CA', 'it-CH', 'pt_BR'].map(loadTranslator))
   expect(locales.map(({ locale }) => locale)).toEqual(['en-GB', 'fr-CA', 'en', 'pt'])
 })

@@ -21,7 +21,7 @@ const TYPED_MARK = /`+|\*+|\[/g
 const INSIDE_WORD = /^(?:[a-z\d]{2}|\p{L}[,.;:)，。、；：）])$/iu
 const SAFE_URL = /^(?:https?:\/\/|mailto:|tel:)[\p{L}\p{N}+]/iu
 
-/** `isTyped`: a person wrote it in a chat, so backslashes, indentation, blank lines and numbers stay as they are. */
+/** `isTyped` means that a person typed the text, so backslashes, indentation, blank lines and numbers are kept. */
 export function parseMarkdown(text: string, isTyped = false): Block[] {
   const blocks: Block[] = []
   const lines = text.replace(/\r?\n$/, '').split(/\r?\n/)
@@ -68,10 +68,10 @@ export const plainTextOf = ({ text, bot, from }: { text: string; bot?: object; f
   bot || from === 'agent' ? toPlainText(text, !bot) : text
 
 /** Converts a bot's Markdown to text for the composer, which has no escapes. */
-export const toTyped = (markdown: string) =>
+export const toComposerText = (markdown: string) =>
   markdown.replace(/`[^`]*`|\\([!-/:-@[-`{-~])/g, (code, escaped) => escaped ?? code)
 
-/** Completes or hides the marks that are still open at the end of a streamed text, so that they do not flash by. */
+/** Completes or hides the marks that are still open at the end of a streamed text, so that they never show briefly. */
 export function closeOpenMarks(partial: string): string {
   if (partial.split('```').length % 2 === 0) return partial
   const lineAt = partial.lastIndexOf('\n') + 1

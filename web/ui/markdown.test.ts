@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { ComponentChild, VNode } from 'preact'
 import { expect, test } from 'vitest'
 import { renderMarkdown } from './markdown.tsx'
-import { closeOpenMarks, toPlainText, toTyped } from './markdown-parser.ts'
+import { closeOpenMarks, toComposerText, toPlainText } from './markdown-parser.ts'
 
 const escapeHtml = (text: string) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 
@@ -56,7 +56,7 @@ test.each([true, false])('www and email addresses are links, except in code and 
 
 test("a bot's answer keeps its formatting in the composer", () => {
   const answer = '**Size** 2\\*3 in `a\\_b`, see [this](https://a.example)'
-  expect(html(toTyped(answer), true)).toBe(html(answer))
+  expect(html(toComposerText(answer), true)).toBe(html(answer))
 })
 
 test('plain text has no marks, and keeps list markers and link addresses', () => {
@@ -74,6 +74,6 @@ test('no prefix of a streamed answer shows a bold mark or half of a link', () =>
 })
 
 // A quadratic parser would need minutes for these.
-test.each(['[', '[a](', '[a]((x', '** ', '`a', '\\[', 'http://a.', '.'])('parses 200,000 times %j', unit => {
+test.each(['[', '[a](', '[a]((x', '** ', '`a', '\\[', 'http://a.', '.'])('parses %j repeated 200,000 times', unit => {
   expect(toPlainText(closeOpenMarks(`https://a.example/${unit.repeat(200_000)}x`))).toContain('x')
 })

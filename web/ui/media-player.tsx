@@ -3,7 +3,7 @@ import { save } from './action-icons.ts'
 import { Icon } from './icon.tsx'
 import { useTranslator } from './translator.ts'
 
-/** The types that nodes detect from a file's content and serve with ranges. */
+/** The types that nodes detect from a file's content and serve with range requests. */
 const PLAYABLE = /^(audio\/(mpeg|mp4|aac|ogg|webm|wav|flac)|video\/(mp4|webm|ogg|quicktime))$/
 
 export const isPlayable = ({ type }: FileInfo) => PLAYABLE.test(type)
@@ -21,7 +21,7 @@ export function MediaPlayer({ type, href, name, onError }: MediaPlayerProps) {
   const t = useTranslator()
   const Player = type.startsWith('video/') ? 'video' : 'audio'
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: it only keeps the player's keys from the page's shortcuts
+    // biome-ignore lint/a11y/noStaticElementInteractions: it only stops player keys from triggering shortcuts
     <div class="player" onKeyDown={event => event.key !== 'Escape' && event.stopPropagation()}>
       <Player src={href} controls playsInline preload="metadata" aria-label={name} onError={onError} />
       <a

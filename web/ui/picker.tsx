@@ -41,12 +41,12 @@ export interface PickerProps {
  * dialogs use it.
  */
 export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, onClose, children }: PickerProps) {
-  const [at, setAt] = useState(0)
+  const [activeIndex, setActiveIndex] = useState(0)
   const list = useRef<HTMLDivElement>(null)
   const shown = groups.filter(({ options }) => options.length > 0)
   const all = shown.flatMap(({ options }) => options).filter(({ isDisabled }) => !isDisabled)
-  const chosen = all[Math.min(at, all.length - 1)]
-  useEffect(() => setAt(0), [query])
+  const chosen = all[Math.min(activeIndex, all.length - 1)]
+  useEffect(() => setActiveIndex(0), [query])
   useLayoutEffect(() => {
     list.current?.querySelector('[aria-selected=true]')?.scrollIntoView({ block: 'nearest' })
   }, [chosen?.key])
@@ -55,7 +55,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
   const onKeyDown = (event: KeyboardEvent) => {
     if (isComposing(event)) return
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
-    if (step) setAt((Math.min(at, all.length - 1) + step + all.length) % Math.max(1, all.length))
+    if (step) setActiveIndex((Math.min(activeIndex, all.length - 1) + step + all.length) % Math.max(1, all.length))
     else if (event.key === 'Enter') pick(chosen)
     else return
     event.preventDefault()

@@ -12,5 +12,5 @@ export function fileSize(bytes: number, locale: string): string {
   return new Intl.NumberFormat(locale, { style: 'unit', unit, maximumFractionDigits }).format(size)
 }
 
-/** Returns a file's extension in uppercase, such as `PDF`, or '' if it has none of up to five characters. */
-export const fileKind = (name: string) => /\.([a-z0-9]{1,5})$/i.exec(name)?.[1]?.toUpperCase() ?? ''
+/** Returns a file's extension in uppercase, such as `PDF`, or '' if it is missing or longer than five characters. */
+export const fileExtension = (name: string) => /\.([a-z0-9]{1,5})$/i.exec(name)?.[1]?.toUpperCase() ?? ''

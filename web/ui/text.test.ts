@@ -50,7 +50,7 @@ describe('splitLinks', () => {
   })
 
   // A quadratic search would need minutes for these.
-  it.each(['a.', 'a@', 'a@a.1', 'www.', 'https://a.example/a和'])('scans 100,000 times %j', unit => {
+  it.each(['a.', 'a@', 'a@a.1', 'www.', 'https://a.example/a和'])('scans %j repeated 100,000 times', unit => {
     expect(splitLinks(unit.repeat(100_000)).length).toBeGreaterThan(0)
   })
 

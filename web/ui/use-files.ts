@@ -45,14 +45,14 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
     element.click()
   }
   const hasFiles = (event: DragEvent) => [...(event.dataTransfer?.types ?? [])].includes('Files')
-  const over = (change: number) => (event: DragEvent) => {
+  const trackDrag = (change: number) => (event: DragEvent) => {
     if (!hasFiles(event)) return
     depth.current += change
     setOver(depth.current > 0)
   }
   const drop = {
-    onDragEnter: over(1),
-    onDragLeave: over(-1),
+    onDragEnter: trackDrag(1),
+    onDragLeave: trackDrag(-1),
     onDragOver: (event: DragEvent) => {
       if (hasFiles(event)) event.preventDefault()
     },
@@ -72,7 +72,7 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
   return { pick, paste, drop, isOver, isTooMany, previews: previews.current }
 }
 
-/** Word and Excel put a picture of the copied text on the clipboard, so text wins unless it only names the files. */
+/** Word and Excel put a picture of the copied text on the clipboard, so prefer text unless it only names the files. */
 export function isFilePaste(clipboard: Pick<DataTransfer, 'getData'> & { files: Iterable<{ name: string }> }): boolean {
   const files = [...clipboard.files]
   const text = clipboard.getData('text/plain').trim()

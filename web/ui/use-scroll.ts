@@ -32,7 +32,7 @@ export function useScroll(first: string | undefined, last: string | undefined, i
     if (isMine) toEnd()
     else if (!isAtEnd.current) setHasMore(true)
   }, [last])
-  // Load earlier messages also when the content is too short to scroll.
+  // Also load earlier messages when the content is too short to scroll.
   useEffect(() => {
     if (log.current && log.current.scrollTop < NEAR_TOP) onTop()
   })
@@ -52,7 +52,7 @@ export function useScroll(first: string | undefined, last: string | undefined, i
   const onScroll = () => {
     const element = log.current
     if (!element) return
-    // Only scrolling up stops following the end. A layout change around the log does not.
+    // Auto-scrolling stops only when the user scrolls up, not when the layout around the log changes.
     const isNearEnd = element.scrollHeight - element.scrollTop - element.clientHeight < NEAR_END
     if (isNearEnd || element.scrollTop < top.current) isAtEnd.current = isNearEnd
     top.current = element.scrollTop

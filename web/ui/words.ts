@@ -1,14 +1,14 @@
-// Translation. `languages.ts` loads the widget's languages; the pages for staff are in English and Chinese.
+// Translation. `languages.ts` loads the widget's languages; the staff pages are in English and Chinese.
 import { createCache } from './cache.ts'
 import type { en } from './words/en.ts'
 
-/** A text with `{placeholders}`, or its plural forms, which the number `n` selects from. */
+/** A text with `{placeholders}`, or its plural forms, of which the parameter `n` selects one. */
 export type Word = string | ({ readonly other: string } & { readonly [form in Intl.LDMLPluralRule]?: string })
 export type Key = keyof typeof en
 /** All texts of the widget. A language that lacks one does not compile. */
 export type Words = { readonly [key in Key]: Word }
 
-/** A language of the pages for staff. */
+/** A language of the staff pages. */
 export type Language = 'en' | 'zh-CN'
 
 const RIGHT_TO_LEFT = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/i
@@ -43,7 +43,7 @@ export function createTranslator<TextKey extends string>(
   return Object.assign(t, { language, locale, direction: directionOf(language) })
 }
 
-/** For each language, a function that loads the texts of a page for staff. */
+/** For each language, a function that loads the texts of a staff page. */
 export type WordLoaders<TextKey extends string> = Record<Language, () => Promise<Readonly<Record<TextKey, Word>>>>
 
 export async function loadStaffTranslator<TextKey extends string>(loaders: WordLoaders<TextKey>, locale: string) {

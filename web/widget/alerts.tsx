@@ -18,7 +18,7 @@ interface AlertsProps {
   page: HostState
 }
 
-/** Draws attention to what the visitor has not seen: a sound, and a card above the bubble. */
+/** Alerts the visitor to unseen messages with a sound and a card above the bubble. */
 export function Alerts({ state, chat, host, page }: AlertsProps) {
   const t = useTranslator()
   const [dismissed, setDismissed] = useState(preference('dismissed'))
@@ -35,19 +35,19 @@ export function Alerts({ state, chat, host, page }: AlertsProps) {
     setDismissed(content.id)
   }
   return (
-    <MessageCard content={content} site={state.site} host={host} isSeen={page.view === 'card'} onDismiss={dismiss} />
+    <MessageCard content={content} site={state.site} host={host} isVisible={page.view === 'card'} onDismiss={dismiss} />
   )
 }
 
-/** A trigger's text, an agent's invitation, or the newest unread answer. */
+/** A trigger's text, an agent's invitation, or the newest unread reply. */
 function contentOf(
   { card, items, unread, firstUnread }: ChatState,
-  noText: string,
+  fallbackText: string,
 ): (CardContent & { id: string }) | null {
-  // A visitor who has not written is new on every page, so a trigger is recognized by its text.
+  // Until they write, a visitor gets a new session on every page, so a prompt is identified by its text.
   if (card) return { ...card, id: card.kind === 'prompt' ? card.text : `${card.key} ${card.text}` }
-  const answer = findLast(items, item => item.kind === 'message' && item.from !== 'visitor' && !item.isRecalled)
-  if (!unread || answer?.kind !== 'message' || (answer.seq ?? 0) < (firstUnread ?? 0)) return null
-  const text = plainTextOf({ ...answer, text: answer.text.slice(0, PREVIEW_CHARS_MAX) })
-  return { id: String(answer.at), text: text || noText, name: answer.bot?.name ?? null, agent: answer.agent }
+  const reply = findLast(items, item => item.kind === 'message' && item.from !== 'visitor' && !item.isRecalled)
+  if (!unread || reply?.kind !== 'message' || (reply.seq ?? 0) < (firstUnread ?? 0)) return null
+  const text = plainTextOf({ ...reply, text: reply.text.slice(0, PREVIEW_CHARS_MAX) })
+  return { id: String(reply.at), text: text || fallbackText, name: reply.bot?.name ?? null, agent: reply.agent }
 }

@@ -7,9 +7,9 @@ export const isUnstaffed = (site: SiteInfo) => !site.isOpen || site.isAvailable 
 /** Neither a person nor a bot will answer a first message now. */
 export const isAway = (site: SiteInfo) => isUnstaffed(site) && !site.hasBot
 
-/** Mentions email only if the site can send it. */
-export const awayPromise = (site: SiteInfo): Key => (site.emailsReplies ? 'away.hint' : 'away.hint_here')
+/** The hint for visitors while the team is away. It mentions email only if the site can send it. */
+export const awayHintKey = (site: SiteInfo): Key => (site.emailsReplies ? 'away.hint' : 'away.hint_here')
 
-/** The usual reply time in whole minutes, unless it would mislead. */
+/** The usual reply time in whole minutes, or null if it is unknown or no agent is available. */
 export const replyMinutes = (site: SiteInfo) =>
   site.replyMinutes && !isUnstaffed(site) ? Math.max(1, Math.round(site.replyMinutes)) : null

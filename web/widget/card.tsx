@@ -17,19 +17,19 @@ interface MessageCardProps {
   content: CardContent
   site: SiteInfo
   host: HostActions
-  isSeen: boolean
+  isVisible: boolean
   onDismiss: () => void
 }
 
 /** A message above the bubble, while the panel is closed. */
-export function MessageCard({ content: card, site, host, isSeen, onDismiss }: MessageCardProps) {
+export function MessageCard({ content: card, site, host, isVisible, onDismiss }: MessageCardProps) {
   const t = useTranslator()
   const root = useRef<HTMLDivElement>(null)
   const name = card.name ?? card.agent?.name ?? site.appearance.name ?? null
 
   // The card can be measured only once the host page shows it, so its height starts as an estimate.
   useEffect(() => {
-    if (!isSeen) host.showCard(ESTIMATED_HEIGHT_PX)
+    if (!isVisible) host.showCard(ESTIMATED_HEIGHT_PX)
     else if (root.current) {
       const measure = () =>
         host.showCard(Math.ceil(root.current?.getBoundingClientRect().height ?? ESTIMATED_HEIGHT_PX))
@@ -38,7 +38,7 @@ export function MessageCard({ content: card, site, host, isSeen, onDismiss }: Me
       return () => observer.disconnect()
     }
     return undefined
-  }, [isSeen, host])
+  }, [isVisible, host])
   useEffect(() => () => host.showCard(null), [host])
 
   return (

@@ -19,7 +19,7 @@ export function chime(): void {
 }
 
 function play() {
-  // Browsers suspend a context until the visitor has used the page, and it would play its tones much later.
+  // Replace a suspended context, which would play these tones much later, when the visitor first uses the page.
   if (audio?.state !== 'running') {
     void audio?.close()
     audio = new AudioContext()

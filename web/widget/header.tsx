@@ -6,8 +6,8 @@ import { useTranslator } from '../ui/translator.ts'
 
 export interface HeaderProps {
   title: string
-  below?: ComponentChildren
-  faces?: ComponentChildren
+  subtitle?: ComponentChildren
+  avatars?: ComponentChildren
   /** Rendered before the close button. */
   menu?: ComponentChildren
   onBack: () => void
@@ -30,12 +30,12 @@ export function Header(props: HeaderProps) {
       <button type="button" class="icon-button" aria-label={t('back')} onClick={props.onBack}>
         <Icon path={back} flips />
       </button>
-      {props.faces}
+      {props.avatars}
       <div class="header-title">
         <h1 ref={title} tabIndex={-1} class="truncate" dir="auto">
           {props.title}
         </h1>
-        {props.below && <p class="header-status truncate">{props.below}</p>}
+        {props.subtitle && <p class="header-status truncate">{props.subtitle}</p>}
       </div>
       {props.menu}
       <button type="button" class="icon-button close" aria-label={t('close')} onClick={props.onClose}>

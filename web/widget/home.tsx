@@ -7,12 +7,12 @@ import { lazy } from '../ui/lazy.tsx'
 import { localized } from '../ui/locale.ts'
 import { sanitizeName } from '../ui/text.ts'
 import { useTranslator } from '../ui/translator.ts'
-import { awayPromise, isAway, replyMinutes } from './availability.ts'
+import { awayHintKey, isAway, replyMinutes } from './availability.ts'
 
 const LastConversation = lazy(() => import('./last-conversation.tsx').then(file => file.LastConversation))
 const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
 
-const FACES_MAX = 3
+const AVATARS_MAX = 3
 const TOPICS_MAX = 4
 const REFUSALS = { no_site: 'status.no_site', identity_required: 'status.sign_in', encryption: 'e2e.stopped' } as const
 
@@ -97,14 +97,14 @@ function Start({ state, onStart }: HomeProps) {
       <div class="start-team">
         {site.agents.length > 0 && !site.appearance.hide_agents && (
           <span class="avatars">
-            {site.agents.slice(0, FACES_MAX).map(({ agent, name, picture }) => (
+            {site.agents.slice(0, AVATARS_MAX).map(({ agent, name, picture }) => (
               <Avatar key={agent} id={agent} name={name} picture={picture} />
             ))}
           </span>
         )}
         <div>
           <h2>{away ? <Opening opens={site.opens} until={<span>{t('away.now')}</span>} /> : t('home.online')}</h2>
-          {away ? <p>{t(awayPromise(site))}</p> : minutes && <p>{t('home.reply_time', { n: minutes })}</p>}
+          {away ? <p>{t(awayHintKey(site))}</p> : minutes && <p>{t('home.reply_time', { n: minutes })}</p>}
         </div>
       </div>
       <button type="button" class="btn primary" onClick={() => onStart()}>

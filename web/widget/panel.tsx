@@ -55,15 +55,15 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
     }
   }
 
-  const hasUnreadAnswer = state.unread > 0 && !state.card
+  const hasUnreadReply = state.unread > 0 && !state.card
   const isOpen = page.view === 'open'
   useEffect(() => {
     if (!isOpen) hasNavigated.current = Boolean(first)
-    else if (!hasNavigated.current && (hasOpenConversation || hasUnreadAnswer))
+    else if (!hasNavigated.current && (hasOpenConversation || hasUnreadReply))
       navigate({ name: 'talk', shown: 'unread' })
     else if (!hasNavigated.current && state.card) navigate({ name: 'talk', shown: { next: true } })
-  }, [isOpen, hasOpenConversation, hasUnreadAnswer])
-  // The site's settings decide whether a form comes first.
+  }, [isOpen, hasOpenConversation, hasUnreadReply])
+  // The site's settings decide whether a form comes first, so wait until they have loaded.
   const prefill = state.site.isLoaded ? page.prefill : null
   useEffect(() => {
     if (!prefill) return

@@ -67,7 +67,7 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
       site.saveOpenForm = null
     }
   })
-  const loadNewer = () => {
+  const loadLatest = () => {
     clear()
     discard()
     void site.load(PATH)
@@ -88,7 +88,7 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
               {t('appearance.publish')}
             </button>
           </SectionTitle>
-          <ErrorMessage problem={problem} onNewer={loadNewer} />
+          <ErrorMessage problem={problem} onLoadLatest={loadLatest} />
         </div>
         <section onFocusIn={() => (screen === 'bubble' || screen === 'form') && setScreen('home')}>
           <TextField

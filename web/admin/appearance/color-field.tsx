@@ -5,7 +5,7 @@ import { useWords } from '../words.ts'
 const PRESET_COLORS = ['#0f6b4f', '#1f5c9e', '#a8431f', '#5b3f8c', '#1b2420']
 const isColor = (text: string) => /^#[0-9a-f]{6}$/i.test(text)
 
-/** The brand color. White or black text is always readable on it, and the hint shows which one and its contrast. */
+/** The brand color. The hint shows whether text on it will be white or black, and the contrast ratio. */
 export function ColorField({ color, onPick }: { color: string; onPick: (color: string) => void }) {
   const t = useWords()
   const hint = useId()

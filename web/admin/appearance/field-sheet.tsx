@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { byteLength, Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { byteLength, Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useWords } from '../words.ts'
 import { type FormField, filledTexts, languageName } from './settings.ts'
@@ -7,7 +7,7 @@ import { type FormField, filledTexts, languageName } from './settings.ts'
 const TYPES = ['text', 'textarea', 'select', 'phone', 'email'] as const
 const OPTIONS_MAX = 50
 const LABEL_BYTES_MAX = 200
-/** The widget and the server set these themselves. */
+/** These names are reserved for values that the widget or the server sets. */
 const RESERVED_NAME = /^(page|language|timezone|country|channel|attribute\..*)$/
 
 interface Props {
@@ -92,7 +92,7 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
       />
       <Switch label={t('field.is_required')} isOn={required} onSwitch={isOn => change({ required: isOn })} />
       {type === 'select' && hasValidOptions && values.length > 0 && (
-        <Foldout title={t('field.translate', inLanguage)}>
+        <Collapsible title={t('field.translate', inLanguage)}>
           {values.map(value => (
             <TextField
               key={value}
@@ -104,7 +104,7 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
               onText={text => change({ translations: new Map(translations).set(value, text) })}
             />
           ))}
-        </Foldout>
+        </Collapsible>
       )}
     </Sheet>
   )

@@ -19,7 +19,7 @@ const CUSTOM_MAX = FIELDS_MAX - BUILT_IN.length
 /** Edits the pre-chat form: name and email first, then the custom fields. */
 export function FormFields({ settings, language, change }: EditorProps) {
   const t = useWords()
-  const [editedIndex, edit] = useState<number | null>(null)
+  const [editedIndex, setEditedIndex] = useState<number | null>(null)
   const fields = settings.fields ?? []
   const builtIn = (name: string) => fields.filter(field => field.name === name)
   const custom = fields.filter(({ name }) => !BUILT_IN.some(each => each === name))
@@ -59,7 +59,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
                     type="button"
                     class="icon-button small"
                     aria-label={t('action.edit_named', { name })}
-                    onClick={() => edit(index)}
+                    onClick={() => setEditedIndex(index)}
                   >
                     <Icon path={pen} size={16} />
                   </button>
@@ -89,7 +89,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
         </ul>
       )}
       {custom.length < CUSTOM_MAX && (
-        <button type="button" class="btn ghost small align-start" onClick={() => edit(custom.length)}>
+        <button type="button" class="btn ghost small align-start" onClick={() => setEditedIndex(custom.length)}>
           <Icon path={plus} size={14} />
           {t('field.add')}
         </button>
@@ -100,7 +100,7 @@ export function FormFields({ settings, language, change }: EditorProps) {
           language={language}
           takenNames={[...BUILT_IN, ...removeAt(custom, editedIndex).map(({ name }) => name)]}
           onDone={field => setCustom(replaceAt(custom, editedIndex, field))}
-          onClose={() => edit(null)}
+          onClose={() => setEditedIndex(null)}
         />
       )}
     </>

@@ -55,7 +55,7 @@ export function Install() {
   )
 }
 
-/** The page that loaded the widget last. */
+/** The page that most recently loaded the widget. */
 function LastSeenPage() {
   const t = useWords()
   const site = useSite()

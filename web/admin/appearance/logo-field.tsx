@@ -13,11 +13,11 @@ export interface LogoChange {
 export function LogoField({ url, onChange }: { url: string | null; onChange: (logo: LogoChange) => void }) {
   const t = useWords()
   const input = useRef<HTMLInputElement>(null)
-  const [isRefused, setRefused] = useState(false)
+  const [isRejected, setRejected] = useState(false)
   useEffect(() => () => void (url && URL.revokeObjectURL(url)), [url])
   const choose = async (file: File) => {
     const isUsable = LOGO_TYPES.includes(file.type) && file.size <= LOGO_MIB_MAX * 2 ** 20 && (await isImage(file))
-    setRefused(!isUsable)
+    setRejected(!isUsable)
     if (isUsable) onChange({ file, url: URL.createObjectURL(file) })
   }
   return (
@@ -45,8 +45,8 @@ export function LogoField({ url, onChange }: { url: string | null; onChange: (lo
           }}
         />
       </div>
-      <p class={`hint ${isRefused ? 'error' : ''}`} aria-live="polite">
-        {t(isRefused ? 'appearance.invalid_logo' : 'appearance.logo_hint', { n: LOGO_MIB_MAX })}
+      <p class={`hint ${isRejected ? 'error' : ''}`} aria-live="polite">
+        {t(isRejected ? 'appearance.invalid_logo' : 'appearance.logo_hint', { n: LOGO_MIB_MAX })}
       </p>
     </fieldset>
   )

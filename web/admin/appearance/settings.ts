@@ -17,7 +17,7 @@ export interface EditorProps {
 /** The widget's default distance from the edges of the page, in pixels. */
 export const DEFAULT_OFFSET = 20
 
-/** Trims texts by language, and drops the empty ones. */
+/** Trims each language's text, and drops the empty ones. */
 export const filledTexts = (texts: Texts = {}): Texts =>
   Object.fromEntries(
     Object.entries(texts).flatMap(([language, text]) => (text.trim() ? [[language, text.trim()]] : [])),
@@ -37,7 +37,7 @@ export function withoutEmptyTexts(settings: AppearanceSettings): AppearanceSetti
   }
 }
 
-/** Whether the server accepts the privacy policy URL: none, or an absolute HTTP or HTTPS one. */
+/** The server's rule for the privacy policy URL: it must be empty, or an absolute HTTP or HTTPS URL. */
 export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean {
   try {
     return !privacy_url || /^https?:$/.test(new URL(privacy_url).protocol)
@@ -55,7 +55,7 @@ export const languageOptions = (customized: readonly string[], selected: string,
 
 /** The name of a language in the user's language, such as "German" or "Traditional Chinese". */
 export function languageName(tag: string, locale: string): string {
-  // By region, these two would be called "Chinese (China)" and "Chinese (Taiwan)".
+  // With their region codes, these two would be displayed as "Chinese (China)" and "Chinese (Taiwan)".
   const byScript = { 'zh-CN': 'zh-Hans', 'zh-TW': 'zh-Hant' }[tag]
   try {
     return new Intl.DisplayNames([locale], { type: 'language' }).of(byScript ?? tag) ?? tag

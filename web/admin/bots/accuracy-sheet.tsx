@@ -11,7 +11,7 @@ import { botPath, formatConfidence, percentOf, titleOf } from './bot.ts'
 import { EntryLink } from './entry-link.tsx'
 import type { Bot, Evaluation } from './types.ts'
 
-/** Evaluates a bot on its own entries, and lets the admin adopt a threshold. */
+/** Evaluates a bot on its own entries, and lets the admin choose a confidence threshold. */
 export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void }) {
   const t = useWords()
   const site = useSite()
@@ -60,7 +60,7 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
   const t = useWords()
   const site = useSite()
   const { act, problem } = useAction()
-  const adopt = (threshold: number) =>
+  const applyThreshold = (threshold: number) =>
     act(() => site.write('PUT', botPath(bot.name), { threshold: percentOf(threshold) / 100 }))
   return (
     <section class="sheet-section">
@@ -78,19 +78,21 @@ function Thresholds({ bot, rows }: { bot: Bot; rows: Evaluation['thresholds'] })
         <tbody>
           {rows.map(({ threshold, coverage_percent, precision_percent }) => {
             const isCurrent = percentOf(threshold) === percentOf(bot.threshold)
-            const shown = formatConfidence(threshold, t)
+            const formatted = formatConfidence(threshold, t)
             return (
               <tr key={threshold}>
-                <td class="numeric">{shown}</td>
+                <td class="numeric">{formatted}</td>
                 <td class="align-end numeric">{percent(coverage_percent, t)}</td>
                 <td class="align-end numeric">{percent(precision_percent, t)}</td>
                 <td class="align-end">
                   <button
                     type="button"
                     class="btn small"
-                    aria-label={t(isCurrent ? 'accuracy.current_named' : 'accuracy.use_named', { threshold: shown })}
+                    aria-label={t(isCurrent ? 'accuracy.current_named' : 'accuracy.use_named', {
+                      threshold: formatted,
+                    })}
                     aria-disabled={isCurrent}
-                    onClick={() => isCurrent || void adopt(threshold)}
+                    onClick={() => isCurrent || void applyThreshold(threshold)}
                   >
                     {t(isCurrent ? 'accuracy.current' : 'accuracy.use')}
                   </button>

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { removeAt } from '../list.ts'
 import type { Desk } from '../people/people-data.ts'
@@ -83,16 +83,16 @@ export function BotSheet({ bot, taken, onClose }: Props) {
       <ConditionsEditor rows={draft.when} hint={t('bots.conditions_hint')} onChange={when => change({ when })} />
       <PluginFields draft={draft} change={change} />
       <Switch label={t('bots.enabled')} hint={t('bots.enabled_hint')} isOn={draft.on} onSwitch={on => change({ on })} />
-      <Foldout title={t('bots.answering')}>
+      <Collapsible title={t('bots.answering')}>
         <AnswerFields draft={draft} change={change} />
-      </Foldout>
-      <Foldout title={t('bot_test.step_llm')} isOpen={initial.llm !== null}>
+      </Collapsible>
+      <Collapsible title={t('bot_test.step_llm')} isOpen={initial.llm !== null}>
         <LlmFields draft={draft} change={change} />
-      </Foldout>
-      <Foldout title={t('bots.details')}>
+      </Collapsible>
+      <Collapsible title={t('bots.details')}>
         <EntityFields draft={draft} change={change} />
-      </Foldout>
-      <Foldout title={t('bots.advanced')}>
+      </Collapsible>
+      <Collapsible title={t('bots.advanced')}>
         <AdvancedFields draft={draft} change={change} />
         <TextField
           label={t('bots.api_name')}
@@ -105,7 +105,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
           value={name}
           onText={setTypedName}
         />
-      </Foldout>
+      </Collapsible>
     </Sheet>
   )
 }

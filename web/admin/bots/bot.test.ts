@@ -13,7 +13,7 @@ it('never suggests a name that is taken or too long', () => {
   expect(suggestName(long, [suggestName(long, [])])).toMatch(/^a{60}-2$/)
 })
 
-it('keeps every setting through the editor', () => {
+it('preserves every setting in a round trip through the editor', () => {
   const settings: BotSettings = {
     ...DEFAULT_SETTINGS,
     display_name: 'Repairs',

@@ -35,7 +35,7 @@ export const settingsOf = ({ name, id, model, ...settings }: Bot): BotSettings =
 export const isTaken = (name: string, taken: readonly string[]) =>
   taken.some(each => each.toLowerCase() === name.toLowerCase())
 
-/** Derives an unused API name from a display name, so that nobody has to think of one. */
+/** Derives an unused API name from a display name, so that the admin does not have to choose one. */
 export function suggestName(displayName: string, taken: readonly string[]): string {
   const words = displayName
     .normalize('NFKD')

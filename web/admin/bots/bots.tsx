@@ -37,7 +37,7 @@ export function Bots() {
     <>
       <EditableList<BotList, Bot>
         title="nav.bots"
-        about="bots.description"
+        description="bots.description"
         addLabel="bots.new"
         path="bots"
         rows={list => byPriority(list.bots)}

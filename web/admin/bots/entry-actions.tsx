@@ -34,7 +34,7 @@ export function EntryActions({
       {rows.map(({ kind, text }, index) => (
         <div key={index}>
           <SelectField
-            isBare
+            isLabelHidden
             label={t('knowledge.action')}
             value={kind}
             options={ACTION_KINDS.map(each => [each, t(NAMES[each])] as const)}
@@ -42,7 +42,7 @@ export function EntryActions({
           />
           {kind === 'handoff' ? (
             <SelectField
-              isBare
+              isLabelHidden
               label={t('bots.team')}
               value={text}
               options={[['', t('knowledge.team_default')], ...teams.map(({ team, name }) => [team, name] as const)]}

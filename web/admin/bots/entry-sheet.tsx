@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { Markdown } from '../../ui/markdown.tsx'
-import { CheckboxGroup, Foldout, Switch, TextField } from '../components/form.tsx'
+import { CheckboxGroup, Collapsible, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -107,7 +107,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         </div>
       </div>
       <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
-      <Foldout title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
+      <Collapsible title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />
         {botNames.length > 0 && (
           <CheckboxGroup
@@ -118,7 +118,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
             onChange={chosen => change({ bots: chosen })}
           />
         )}
-      </Foldout>
+      </Collapsible>
     </Sheet>
   )
 }

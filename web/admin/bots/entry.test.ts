@@ -28,7 +28,7 @@ it('measures an entry in bytes', () => {
   expect(['a', '退'].map(letter => isTooLarge({ ...NEW_ENTRY, answer: letter.repeat(6000) }))).toEqual([false, true])
 })
 
-it('keeps every action through the editor', () => {
+it('preserves every action in a round trip through the editor', () => {
   const actions: EntryAction[] = [
     { label: 'vip' },
     { note: 'Check' },

@@ -18,7 +18,7 @@ export function pagePath(limit: number, query = '', after: string | null = null)
   return `knowledge?${new URLSearchParams({ limit: String(limit), ...(query && { q: query }), ...(after && { after }) })}`
 }
 
-/** Drops the counts that lists add to an entry. */
+/** Drops the usage counts that list responses add to an entry. */
 export const entryOf = ({ name, questions, answer, actions, bots, on }: Entry): Entry => ({
   name,
   questions,

@@ -38,7 +38,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
     setProblem(null)
     if (file && !isTooLarge)
       send(file, true).then(
-        found => isCurrent && setResult(found),
+        preview => isCurrent && setResult(preview),
         async error => isCurrent && setProblem(await toProblem(error)),
       )
     return () => {
@@ -111,9 +111,9 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
 
 function Warnings({ warnings }: { warnings: readonly string[] }) {
   const t = useWords()
-  const list = (some: readonly string[]) => (
+  const list = (items: readonly string[]) => (
     <ul class="import-warnings" lang="en">
-      {some.map((warning, index) => (
+      {items.map((warning, index) => (
         <li key={index}>{warning}</li>
       ))}
     </ul>

@@ -32,16 +32,16 @@ export function Knowledge() {
   const { act, problem } = useAction()
   const download = useAction()
   useEffect(() => {
-    const follow = () => {
+    const openLinkedEntry = () => {
       const name = linkedEntry(location.hash)
       if (name === null) return
       // Remove the entry's name from the URL, so that the same link works a second time.
       history.replaceState(null, '', KNOWLEDGE_HASH)
       if (site.unsaved.size === 0) void act(async () => open(await site.api.get<Entry>(entryPath(name))))
     }
-    follow()
-    addEventListener('hashchange', follow)
-    return () => removeEventListener('hashchange', follow)
+    openLinkedEntry()
+    addEventListener('hashchange', openLinkedEntry)
+    return () => removeEventListener('hashchange', openLinkedEntry)
   }, [])
   const remove = async ({ name }: Entry) => {
     const question = {

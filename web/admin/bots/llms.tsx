@@ -18,7 +18,7 @@ export function Llms() {
   return (
     <EditableList<Connectors, Connector>
       title="tab.llms"
-      about="llm.description"
+      description="llm.description"
       addLabel="llm.new"
       path="connectors"
       rows={llmsOf}

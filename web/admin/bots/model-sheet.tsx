@@ -11,7 +11,7 @@ import type { Bot } from './types.ts'
 
 const MODEL_MIB_MAX = 48
 
-/** Uploads or removes a model file, which a bot uses instead of training itself. */
+/** Uploads or removes a model file, which a bot uses instead of a model trained on its entries. */
 export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) {
   const t = useWords()
   const site = useSite()

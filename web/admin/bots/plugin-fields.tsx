@@ -7,7 +7,7 @@ import type { DraftProps } from './bot.ts'
 
 const PLUGINS_MAX = 4
 
-/** Selects the plug-ins that a bot runs. Renders nothing at a site without plug-ins. */
+/** Selects the plug-ins that a bot runs. Renders nothing if the site has none. */
 export function PluginFields({ draft, change }: DraftProps) {
   const t = useWords()
   const installed = useResource<PluginList>('plugins').value?.plugins ?? []

@@ -7,7 +7,7 @@ import { saveEntry } from './save-entry.ts'
 let api: FakeApi
 const site = new Site({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' }, ['http://node/'], () => {})
 const entry = (name: string) => ({ ...NEW_ENTRY, name, questions: ['Can I send this back?'], answer: 'Yes.' })
-const writes = () => api.written.map(({ method, path }) => `${method} ${path}`)
+const writes = () => api.writeRequests.map(({ method, path }) => `${method} ${path}`)
 
 beforeEach(() => {
   api = new FakeApi()
@@ -27,7 +27,7 @@ it('does not report a renamed entry as similar to itself', async () => {
 })
 
 it('keeps the old entry if the new one is rejected', async () => {
-  api.refusals['knowledge/Exchanges'] = { status: 400, detail: 'the answer must not be empty' }
+  api.writeErrors['knowledge/Exchanges'] = { status: 400, detail: 'the answer must not be empty' }
   await expect(saveEntry(site, entry('Exchanges'), 'Returns')).rejects.toThrow('400')
   expect(writes()).toEqual([])
 })

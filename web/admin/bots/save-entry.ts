@@ -13,14 +13,14 @@ export async function saveEntry(
   oldName: string | null,
 ): Promise<SavedEntry | null> {
   const put = () => site.api.write<SavedEntry>('PUT', entryPath(name), body)
-  const holder = name === oldName ? name : await storedName(site, name)
-  if (holder !== null && holder !== oldName) return null
+  const existingName = name === oldName ? name : await storedName(site, name)
+  if (existingName !== null && existingName !== oldName) return null
   try {
     let saved = await put()
     if (oldName !== null && oldName !== name) {
       await site.api.write('DELETE', entryPath(oldName))
       // Only the case has changed. The API ignores case and keeps the first spelling, so the entry is created again.
-      if (holder !== null) saved = await put()
+      if (existingName !== null) saved = await put()
     }
     return { ...saved, similar: saved.similar.filter(({ entry }) => entry !== oldName) }
   } finally {

@@ -15,7 +15,7 @@ it('uses the same placeholders in both languages', () => {
   for (const key of keys) expect(placeholders(adminBotsZhCN[key]), key).toEqual(placeholders(adminBotsEn[key]))
 })
 
-it('overrides no text of another page', () => {
+it("does not override another page's texts", () => {
   const others = { ...en, ...consoleEn, ...adminEn, ...adminSystemsEn, ...sharedEn }
   expect(keys.filter(key => key in others)).toEqual([])
 })

@@ -5,10 +5,10 @@ import type { EntryPage } from './types.ts'
 
 const TYPING_PAUSE_MS = 200
 
-/** Searches the knowledge base on the server, page by page. The last page stays visible while the next one loads. */
+/** Searches the knowledge base on the server, page by page. The current page stays visible while the next one loads. */
 export function useEntrySearch(pageSize: number) {
   const [text, setText] = useState('')
-  // `cursors` has the last name of each page before the current one.
+  // `cursors` holds the name of the last entry on each earlier page.
   const [{ query, cursors }, setPosition] = useState({ query: '', cursors: [] as readonly string[] })
   useEffect(() => {
     if (text.trim() === query) return
@@ -22,7 +22,7 @@ export function useEntrySearch(pageSize: number) {
   const previous = cursors.length > 0 ? () => setPosition({ query, cursors: cursors.slice(0, -1) }) : null
   const cursor = resource.value?.next
   const next = cursor ? () => setPosition({ query, cursors: [...cursors, cursor] }) : null
-  // The last entry of the last page was removed.
+  // Go back one page when the only entry on the last page is removed.
   useEffect(() => void (resource.value?.entries.length === 0 && previous?.()), [resource.value])
   return { text, setText, path, resource: { ...resource, value: shown.current }, previous, next }
 }

@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
 import { PLATFORMS } from '../../ui/channels.ts'
 import { Code } from '../components/code.tsx'
-import { Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { CredentialField } from './credential-field.tsx'
 import {
-  ACCOUNTS,
+  ACCOUNTS_PATH,
   type Account,
   type Accounts,
   accountPath,
@@ -27,7 +27,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
   const t = useChannelWords()
   const tAdmin = useWords()
   const site = useSite()
-  const list = useResource<Accounts>(ACCOUNTS).value
+  const list = useResource<Accounts>(ACCOUNTS_PATH).value
   const [stored, setStored] = useState(account)
   const [name, setName] = useState(account?.name ?? '')
   const [draft, setDraft] = useState(() => (account ? draftOf(account) : newDraft('wechat')))
@@ -45,7 +45,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
     setChanged(false)
   }
   useEffect(() => {
-    const timer = setInterval(() => document.hidden || site.load(ACCOUNTS), POLL_MS)
+    const timer = setInterval(() => document.hidden || site.load(ACCOUNTS_PATH), POLL_MS)
     return () => clearInterval(timer)
   }, [site])
   return (
@@ -142,7 +142,7 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
   const hasApi = draft.platform !== 'email' && draft.platform !== 'api'
   return (
     <>
-      <Foldout title={t('channel_account.texts')}>
+      <Collapsible title={t('channel_account.texts')}>
         {(['handoff', 'away'] as const).map(kind => (
           <TextField
             key={kind}
@@ -155,9 +155,9 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
             onText={text => change({ [`${kind}_text`]: text })}
           />
         ))}
-      </Foldout>
+      </Collapsible>
       {hasApi && (
-        <Foldout title={t('channel_account.advanced')}>
+        <Collapsible title={t('channel_account.advanced')}>
           <TextField
             label={t('channel_account.base_url')}
             hint={t('channel_account.base_url_hint')}
@@ -174,7 +174,7 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
               onSwitch={use_proxy => change({ use_proxy })}
             />
           )}
-        </Foldout>
+        </Collapsible>
       )}
     </>
   )

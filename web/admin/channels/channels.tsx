@@ -1,7 +1,7 @@
 import { EditableList } from '../components/editable-list.tsx'
 import { AccountSheet } from './account-sheet.tsx'
 import './channels.css'
-import { ACCOUNTS, type Account, type Accounts, accountPath } from './platforms.ts'
+import { ACCOUNTS_PATH, type Account, type Accounts, accountPath } from './platforms.ts'
 import { LastError, LastMessage } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
@@ -13,9 +13,9 @@ export function Channels() {
   return (
     <EditableList<Accounts, Account>
       title="nav.channels"
-      about="channels.description"
+      description="channels.description"
       addLabel="channels.new"
-      path={ACCOUNTS}
+      path={ACCOUNTS_PATH}
       rows={({ accounts }) => accounts}
       nameOf={({ name }) => name}
       pathOf={({ name }) => accountPath(name)}

@@ -8,7 +8,7 @@ interface CredentialFieldProps {
   value: string | undefined
   /** The node has a secret for this field. */
   isStored: boolean
-  /** The stored secret cannot be kept. */
+  /** The server address has changed, so the stored secret must be entered again. */
   isOutdated: boolean
   onChange: (value: string | undefined) => void
 }
@@ -18,8 +18,12 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
   const { isSecret, isOptional, generate } = field
   const name = t(`credential.${field.name}`)
   const isKept = isStored && value === undefined
-  const kept = isOutdated ? 'channel_account.reenter_secret' : 'channel_account.secret_saved'
-  const hint = isKept ? kept : generate && value ? 'channel_account.copy_now' : isOptional && 'channel_account.optional'
+  const keptHint = isOutdated ? 'channel_account.reenter_secret' : 'channel_account.secret_saved'
+  const hint = isKept
+    ? keptHint
+    : generate && value
+      ? 'channel_account.copy_now'
+      : isOptional && 'channel_account.optional'
   return (
     <div class="credential">
       <TextField

@@ -7,8 +7,8 @@ import type { adminChannelsEn } from '../../ui/words/admin-channels-en.ts'
 export type Account = Override<SiteResponse<'ChannelAccount'>, { platform: Platform }>
 export type Accounts = Override<SiteResponse<'ChannelAccounts'>, { accounts: readonly Account[] }>
 
-export const ACCOUNTS = 'channel-accounts'
-export const accountPath = (name: string) => `${ACCOUNTS}/${encodeURIComponent(name)}`
+export const ACCOUNTS_PATH = 'channel-accounts'
+export const accountPath = (name: string) => `${ACCOUNTS_PATH}/${encodeURIComponent(name)}`
 
 type FieldName<Key = keyof typeof adminChannelsEn> = Key extends `credential.${infer Name}` ? Name : never
 
@@ -16,7 +16,7 @@ export interface Field {
   name: FieldName
   isSecret?: boolean
   isOptional?: boolean
-  /** Set for a secret that the admin may choose. */
+  /** Generates a random value. Only set for secrets that the admin chooses, not those that the platform issues. */
   generate?: () => string
 }
 
@@ -76,7 +76,7 @@ export function draftOf({ platform, on, base_url, use_proxy, handoff_text, away_
   return { platform, on, base_url, use_proxy, handoff_text, away_text, fields }
 }
 
-/** The node never sends a stored secret to another server, so all secrets must be entered again. */
+/** If the server address changes, all secrets must be re-entered: the node never sends stored ones to a new server. */
 export function changesServer(draft: Draft, saved: Account): boolean {
   const servers = ({ base_url, fields }: Draft) =>
     [base_url, fields.imap_server, fields.smtp_server].map(server => server?.trim() ?? '').join(' ')

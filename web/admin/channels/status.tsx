@@ -5,7 +5,7 @@ import { timeFormats } from '../../ui/times.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
-import { ACCOUNTS, type Account, accountPath } from './platforms.ts'
+import { ACCOUNTS_PATH, type Account, accountPath } from './platforms.ts'
 import { useChannelWords } from './words.ts'
 
 export function LastMessage({ account: { received_ms } }: { account: Account }) {
@@ -33,7 +33,7 @@ export function ConnectionTest({ account }: { account: Account }) {
   const test = async () => {
     setResult(null)
     setResult(await slowRequest(site, 'POST', `${accountPath(account.name)}/test`, { public_url: site.api.nodes[0] }))
-    await site.refresh([ACCOUNTS])
+    await site.refresh([ACCOUNTS_PATH])
   }
   const hasFailed = result !== null && !result.ok
   return (
@@ -60,7 +60,7 @@ export function Failures({ account: { failures } }: { account: Account }) {
   const site = useSite()
   const { act, problem } = useAction()
   const resend = (session: string, seq: number) =>
-    act(() => site.write('POST', `conversations/${session}/resend`, { seq }, { changes: [ACCOUNTS] }))
+    act(() => site.write('POST', `conversations/${session}/resend`, { seq }, { changes: [ACCOUNTS_PATH] }))
   if (failures.length === 0) return null
   return (
     <div class="channel-failures">

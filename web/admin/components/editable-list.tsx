@@ -16,8 +16,8 @@ const SEARCH_ROWS_MIN = 10
 
 interface EditableListProps<Value, Row> {
   title: AdminKey
-  /** The description below the title. */
-  about: AdminKey
+  /** Shown below the title. */
+  description: AdminKey
   addLabel: AdminKey
   path: string
   rows: (value: Value) => readonly Row[]
@@ -32,7 +32,7 @@ interface EditableListProps<Value, Row> {
   removeWarning?: AdminKey
   /** Renders the form for a row, or for a new one if `row` is null. The names of `others` are taken. */
   edit: (row: Row | null, onClose: () => void, others: readonly Row[]) => ComponentChildren
-  /** More buttons for a row, before those that edit and remove it. */
+  /** Extra buttons for a row, shown before its edit and remove buttons. */
   actions?: (row: Row) => ComponentChildren
   /** Replaces the default empty state and the button that adds a row. `add` opens the form for a new row. */
   empty?: (add: () => void) => ComponentChildren
@@ -46,7 +46,7 @@ interface EditableListProps<Value, Row> {
 export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
   const {
     title,
-    about,
+    description,
     addLabel,
     path,
     rows,
@@ -90,21 +90,21 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
           </button>
         )}
       </SectionTitle>
-      <p class="description">{t(about)}</p>
+      <p class="description">{t(description)}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} resource={resource}>
         {value => {
           const all = rows(value)
           if (isIntroShown) return empty(() => open({ row: null }))
-          const found = all.filter(isMatch)
+          const matches = all.filter(isMatch)
           return (
             <>
               {all.length >= SEARCH_ROWS_MIN && (
                 <TextField label={t('action.search')} value={query} onText={setQuery} />
               )}
-              {found.length === 0 && <EmptyState title={t(all.length ? 'empty.no_results' : 'common.empty')} />}
+              {matches.length === 0 && <EmptyState title={t(all.length ? 'empty.no_results' : 'common.empty')} />}
               <ul class="rows">
-                {found.map(row => (
+                {matches.map(row => (
                   <li key={nameOf(row)}>
                     <div>{renderRow(row)}</div>
                     <span class="actions">

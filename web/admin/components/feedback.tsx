@@ -4,19 +4,19 @@ import { type AdminKey, useWords } from '../words.ts'
 
 interface ErrorMessageProps {
   problem: Problem | null
-  /** Replaces "Couldn't save your changes" and "This conflicts", for a request that is not a form being saved. */
+  /** Replaces the default texts for invalid input and conflicts, which assume that a form was being saved. */
   text?: AdminKey
-  onNewer?: () => void
+  onLoadLatest?: () => void
 }
 
 /** Shows an error, the suggested next step and the server's detail message. */
-export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
+export function ErrorMessage({ problem, text, onLoadLatest }: ErrorMessageProps) {
   const t = useWords()
   const isRejected = problem?.text === 'error.invalid' || problem?.text === 'error.conflict'
   return (
     <Alert text={problem && t(text && isRejected ? text : problem.text)} detail={problem?.detail}>
-      {problem?.status === 412 && onNewer && (
-        <button type="button" class="btn small" onClick={onNewer}>
+      {problem?.status === 412 && onLoadLatest && (
+        <button type="button" class="btn small" onClick={onLoadLatest}>
           {t('error.load_latest')}
         </button>
       )}

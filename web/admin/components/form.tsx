@@ -28,7 +28,7 @@ interface Attributes {
   lang?: string
   autocomplete?: 'new-password'
   disabled?: boolean
-  /** Some browsers send text to a service to check its spelling. */
+  /** Turn this off for secrets, because some browsers send the text to a spell-checking service. */
   spellcheck?: boolean
 }
 
@@ -92,16 +92,16 @@ interface SelectProps<Value extends string> extends FieldProps {
   options: readonly (readonly [Value, string])[]
   onPick: (value: Value) => void
   /** Shows the label to screen readers only. */
-  isBare?: boolean
+  isLabelHidden?: boolean
 }
 
 export function SelectField<Value extends string>(props: SelectProps<Value>) {
-  const { label, hint, error, value, options, onPick, isBare } = props
+  const { label, hint, error, value, options, onPick, isLabelHidden } = props
   const id = useId()
   const hintId = error || hint ? `${id}-hint` : undefined
   return (
-    <div class={isBare ? 'inline-field' : 'field'}>
-      <label for={id} class={isBare ? 'sr-only' : ''}>
+    <div class={isLabelHidden ? 'inline-field' : 'field'}>
+      <label for={id} class={isLabelHidden ? 'sr-only' : ''}>
         {label}
       </label>
       <select
@@ -164,12 +164,20 @@ export function RowSwitch({ label, isOn, onSwitch }: Omit<SwitchProps, 'hint'>) 
 }
 
 /** A collapsible group of fields. It expands if a field is invalid, so that the browser can show the error. */
-export function Foldout({ title, isOpen, children }: { title: string; isOpen?: boolean; children: ComponentChildren }) {
+export function Collapsible({
+  title,
+  isOpen,
+  children,
+}: {
+  title: string
+  isOpen?: boolean
+  children: ComponentChildren
+}) {
   const details = useRef<HTMLDetailsElement>(null)
-  const unfold = () => details.current?.setAttribute('open', '')
-  useLayoutEffect(() => void (isOpen && unfold()), [])
+  const expand = () => details.current?.setAttribute('open', '')
+  useLayoutEffect(() => void (isOpen && expand()), [])
   return (
-    <details ref={details} class="foldout" onInvalidCapture={unfold}>
+    <details ref={details} class="foldout" onInvalidCapture={expand}>
       <summary>{title}</summary>
       <div class="form-section">{children}</div>
     </details>

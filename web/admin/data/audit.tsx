@@ -33,7 +33,7 @@ const TOPICS: Readonly<Record<string, AdminKey>> = {
 
 const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/second-factors)/
 
-function keyOf(target: string): AdminKey | undefined {
+function topicKeyOf(target: string): AdminKey | undefined {
   if (target.startsWith('/v1/agents/login')) return 'sign_in.title'
   if (target.startsWith('/everdesk.config.')) return TOPICS.settings
   return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : TOPICS[target.split('/')[2]?.split('?')[0] ?? '']
@@ -49,8 +49,8 @@ export function Audit() {
     const agent = /^agent:(.+)$/.exec(who)?.[1]
     return (agent && people.find(each => each.agent === agent)?.name) ?? who
   }
-  const aboutOf = (target: string) => {
-    const key = keyOf(target)
+  const describeTarget = (target: string) => {
+    const key = topicKeyOf(target)
     return key ? t(key) : null
   }
   return (
@@ -58,7 +58,12 @@ export function Audit() {
       <SectionTitle text={t('tab.audit')} />
       <p class="description">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
-      <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />
+      <AuditLog
+        read={query => site.api.get<AuditPage>(`audit?${query}`)}
+        act={act}
+        nameOf={nameOf}
+        describeTarget={describeTarget}
+      />
     </>
   )
 }

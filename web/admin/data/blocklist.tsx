@@ -18,7 +18,7 @@ export function Blocklist() {
   return (
     <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
       title="tab.blocklist"
-      about="blocklist.description"
+      description="blocklist.description"
       addLabel="blocklist.add"
       path="blocklist"
       rows={({ blocked }) => blocked}

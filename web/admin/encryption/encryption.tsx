@@ -9,13 +9,13 @@ import { Warning } from '../components/warning.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { DeviceList } from './devices.tsx'
 import { type CheckedKeys, checkKeys, PATH } from './keys.ts'
-import { SetUp, Unlock } from './recovery-code.tsx'
+import { EncryptionSetup, Unlock } from './recovery-code.tsx'
 import { SiteKeySection } from './site-key.tsx'
 import { useFingerprint } from './use-fingerprint.ts'
 import { useEncryptionWords } from './words.ts'
 import './encryption.css'
 
-/** New requests for access appear without a reload. */
+/** The page polls, so that new devices waiting for approval appear without a reload. */
 const POLL_MS = 5000
 
 /** End-to-end encryption: its keys, the agents' devices, and its limits. */
@@ -35,7 +35,7 @@ export function Encryption() {
         {view => {
           if (site.role !== 'owner') return <p class="description">{t('encryption.only_owners')}</p>
           if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{t('encryption.unsupported')}</Warning>
-          return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
+          return view.signing_key ? <Settings view={view} /> : <EncryptionSetup view={view} />
         }}
       </AsyncContent>
       <SectionTitle text={t('encryption.limitations')} level={2} />

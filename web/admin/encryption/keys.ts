@@ -13,7 +13,7 @@ export const PATH = 'end-to-end'
 type ListedDevice = EndToEndView['devices'][number]
 export type CheckedDevice = ListedDevice & { fingerprint: string; isApproved: boolean; isOwn: boolean }
 
-/** The node's state, checked against the keys in this browser. */
+/** The keys and devices that the node reports, checked against the keys in this browser. */
 export interface CheckedKeys {
   view: EndToEndView
   /** Null until the owner enters the recovery code. */
@@ -26,7 +26,7 @@ export interface CheckedKeys {
 const store = deferredStore(openStore())
 const loadOwnerKey = (site: Site) => store.get<OwnerKey>(['owner-key', site.account.agent])
 
-/** Undefined deletes the key from this browser. */
+/** Pass undefined to delete the key from this browser. */
 export async function saveOwnerKey(site: Site, owner: OwnerKey | undefined): Promise<void> {
   await store.write([[['owner-key', site.account.agent], owner]])
   await site.load(PATH)

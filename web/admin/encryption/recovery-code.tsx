@@ -10,8 +10,8 @@ import { useSite } from '../site/use-site.ts'
 import { addSiteKey, approveThisBrowser, saveOwnerKey } from './keys.ts'
 import { useEncryptionWords } from './words.ts'
 
-/** Generates the signing key. The node gets nothing until the owner has saved the recovery code. */
-export function SetUp({ view }: { view: EndToEndView }) {
+/** Generates the signing key. Nothing is sent to the node until the owner has saved the recovery code. */
+export function EncryptionSetup({ view }: { view: EndToEndView }) {
   const t = useEncryptionWords()
   const site = useSite()
   const [generated, setGenerated] = useState<{ owner: OwnerKey; recoveryCode: string } | null>(null)

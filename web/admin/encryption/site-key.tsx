@@ -19,7 +19,7 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   const { act, problem } = useAction()
   // A snapshot, so that the devices cannot change while the owner reviews them.
   const [rotating, setRotating] = useState<CheckedKeys | null>(null)
-  const forget = async (action: 'lock' | 'reset') => {
+  const deleteKeys = async (action: 'lock' | 'reset') => {
     const title = t(`encryption.${action}`)
     if (
       !(await site.confirm({
@@ -44,13 +44,13 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
             <button type="button" class="btn small" onClick={() => setRotating(keys)}>
               {t('encryption.rotate')}
             </button>
-            <button type="button" class="btn small" onClick={() => void act(() => forget('lock'))}>
+            <button type="button" class="btn small" onClick={() => void act(() => deleteKeys('lock'))}>
               {t('encryption.lock')}
             </button>
           </>
         )}
         {!view.enabled && (
-          <button type="button" class="btn small" onClick={() => void act(() => forget('reset'))}>
+          <button type="button" class="btn small" onClick={() => void act(() => deleteKeys('reset'))}>
             {t('encryption.reset')}
           </button>
         )}

@@ -23,7 +23,7 @@ export function Experiments() {
     <>
       <EditableList<ExperimentList, Experiment>
         title="tab.experiments"
-        about="experiments.description"
+        description="experiments.description"
         addLabel="experiments.new"
         path="experiments"
         isReadOnly={isReadOnly}
@@ -41,7 +41,7 @@ export function Experiments() {
           <SectionTitle text={t('experiment.report_title', { name: shown.name })} level={2}>
             {all.length > 1 && (
               <SelectField
-                isBare
+                isLabelHidden
                 label={t('experiment.report')}
                 value={shown.name}
                 options={all.map(({ name }) => [name, name] as const)}

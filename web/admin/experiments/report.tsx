@@ -14,7 +14,7 @@ const METRICS: readonly MetricName[] = [
   'resolution_ms',
 ]
 
-/** The verdict, and a chart for each metric that has data. The node decides which differences are clear. */
+/** The verdict, and a chart for each metric that has data. The node decides which differences are significant. */
 export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreeting: boolean }) {
   const t = useExperimentWords()
   const path = `${experimentPath(name)}/report`

@@ -25,7 +25,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
   const isControl = index === 0
   const change = (part: Partial<VariantDraft>) => onChange(replaceAt(variants, index, { ...variant, ...part }))
   const taken = variants.slice(0, index).map(each => each.name)
-  const rest = controlPercent(variants)
+  const remainingPercent = controlPercent(variants)
   return (
     <fieldset class="variant">
       <legend class="label">{isControl ? t('experiment.control') : t('experiment.variant', { n: index })}</legend>
@@ -42,13 +42,13 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
         <TextField
           label={t('experiment.percent')}
           hint={isControl && t('experiment.control_share_hint')}
-          error={!isControl && rest < 0 ? t('experiment.shares_over_limit') : undefined}
+          error={!isControl && remainingPercent < 0 ? t('experiment.shares_over_limit') : undefined}
           type="number"
           required
           min={0}
           max={100}
           disabled={isControl}
-          value={isControl ? String(Math.max(rest, 0)) : variant.percent}
+          value={isControl ? String(Math.max(remainingPercent, 0)) : variant.percent}
           onText={percent => change({ percent })}
         />
       </div>
@@ -74,19 +74,23 @@ function RoutingFields({ variant, change }: { variant: VariantDraft; change: (pa
   const t = useExperimentWords()
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const teams = useResource<Desk>('desk').value?.teams ?? []
-  const usual = ['', t('experiment.default')] as const
+  const defaultOption = ['', t('experiment.default')] as const
   return (
     <div class="two-columns">
       <SelectField
         label={t('bot_test.bot')}
         value={variant.skip_bots ? NO_BOT : (variant.bot ?? '')}
-        options={[usual, [NO_BOT, t('experiment.no_bot')], ...bots.map(bot => [bot.name, titleOf(bot)] as const)]}
+        options={[
+          defaultOption,
+          [NO_BOT, t('experiment.no_bot')],
+          ...bots.map(bot => [bot.name, titleOf(bot)] as const),
+        ]}
         onPick={bot => change({ skip_bots: bot === NO_BOT, bot: bot && bot !== NO_BOT ? bot : null })}
       />
       <SelectField
         label={t('reports.team')}
         value={variant.team ?? ''}
-        options={[usual, ...teams.map(({ team, name }) => [team, name] as const)]}
+        options={[defaultOption, ...teams.map(({ team, name }) => [team, name] as const)]}
         onPick={team => change({ team: team || null })}
       />
     </div>

@@ -45,7 +45,7 @@ export async function readCanned(text: string, teams: readonly TeamSettings[]) {
     const shortcut = normalizeShortcut(cells.shortcut)
     const team = cells.team ? teamOf(cells.team, teams) : null
     const key = `${shortcut} ${team}`
-    const earlier = seen.get(key)
+    const duplicateOf = seen.get(key)
     const reject = (error: Omit<ImportError, 'row'>) => errors.push({ row, ...error })
     if (!shortcut) reject({ text: 'csv.no_shortcut' })
     else if (!isValidShortcut(shortcut)) reject({ text: 'csv.invalid_shortcut', placeholders: { name: shortcut } })
@@ -53,7 +53,7 @@ export async function readCanned(text: string, teams: readonly TeamSettings[]) {
     else if (new TextEncoder().encode(cells.text).length > TEXT_BYTES_MAX)
       reject({ text: 'csv.text_too_long', placeholders: { name: shortcut } })
     else if (team === undefined) reject({ text: 'csv.unknown_team', placeholders: { name: cells.team } })
-    else if (earlier) reject({ text: 'csv.duplicate', placeholders: { name: shortcut, n: earlier } })
+    else if (duplicateOf) reject({ text: 'csv.duplicate', placeholders: { name: shortcut, n: duplicateOf } })
     else {
       seen.set(key, row)
       rows.push({ row, shortcut, text: cells.text, team })

@@ -21,7 +21,7 @@ interface NumberedRow {
 
 export interface Importer<Row extends NumberedRow> {
   title: AdminKey
-  about: AdminKey
+  description: AdminKey
   read(text: string, teams: readonly TeamSettings[]): Promise<{ rows: readonly Row[]; errors: readonly ImportError[] }>
   /** The two columns that the preview shows for a row. */
   preview(row: Row): readonly [string, string]
@@ -51,7 +51,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const [bytes, setBytes] = useState<Uint8Array | null>(null)
   const [encoding, setEncoding] = useState<Encoding>('utf-8')
   const [parsed, setParsed] = useState<Awaited<ReturnType<Importer<Row>['read']>> | null>(null)
-  const [done, setDone] = useState<number | null>(null)
+  const [processedCount, setProcessedCount] = useState<number | null>(null)
   const [links, setLinks] = useState<readonly string[]>([])
   const [rejected, setRejected] = useState<readonly RowError[]>([])
 
@@ -75,7 +75,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   }
   const run = async () => {
     const rows = parsed?.rows ?? []
-    setDone(0)
+    setProcessedCount(0)
     for (const [index, row] of rows.entries()) {
       try {
         const link = await importer.write(site, row)
@@ -84,18 +84,18 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         const { text, detail } = await toProblem(error)
         setRejected(all => [...all, { row: row.row, text: [t(text), detail].filter(Boolean).join(' ') }])
       }
-      setDone(index + 1)
+      setProcessedCount(index + 1)
     }
     await site.refresh(importer.changes)
   }
   const rows = parsed?.rows ?? []
-  const isRunning = done !== null && done < rows.length
-  const isDone = done !== null && !isRunning
+  const isRunning = processedCount !== null && processedCount < rows.length
+  const isDone = processedCount !== null && !isRunning
   const errors: RowError[] = [
     ...(parsed?.errors ?? []).map(({ row, text, placeholders }) => ({ row: row ?? 0, text: t(text, placeholders) })),
     ...rejected,
   ]
-  const canStart = rows.length > 0 && done === null
+  const canStart = rows.length > 0 && processedCount === null
   return (
     <Sheet
       title={t(importer.title)}
@@ -105,11 +105,11 @@ export function ImportSheet<Row extends NumberedRow>(props: {
       staysOpen
       {...((canStart || isRunning) && { save: run, submitLabel: t('csv.submit', { n: rows.length }) })}
     >
-      <p>{t(importer.about)}</p>
-      {done === null && (
+      <p>{t(importer.description)}</p>
+      {processedCount === null && (
         <FileDrop label={t('csv.choose_file')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
       )}
-      {bytes && parsed && done === null && (
+      {bytes && parsed && processedCount === null && (
         <>
           <SelectField
             label={t('csv.encoding')}
@@ -135,8 +135,8 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         </>
       )}
       <p role="status">
-        {parsed && done === null && rows.length > 0 && t('csv.ready_count', { n: rows.length })}
-        {isRunning && t('csv.progress', { n: done, all: rows.length })}
+        {parsed && processedCount === null && rows.length > 0 && t('csv.ready_count', { n: rows.length })}
+        {isRunning && t('csv.progress', { n: processedCount, all: rows.length })}
         {isDone && t('csv.done', { n: rows.length - rejected.length })}
       </p>
       <div role="alert">

@@ -12,8 +12,8 @@ function codesOf(encoding: Encoding) {
   const codes = new Map<string, number[]>()
   for (let lead = 0x80; lead <= 0xff; lead++)
     for (const bytes of [[lead], ...Array.from({ length: 0xbf }, (_, index) => [lead, 0x40 + index])]) {
-      const letter = decoder.decode(Uint8Array.from(bytes))
-      if (letter.length === 1 && !codes.has(letter)) codes.set(letter, bytes)
+      const char = decoder.decode(Uint8Array.from(bytes))
+      if (char.length === 1 && !codes.has(char)) codes.set(char, bytes)
     }
   return codes
 }
@@ -26,9 +26,7 @@ function encode(text: string, encoding: Encoding, hasBom = false): Uint8Array {
     return Uint8Array.from(encoding === 'utf-16be' ? bytes.swap16() : bytes)
   }
   const codes = codesOf(encoding)
-  return Uint8Array.from(
-    [...text].flatMap(letter => (letter < '\x80' ? letter.charCodeAt(0) : (codes.get(letter) ?? []))),
-  )
+  return Uint8Array.from([...text].flatMap(char => (char < '\x80' ? char.charCodeAt(0) : (codes.get(char) ?? []))))
 }
 
 const read = (bytes: Uint8Array) => readCanned(decode(bytes, detectEncoding(bytes)), teams)
@@ -103,17 +101,17 @@ it('a stray zero byte is not mistaken for UTF-16', () => {
   expect(detectEncoding(Buffer.from('shortcut,text\nhi,Hel\0lo\n'))).toBe('utf-8')
 })
 
-it('a row with more cells than the header is flagged, not cut off', async () => {
+it('a row with more cells than the header is flagged, not truncated', async () => {
   const { rows, errors } = await readCanned('Shortcut,Text\nhi,Hello, how can I help?\nbye,Goodbye,,\n', teams)
   expect(rows.map(({ text }) => text)).toEqual(['Goodbye'])
   expect(errors).toEqual([{ row: 2, text: 'csv.extra_cells', placeholders: { name: ',' } }])
 })
 
 it('workbooks and oversized files are refused with the reason', async () => {
-  const refusal = (bytes: Uint8Array<ArrayBuffer>) => readTableFile(new Blob([bytes]))
-  expect(await refusal(Uint8Array.of(0x50, 0x4b, 3, 4, 20, 0))).toMatchObject({ text: 'csv.workbook' })
-  expect(await refusal(Uint8Array.of(0xd0, 0xcf, 0x11, 0xe0))).toMatchObject({ text: 'csv.workbook' })
-  expect(await refusal(new Uint8Array(32 * 2 ** 20 + 1))).toMatchObject({ text: 'csv.too_large' })
+  const readFile = (bytes: Uint8Array<ArrayBuffer>) => readTableFile(new Blob([bytes]))
+  expect(await readFile(Uint8Array.of(0x50, 0x4b, 3, 4, 20, 0))).toMatchObject({ text: 'csv.workbook' })
+  expect(await readFile(Uint8Array.of(0xd0, 0xcf, 0x11, 0xe0))).toMatchObject({ text: 'csv.workbook' })
+  expect(await readFile(new Uint8Array(32 * 2 ** 20 + 1))).toMatchObject({ text: 'csv.too_large' })
 })
 
 it('a totals row is rejected, but a reply named "total" is kept', async () => {

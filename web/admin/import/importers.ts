@@ -8,7 +8,7 @@ import { type PersonRow, readPeople } from './people-import.ts'
 
 export const cannedImporter: Importer<CannedRow> = {
   title: 'csv.canned',
-  about: 'csv.canned_hint',
+  description: 'csv.canned_hint',
   changes: ['canned'],
   read: readCanned,
   preview: ({ shortcut, text }) => [`/${shortcut}`, text],
@@ -22,7 +22,7 @@ const DEFAULT_CAPACITY = 6
 
 export const peopleImporter: Importer<PersonRow> = {
   title: 'csv.people',
-  about: 'csv.people_hint',
+  description: 'csv.people_hint',
   changes: ['agents', 'desk', 'agent-emails'],
   read: readPeople,
   preview: ({ name, displayName, role }) => [name, [displayName, role].filter(Boolean).join(' · ')],

@@ -59,22 +59,22 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
     const name = toHalfWidth(cells.name)
     const email = toHalfWidth(cells.email) || (EMAIL.test(name) ? name : '')
     const role = ROLES[toHalfWidth(cells.role).toLowerCase()]
-    const named = parseList(cells.teams).map(each => ({ each, team: teamOf(each, teams) }))
-    const unknown = named.find(({ team }) => !team)
-    const earlier = seen.get(name.toLowerCase())
+    const namedTeams = parseList(cells.teams).map(teamName => ({ teamName, team: teamOf(teamName, teams) }))
+    const unknown = namedTeams.find(({ team }) => !team)
+    const duplicateOf = seen.get(name.toLowerCase())
     const capacity = cells.capacity === '' ? null : Number(toHalfWidth(cells.capacity))
     const reject = (error: Omit<ImportError, 'row'>) => errors.push({ row, ...error })
     if (!name) reject({ text: 'csv.no_username' })
     else if (!LOGIN.test(name)) reject({ text: 'csv.invalid_username', placeholders: { name } })
     else if (email && !EMAIL.test(email)) reject({ text: 'csv.invalid_email', placeholders: { name: email } })
     else if (!role) reject({ text: 'csv.invalid_role', placeholders: { name: cells.role } })
-    else if (unknown) reject({ text: 'csv.unknown_team', placeholders: { name: unknown.each } })
+    else if (unknown) reject({ text: 'csv.unknown_team', placeholders: { name: unknown.teamName } })
     else if (capacity !== null && !(Number.isInteger(capacity) && capacity >= 0 && capacity <= 10_000))
       reject({ text: 'csv.invalid_capacity', placeholders: { name: cells.capacity } })
-    else if (earlier) reject({ text: 'csv.duplicate', placeholders: { name, n: earlier } })
+    else if (duplicateOf) reject({ text: 'csv.duplicate', placeholders: { name, n: duplicateOf } })
     else {
       seen.set(name.toLowerCase(), row)
-      const ids = named.flatMap(({ team }) => team ?? [])
+      const ids = namedTeams.flatMap(({ team }) => team ?? [])
       rows.push({ row, name, displayName, email, role, teams: ids, skills: parseList(cells.skills), capacity })
     }
   }

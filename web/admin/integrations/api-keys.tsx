@@ -86,7 +86,7 @@ export function ApiKeys() {
       {opened && opened !== 'new' && (
         <Secret
           title="api_key.created"
-          about="api_key.created_hint"
+          description="api_key.created_hint"
           secret={opened.secret}
           onClose={() => open(null)}
         />

@@ -6,17 +6,17 @@ import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-/** The undelivered events of a webhook or a plug-in. `owner` is its API path. */
-export function DeadLetters({ name, owner, onClose }: { name: string; owner: string; onClose: () => void }) {
+/** The undelivered events of a webhook or a plug-in. `ownerPath` is its API path. */
+export function DeadLetters({ name, ownerPath, onClose }: { name: string; ownerPath: string; onClose: () => void }) {
   const t = useWords()
   const site = useSite()
-  const path = `${owner}/dead`
+  const path = `${ownerPath}/dead`
   const resource = useResource<SiteResponse<'DeadLetters'>>(path)
   const { act, problem } = useAction()
-  const changes = [path, owner]
+  const changes = [path, ownerPath]
   const replay = (letter?: string) =>
-    act(() => site.write('POST', `${owner}/replay`, letter ? { letter } : {}, { changes }))
-  const drop = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
+    act(() => site.write('POST', `${ownerPath}/replay`, letter ? { letter } : {}, { changes }))
+  const discard = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
   return (
     <Sheet title={t('webhook.undelivered_title', { name })} isWide onClose={onClose}>
       <ErrorMessage problem={problem} />
@@ -43,7 +43,7 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
                         <button type="button" class="btn small" onClick={() => void replay(letter)}>
                           {t('webhook.resend')}
                         </button>
-                        <button type="button" class="btn ghost small" onClick={() => void drop(letter)}>
+                        <button type="button" class="btn ghost small" onClick={() => void discard(letter)}>
                           {t('action.remove')}
                         </button>
                       </span>

@@ -7,11 +7,11 @@ it('the Node.js sample signs a token with the user and the site', async () => {
   process.env.EVERDESK_IDENTITY_KEY = key.toString('base64url')
   const code = `data:text/javascript,${encodeURIComponent(serverCode('node', 'pine "moss"', 'main'))}`
   const { everdeskToken } = await import(/* @vite-ignore */ code)
-  const [head = '', claims = '', signature] = everdeskToken({ id: 'u17', name: '小满', email: 'a@b.example' }).split(
+  const [header = '', claims = '', signature] = everdeskToken({ id: 'u17', name: '小满', email: 'a@b.example' }).split(
     '.',
   )
-  expect(signature).toBe(createHmac('sha256', key).update(`${head}.${claims}`).digest('base64url'))
+  expect(signature).toBe(createHmac('sha256', key).update(`${header}.${claims}`).digest('base64url'))
   const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString())
-  expect(read(head)).toMatchObject({ alg: 'HS256', kid: 'main' })
+  expect(read(header)).toMatchObject({ alg: 'HS256', kid: 'main' })
   expect(read(claims)).toMatchObject({ sub: 'u17', aud: 'pine "moss"', name: '小满' })
 })

@@ -48,4 +48,4 @@ function everdesk_token($user): string {
 }`
 }
 
-export const PAGE_CODE = `$everdesk.push(["identify", { token: "TOKEN_FROM_YOUR_SERVER" }])`
+export const WEBSITE_CODE = `$everdesk.push(["identify", { token: "TOKEN_FROM_YOUR_SERVER" }])`

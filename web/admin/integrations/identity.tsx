@@ -9,7 +9,7 @@ import { AsyncContent, EmptyState, SectionTitle } from '../components/section.ts
 import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { PAGE_CODE, SERVERS, type Server, serverCode } from './identity-code.ts'
+import { SERVERS, type Server, serverCode, WEBSITE_CODE } from './identity-code.ts'
 import { Secret } from './secret.tsx'
 
 type Settings = SiteResponse<'SettingsView', 'identity' | 'identity_keys' | 'keep_logins_of_removed_keys'>
@@ -87,12 +87,12 @@ export function Identity() {
             </SectionTitle>
             <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={t('identity.server_code')} />
             <SectionTitle text={t('identity.website_code')} level={2} />
-            <Code text={PAGE_CODE} label={t('identity.website_code')} />
+            <Code text={WEBSITE_CODE} label={t('identity.website_code')} />
             {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
             {opened && opened !== 'new' && (
               <Secret
                 title="identity.created"
-                about="identity.created_hint"
+                description="identity.created_hint"
                 secret={opened.secret}
                 onClose={() => open(null)}
               />

@@ -13,7 +13,7 @@ import { useWords } from '../words.ts'
 type MailSettings = SiteResponse<'MailView'>
 
 /** The schema has plain strings for `kind` and `state`. */
-type Queued = Override<
+type QueuedEmail = Override<
   SiteResponse<'Queued'>,
   { kind: 'missed' | 'form' | 'transcript'; state: 'gathers' | 'waits' | 'dead' }
 >
@@ -33,7 +33,7 @@ export function Mail() {
       <AsyncContent path={PATH} resource={resource}>
         {settings => <Settings settings={settings} etag={resource.etag} />}
       </AsyncContent>
-      <Test />
+      <TestEmailForm />
       <Queue />
     </>
   )
@@ -98,7 +98,7 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
   )
 }
 
-function Test() {
+function TestEmailForm() {
   const t = useWords()
   const site = useSite()
   const [to, setTo] = useState('')
@@ -136,9 +136,9 @@ function Test() {
 function Queue() {
   const t = useWords()
   const site = useSite()
-  const resource = useResource<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
+  const resource = useResource<Override<SiteResponse<'Queue'>, { emails: readonly QueuedEmail[] }>>(QUEUE)
   const { act, problem } = useAction()
-  const pathOf = ({ session, number }: Queued) => `${QUEUE}/${session}/${number}`
+  const pathOf = ({ session, number }: QueuedEmail) => `${QUEUE}/${session}/${number}`
   const changes = [QUEUE]
   return (
     <>

@@ -4,17 +4,17 @@ import { type AdminKey, useWords } from '../words.ts'
 
 interface Props {
   title: AdminKey
-  about: AdminKey
+  description: AdminKey
   secret: string
   onClose: () => void
 }
 
 /** Displays a secret that is shown only once. */
-export function Secret({ title, about, secret, onClose }: Props) {
+export function Secret({ title, description, secret, onClose }: Props) {
   const t = useWords()
   return (
     <Sheet title={t(title)} onClose={onClose}>
-      <p>{t(about)}</p>
+      <p>{t(description)}</p>
       <Code text={secret} label={t(title)} />
       <p class="hint">{t('common.shown_once')}</p>
     </Sheet>

@@ -17,7 +17,7 @@ type WebhookStatus = SiteResponse<'WebhookStanding'>
 const HOUR = 3600
 export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`
 
-type OpenSheet = { sheet: 'dead' | 'log'; name: string } | { sheet: 'secret'; secret: string }
+type OpenSheet = { sheet: 'undelivered' | 'log'; name: string } | { sheet: 'secret'; secret: string }
 
 /** The site's webhooks and their undelivered events. */
 export function Webhooks() {
@@ -26,7 +26,7 @@ export function Webhooks() {
     <>
       <EditableList<SiteResponse<'Webhooks'>, Webhook>
         title="tab.webhooks"
-        about="webhook.description"
+        description="webhook.description"
         addLabel="webhook.new"
         path="webhooks"
         rows={({ webhooks }) => webhooks}
@@ -44,26 +44,31 @@ export function Webhooks() {
           />
         )}
       />
-      {opened?.sheet === 'dead' && (
-        <DeadLetters name={opened.name} owner={pathOf(opened.name)} onClose={() => open(null)} />
+      {opened?.sheet === 'undelivered' && (
+        <DeadLetters name={opened.name} ownerPath={pathOf(opened.name)} onClose={() => open(null)} />
       )}
       {opened?.sheet === 'log' && <DeliveryLog name={opened.name} onClose={() => open(null)} />}
       {opened?.sheet === 'secret' && (
-        <Secret title="webhook.secret" about="webhook.secret_hint" secret={opened.secret} onClose={() => open(null)} />
+        <Secret
+          title="webhook.secret"
+          description="webhook.secret_hint"
+          secret={opened.secret}
+          onClose={() => open(null)}
+        />
       )}
     </>
   )
 }
 
-function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 'log') => void }) {
+function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'undelivered' | 'log') => void }) {
   const t = useWords()
   const status = useResource<WebhookStatus>(pathOf(hook.name)).value
-  const why = status?.lags[0]?.why
+  const lagReason = status?.lags[0]?.why
   return (
     <>
       <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{t('webhook.disabled')}</span>}{' '}
       {status !== null && status.dead > 0 && (
-        <button type="button" class="tag danger" onClick={() => onOpen('dead')}>
+        <button type="button" class="tag danger" onClick={() => onOpen('undelivered')}>
           {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
@@ -74,7 +79,7 @@ function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 
       {status !== null && status.behind > 0 && (
         <span class="muted">
           {t('webhook.pending_count', { n: status.behind })}
-          {why && ` · ${why}`}
+          {lagReason && ` · ${lagReason}`}
         </span>
       )}
     </>

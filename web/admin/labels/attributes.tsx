@@ -16,7 +16,7 @@ export function Attributes() {
   return (
     <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
       title="tab.attributes"
-      about="attribute.description"
+      description="attribute.description"
       addLabel="attribute.new"
       path="attributes"
       rows={({ attributes }) => attributes}

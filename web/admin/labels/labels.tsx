@@ -12,7 +12,7 @@ export function Labels() {
   return (
     <EditableList<{ labels: readonly LabelView[] }, LabelView>
       title="tab.labels"
-      about="labels.description"
+      description="labels.description"
       addLabel="labels.new"
       path="labels"
       rows={({ labels }) => labels}

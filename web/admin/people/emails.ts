@@ -13,7 +13,7 @@ export function useEmails() {
   return { canSend: can_send, emails: new Map(emails.map(entry => [entry.agent, entry])) }
 }
 
-/** An address receives password links, so the server accepts one only for a teammate with a lower role. */
+/** Password links are sent to this address, so users can set it only for teammates with a lower role. */
 export const canSetEmail = (site: Site, role: Role) => rankOf(role) < rankOf(site.role)
 
 export const saveEmail = (site: Site, agent: string, email: string, changes = [PATH]) =>

@@ -49,7 +49,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
     confirmAndRun(t('confirm.remove', { name }), t('teammate.remove_warning'), t('action.remove'), () =>
       site.write('DELETE', path, undefined, { changes: ['agents', 'desk'] }),
     )
-  const endLogins = () =>
+  const signOutEverywhere = () =>
     confirmAndRun(t('teammate.logout_confirm', { name }), t('teammate.logout_warning'), t('sign_in.sign_out'), () =>
       site.write('DELETE', `${path}/logins`),
     )
@@ -82,7 +82,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
               {tAuth('teammate.reset_factors')}
             </MenuItem>
           )}
-          <MenuItem icon={logout} onPick={() => void endLogins()}>
+          <MenuItem icon={logout} onPick={() => void signOutEverywhere()}>
             {t('teammate.logout')}
           </MenuItem>
           {!isMe && !person.suspended && (

@@ -17,7 +17,7 @@ interface Draft {
   requiresSecondFactor: boolean
   hasSso: boolean
   provider: Provider
-  /** Empty keeps the stored secret. */
+  /** If it is empty, the stored secret is kept. */
   secret: string
 }
 

@@ -24,12 +24,12 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   const [members, setMembers] = useState<readonly string[]>(initial)
   const change = (part: Partial<TeamSettings>) => setDraft({ ...draft, ...part })
   const save = async () => {
-    const id = team.team || nextTeam(desk)
+    const id = team.team || nextTeamId(desk)
     const { name, accept_s, helps, shares } = draft
     const changes = ['desk']
     await site.write('PUT', `teams/${id}`, { name: name.trim(), accept_s, helps, shares }, { changes: [] })
-    const moved = people.filter(({ agent }) => initial.includes(agent) !== members.includes(agent))
-    for (const { agent } of moved) {
+    const changedMembers = people.filter(({ agent }) => initial.includes(agent) !== members.includes(agent))
+    for (const { agent } of changedMembers) {
       const seat = seatOf(desk, agent)
       const teams = members.includes(agent) ? [...seat.teams, id] : seat.teams.filter(each => each !== id)
       await site.write('PUT', `seats/${agent}`, seatBody({ ...seat, teams }), { changes: [] })
@@ -94,4 +94,4 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
 }
 
 /** Team IDs are numbered, so a new team gets the highest number plus one. */
-const nextTeam = ({ teams }: Desk) => `t${Math.max(0, ...teams.map(({ team }) => Number(team.slice(1)))) + 1}`
+const nextTeamId = ({ teams }: Desk) => `t${Math.max(0, ...teams.map(({ team }) => Number(team.slice(1)))) + 1}`

@@ -12,10 +12,10 @@ import { TeamSheet } from './team-sheet.tsx'
 const AVATARS_MAX = 4
 const NEW_TEAM: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, shares: true }
 
-/** Describes how a team gets conversations, such as "offered for 30 s; helps others". */
+/** Describes how a team gets conversations, such as "Accept within 30 s; takes overflow". */
 function describeTeam({ accept_s, helps }: TeamSettings, t: AdminTranslator): string {
-  const first = accept_s ? t('team.accept_within', { n: accept_s }) : t('team.automatic')
-  return helps ? `${first}${t('team.overflow_suffix')}` : first
+  const assignment = accept_s ? t('team.accept_within', { n: accept_s }) : t('team.automatic')
+  return helps ? `${assignment}${t('team.overflow_suffix')}` : assignment
 }
 
 export function Teams() {

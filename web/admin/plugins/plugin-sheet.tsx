@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { Alert } from '../../ui/alert.tsx'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
 import { isTaken, suggestName } from '../bots/bot.ts'
-import { CheckboxGroup, Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { CheckboxGroup, Collapsible, SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { EVENT_KINDS } from '../integrations/event-kinds.ts'
 import { slowRequest } from '../site/slow-request.ts'
@@ -120,7 +120,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         pairs={draft.secrets}
         onChange={secrets => change({ secrets })}
       />
-      <Foldout title={t('webhook.events')} isOpen={draft.events.length > 0}>
+      <Collapsible title={t('webhook.events')} isOpen={draft.events.length > 0}>
         <CheckboxGroup
           label={t('plugin.events')}
           options={EVENT_KINDS.filter(kind => kind !== 'question').map(kind => [kind, kind] as const)}
@@ -137,7 +137,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
           value={draft.retryHours}
           onText={retryHours => change({ retryHours })}
         />
-      </Foldout>
+      </Collapsible>
     </>
   )
 }

@@ -33,7 +33,7 @@ export const draftOf = (plugin: Plugin | null) => ({
 
 export type PluginDraft = ReturnType<typeof draftOf>
 
-/** A saved secret is kept if its field is empty, and deleted if its row is gone. */
+/** A saved secret is kept if its field is empty, and deleted if its row was removed. */
 export function bodyOf(
   { name: _, hosts, config, secrets, retryHours, ...rest }: PluginDraft,
   saved: readonly string[],

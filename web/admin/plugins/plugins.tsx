@@ -15,7 +15,7 @@ import { usePluginWords } from './words.ts'
 const POLL_MS = 10_000
 const STATE_COLORS = { running: 'ok', off: 'warn', paused: 'danger' } as const
 
-type SheetName = 'dead' | 'errors'
+type SheetName = 'undelivered' | 'errors'
 
 /** The site's plug-ins, with their state and errors. */
 export function Plugins() {
@@ -25,7 +25,7 @@ export function Plugins() {
     <>
       <EditableList<PluginList, Plugin>
         title="tab.plugins"
-        about="plugins.description"
+        description="plugins.description"
         addLabel="plugins.new"
         path="plugins"
         rows={({ plugins }) => plugins}
@@ -35,7 +35,9 @@ export function Plugins() {
         renderRow={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
         edit={(plugin, onClose, others) => <PluginSheet plugin={plugin} others={others} onClose={onClose} />}
       />
-      {opened?.sheet === 'dead' && <DeadLetters name={opened.name} owner={pluginPath(opened.name)} onClose={close} />}
+      {opened?.sheet === 'undelivered' && (
+        <DeadLetters name={opened.name} ownerPath={pluginPath(opened.name)} onClose={close} />
+      )}
       {opened?.sheet === 'errors' && <ErrorsSheet name={opened.name} onClose={close} />}
     </>
   )
@@ -60,7 +62,7 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
           <b>{plugin.name}</b>
           {status && <Status status={status} onOpen={onOpen} />}
         </p>
-        <Uses plugin={plugin} />
+        <UsageSummary plugin={plugin} />
         {status?.partial && <p class="hint">{t('reports.partial')}</p>}
         <ErrorMessage problem={problem} />
       </div>
@@ -81,7 +83,7 @@ function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: Shee
         </button>
       )}
       {status.dead > 0 && (
-        <button type="button" class="btn ghost small" onClick={() => onOpen('dead')}>
+        <button type="button" class="btn ghost small" onClick={() => onOpen('undelivered')}>
           {t('webhook.undelivered_count', { n: status.dead })}
         </button>
       )}
@@ -89,7 +91,7 @@ function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: Shee
   )
 }
 
-function Uses({ plugin: { name, filter, events } }: { plugin: Plugin }) {
+function UsageSummary({ plugin: { name, filter, events } }: { plugin: Plugin }) {
   const t = usePluginWords()
   const bots = useResource<Bots>('bots').value?.bots.filter(({ plugins }) => plugins.includes(name))
   const uses = [

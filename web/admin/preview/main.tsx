@@ -16,7 +16,7 @@ const FIRST_SCREEN: Record<PreviewOptions['screen'], Screen> = {
   closed: { name: 'home' },
 }
 
-let shown: { screen: string; chat: PreviewChat; host: PreviewHost } | undefined
+let rendered: { key: string; chat: PreviewChat; host: PreviewHost } | undefined
 
 function siteOf({ screen, appearance, teams, agents, canChooseTeam }: PreviewOptions): SiteInfo {
   const isOpen = screen !== 'closed'
@@ -25,18 +25,22 @@ function siteOf({ screen, appearance, teams, agents, canChooseTeam }: PreviewOpt
 }
 
 function show(options: PreviewOptions) {
-  const { screen, theme, locale, agents, said } = options
+  const { screen, theme, locale, agents, said: sampleTexts } = options
   const site = siteOf(options)
   const page = { view: 'open', isFullScreen: false, locale, theme, prefill: null } as const
-  const key = `${screen} ${said.join()}`
-  if (shown?.screen === key) {
-    shown.chat.set({ site })
-    shown.host.set(page)
+  const key = `${screen} ${sampleTexts.join()}`
+  if (rendered?.key === key) {
+    rendered.chat.set({ site })
+    rendered.host.set(page)
     return
   }
   const agent = agents[0] ?? { agent: 'a1', name: null, picture: null }
   const now = Date.now()
-  const items = [message('visitor', said[0], now), joined(agent, now), message('agent', said[1], now, { agent })]
+  const items = [
+    message('visitor', sampleTexts[0], now),
+    joined(agent, now),
+    message('agent', sampleTexts[1], now, { agent }),
+  ]
   const sample = conversation(items, { agent })
   const isConversation = screen === 'talk'
   const chat = new PreviewChat(
@@ -46,7 +50,7 @@ function show(options: PreviewOptions) {
     }),
   )
   const host = new PreviewHost(page)
-  shown = { screen: key, chat, host }
+  rendered = { key, chat, host }
   render(<App key={key} chat={chat} host={host} first={FIRST_SCREEN[screen]} />, document.body)
 }
 

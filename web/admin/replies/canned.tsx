@@ -25,7 +25,7 @@ export function Canned() {
   return (
     <EditableList<CannedReplies, CannedView>
       title="tab.canned"
-      about="canned.description"
+      description="canned.description"
       addLabel="canned.new"
       path="canned"
       rows={({ canned }) => canned.filter(({ mine }) => !mine)}

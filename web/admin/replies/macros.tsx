@@ -57,7 +57,7 @@ export function Macros() {
   return (
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
       title="tab.macros"
-      about="macro.description"
+      description="macro.description"
       addLabel="macro.new"
       path="macros"
       rows={({ macros }) => macros}
@@ -124,7 +124,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
         {steps.map((step, index) => (
           <div key={index}>
             <SelectField
-              isBare
+              isLabelHidden
               label={t('macro.step')}
               value={step.kind}
               options={KINDS.map(kind => [kind, t(`macro.${kind}`)] as const)}
@@ -132,7 +132,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
             />
             {step.kind === 'transfer' ? (
               <SelectField
-                isBare
+                isLabelHidden
                 label={t('routing.team')}
                 value={step.text}
                 options={[

@@ -14,7 +14,7 @@ import {
   toConditionFields,
 } from './trigger.ts'
 
-const DAYS = 7
+const DEFAULT_REPEAT_DAYS = 7
 const MORE_NUMBERS = ['site_s', 'visits_min', 'visits_max'] as const
 const MORE_LISTS = ['referrer', 'language', 'country'] as const
 const MORE: readonly (keyof ConditionFields)[] = [...MORE_NUMBERS, ...MORE_LISTS, ...PAIRS]
@@ -35,7 +35,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
   const isTaken = others.some(({ name }) => name === draft.name.trim())
-  const again = typeof draft.again === 'object' ? 'days' : draft.again
+  const frequency = typeof draft.again === 'object' ? 'days' : draft.again
   const save = async () => {
     const { text, enabled, priority, team } = draft
     const name = draft.name.trim()
@@ -140,13 +140,13 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       <div class="two-columns">
         <SelectField
           label={t('trigger.frequency')}
-          value={again}
+          value={frequency}
           options={[
             ['once', t('trigger.once_per_visitor')],
             ['visit', t('trigger.once_per_visit')],
             ['days', t('trigger.repeat_after_days')],
           ]}
-          onPick={next => change({ again: next === 'days' ? { days: DAYS } : next })}
+          onPick={next => change({ again: next === 'days' ? { days: DEFAULT_REPEAT_DAYS } : next })}
         />
         {typeof draft.again === 'object' && (
           <TextField

@@ -13,7 +13,7 @@ export function Triggers() {
   return (
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
-      about="trigger.description"
+      description="trigger.description"
       addLabel="trigger.new"
       path="triggers"
       rows={({ triggers }) => triggers}

@@ -3,15 +3,15 @@ import { SegmentedControl } from '../components/form.tsx'
 import { AsyncContent } from '../components/section.tsx'
 import { useResource } from '../site/use-site.ts'
 import { type AdminKey, type AdminTranslator, useWords } from '../words.ts'
-import { countOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
+import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
 import {
   formatDuration,
   formatPercent,
   type Query,
-  queryOf,
   type Report,
   type ReportMetrics,
   ratio,
+  reportPath,
   satisfaction,
 } from './report.ts'
 
@@ -28,9 +28,9 @@ interface Props {
 export function Breakdown({ query, dimension, onDimension }: Props) {
   const t = useWords()
   const names = useDimensions()[dimension]
-  const path = queryOf({ ...query, group_by: dimension })
+  const path = reportPath({ ...query, group_by: dimension })
   const resource = useResource<Report>(path)
-  const count = countOf(dimension)
+  const count = countMetricOf(dimension)
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
     if (dimension === 'team' && id === NO_TEAM) return t('reports.no_team')
@@ -96,7 +96,7 @@ type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string]
 function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: AdminTranslator): Column[] {
   const numbers = new Intl.NumberFormat(t.locale, { maximumFractionDigits: 1 })
   const formatNumber = (value: number | null) => (value === null ? '–' : numbers.format(value))
-  const count = countOf(dimension)
+  const count = countMetricOf(dimension)
   const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
     sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)

@@ -83,9 +83,9 @@ function ChartFrame(props: {
 
 /** A bar chart that starts at zero. The last bar is lighter if its period has not ended. */
 export function BarChart(
-  props: ChartProps & { values: readonly number[]; isLastOpen: boolean; format: (value: number) => string },
+  props: ChartProps & { values: readonly number[]; isLastIncomplete: boolean; format: (value: number) => string },
 ) {
-  const { title, columns, values, isLastOpen, format, height = 132 } = props
+  const { title, columns, values, isLastIncomplete, format, height = 132 } = props
   const max = Math.max(...values, 1)
   const bottom = height - 20
   const { chart, width } = useWidth()
@@ -105,7 +105,7 @@ export function BarChart(
               width={barWidth}
               height={barHeight}
               rx={Math.min(4, barWidth / 4)}
-              class={isLastOpen && index === values.length - 1 ? 'column-current' : 'column'}
+              class={isLastIncomplete && index === values.length - 1 ? 'column-current' : 'column'}
             />
             {columns.length <= VALUE_LABELS_MAX && (
               <text class="value-label" x={middle} y={bottom - barHeight - 6} text-anchor="middle">

@@ -21,6 +21,6 @@ export function useDimensions(): Record<Dimension, ReadonlyMap<string, string>> 
   }
 }
 
-/** Conversations have no agent or label when they start, so reports by these count the resolved ones. */
-export const countOf = (dimension: Dimension | undefined) =>
+/** Conversations have no agent or label when they start, so reports by agent or label count resolved ones. */
+export const countMetricOf = (dimension: Dimension | undefined) =>
   dimension === 'agent' || dimension === 'label' ? 'closed' : 'opened'

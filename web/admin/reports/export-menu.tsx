@@ -11,7 +11,7 @@ import { slowFetch } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { Dimension } from './dimensions.ts'
-import { type Query, queryOf } from './report.ts'
+import { type Query, reportPath } from './report.ts'
 import type { Interval } from './trends.tsx'
 
 interface Props {
@@ -31,7 +31,7 @@ export function ExportMenu({ query, groupings, children }: Props) {
   const download = (name: string, route: string, more: Query = {}) =>
     act(async () => {
       setBytes(0)
-      const response = await slowFetch(site, 'GET', queryOf({ ...query, ...more, language: t.language }, route))
+      const response = await slowFetch(site, 'GET', reportPath({ ...query, ...more, language: t.language }, route))
       saveFile(`${site.account.site}-${name}.csv`, await readBody(response, setBytes))
     })
   return (

@@ -14,12 +14,12 @@ export interface Period {
   /** Exclusive, and never in the future. */
   to: number
   days: number
-  /** The same number of days before, up to the same time of day. */
+  /** The preceding period, for comparison. It has the same number of days and ends at the same time of day. */
   previous: { from: number; to: number }
 }
 
 const DAY_MS = 86_400_000
-/** The server's limits are 400 days, 100 days with a dimension, and 1,000 hours. Rounding can add to a range. */
+/** The server's limits are 400 days, 100 days with a dimension, and 1,000 hours. Rounding can lengthen a range. */
 export const DAYS_MAX = 399
 export const DAYS_MAX_BY_DIMENSION = 99
 export const DAYS_MAX_BY_HOUR = 31

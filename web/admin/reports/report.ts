@@ -40,7 +40,7 @@ export type Query = Readonly<Record<string, string | number>>
 
 export const localTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
 
-export const queryOf = (query: Query, route = 'summary') =>
+export const reportPath = (query: Query, route = 'summary') =>
   `reports/${route}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`
 
 /** The share of good ratings, from 0 to 1. */

@@ -6,7 +6,7 @@ import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { BotReport } from './bot-report.tsx'
 import { Breakdown } from './breakdown.tsx'
-import { countOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
+import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
 import { ExportMenu } from './export-menu.tsx'
 import {
   DAYS_MAX,
@@ -19,7 +19,7 @@ import {
   periodOf,
   rangeOf,
 } from './period.ts'
-import { localTimeZone, queryOf, type Report } from './report.ts'
+import { localTimeZone, type Report, reportPath } from './report.ts'
 import './reports.css'
 import { SummaryCards } from './summary-cards.tsx'
 import { type Interval, Trends } from './trends.tsx'
@@ -50,14 +50,14 @@ export function Reports() {
     <>
       <SectionTitle text={t('nav.reports')}>
         <SelectField
-          isBare
+          isLabelHidden
           label={t('reports.period')}
           value={preset}
           options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', t('reports.custom')]]}
           onPick={pickPreset}
         />
         <SelectField
-          isBare
+          isLabelHidden
           label={t('reports.filter')}
           value={filter}
           options={[['', t('reports.all')], ...filters]}
@@ -106,10 +106,10 @@ function Results({ period, dimension, filter }: ResultsProps) {
   const [breakdown, setBreakdown] = useState<Dimension>('agent')
   const interval = days === 1 ? 'hour' : days > DAYS_MAX_BY_HOUR ? 'day' : chosenInterval
   const query = { from, to, zone: localTimeZone(), ...filter }
-  const trendsPath = queryOf({ ...query, group_by: interval })
+  const trendsPath = reportPath({ ...query, group_by: interval })
   const trends = useResource<Report>(trendsPath)
-  const total = useResource<Report>(queryOf(query)).value?.rows[0]
-  const earlier = useResource<Report>(queryOf({ ...query, ...previous })).value?.rows[0]
+  const total = useResource<Report>(reportPath(query)).value?.rows[0]
+  const previousTotal = useResource<Report>(reportPath({ ...query, ...previous })).value?.rows[0]
   const hasBreakdown = !dimension && days <= DAYS_MAX_BY_DIMENSION
   return (
     <>
@@ -126,13 +126,13 @@ function Results({ period, dimension, filter }: ResultsProps) {
           />
         )}
       </ExportMenu>
-      {total && <SummaryCards total={total} earlier={earlier} count={countOf(dimension)} />}
+      {total && <SummaryCards total={total} previousTotal={previousTotal} count={countMetricOf(dimension)} />}
       <AsyncContent path={trendsPath} resource={trends}>
         {({ partial, rows }) => (
           <>
             {partial && <Warning>{t('reports.partial')}</Warning>}
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
-              <Trends rows={rows} interval={interval} count={countOf(dimension)} />
+              <Trends rows={rows} interval={interval} count={countMetricOf(dimension)} />
             ) : (
               <EmptyState title={t('reports.empty')} />
             )}

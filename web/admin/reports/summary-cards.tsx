@@ -4,26 +4,26 @@ import { formatDuration, formatPercent, type ReportMetrics, ratio, satisfaction 
 interface Props {
   total: ReportMetrics
   /** The metrics of the previous period. */
-  earlier: ReportMetrics | undefined
+  previousTotal: ReportMetrics | undefined
   count: 'opened' | 'closed'
 }
 
 /** The key metrics for the whole period. Metrics that are unavailable for the selected filter are omitted. */
-export function SummaryCards({ total, earlier, count }: Props) {
+export function SummaryCards({ total, previousTotal, count }: Props) {
   const t = useWords()
   const numbers = new Intl.NumberFormat(t.locale)
-  const change = earlier && earlier[count] > 0 ? total[count] / earlier[count] - 1 : null
+  const change = previousTotal && previousTotal[count] > 0 ? total[count] / previousTotal[count] - 1 : null
   const { abandoned, abandonment, left, sla } = total
   const duration = (name: string, { p50, p90 }: ReportMetrics['resolution']) => ({
     name,
     value: formatDuration(p50, t),
-    about: p90 === null ? '' : t('reports.p90_within', { time: formatDuration(p90, t) }),
+    detail: p90 === null ? '' : t('reports.p90_within', { time: formatDuration(p90, t) }),
   })
   const cards = [
     {
       name: t(`reports.${count}`),
       value: numbers.format(total[count]),
-      about:
+      detail:
         change === null ? '' : t('reports.change', { share: formatPercent(change, t, { signDisplay: 'exceptZero' }) }),
     },
     duration(t('reports.first_response'), total.first_response),
@@ -31,7 +31,7 @@ export function SummaryCards({ total, earlier, count }: Props) {
     {
       name: t('reports.satisfaction'),
       value: formatPercent(satisfaction(total), t),
-      about: t('reports.ratings', { n: total.csat.ratings }),
+      detail: t('reports.ratings', { n: total.csat.ratings }),
     },
     ...(['first_response', 'next_response'] as const).map(target => {
       const { met = 0, breached = 0 } = sla?.[target] ?? {}
@@ -39,19 +39,21 @@ export function SummaryCards({ total, earlier, count }: Props) {
         met + breached > 0 && {
           name: t(`reports.sla_${target}`),
           value: formatPercent(ratio(met, met + breached), t),
-          about: t('reports.breached', { n: breached, all: met + breached }),
+          detail: t('reports.breached', { n: breached, all: met + breached }),
         }
       )
     }),
     left != null && {
       name: t('reports.left'),
       value: formatPercent(ratio(left, Math.max(total.opened, left)), t),
-      about: t('reports.visitors', { n: left }),
+      detail: t('reports.visitors', { n: left }),
     },
     count === 'opened' && {
       name: t('reports.abandoned'),
       value: formatPercent(ratio(abandoned, total.closed), t),
-      about: abandoned ? t('reports.abandoned_detail', { n: abandoned, time: formatDuration(abandonment.p50, t) }) : '',
+      detail: abandoned
+        ? t('reports.abandoned_detail', { n: abandoned, time: formatDuration(abandonment.p50, t) })
+        : '',
     },
   ]
   return (
@@ -63,7 +65,7 @@ export function SummaryCards({ total, earlier, count }: Props) {
               <dt>{card.name}</dt>
               <dd>
                 {card.value}
-                <small>{card.about}</small>
+                <small>{card.detail}</small>
               </dd>
             </div>
           ),

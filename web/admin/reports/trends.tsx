@@ -33,7 +33,7 @@ export function Trends({ rows, interval, count }: Props) {
           title={volumeTitle}
           columns={columns}
           values={counts}
-          isLastOpen={(rows[rows.length - 1]?.to ?? 0) > Date.now()}
+          isLastIncomplete={(rows[rows.length - 1]?.to ?? 0) > Date.now()}
           format={value => numbers.format(value)}
         />
       </section>

@@ -35,15 +35,15 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
         <div key={index}>
           <FactField fact={row.fact} facts={facts} onChange={fact => change(index, { fact })} />
           <SelectField
-            isBare
+            isLabelHidden
             label={t('routing.operator')}
-            value={row.test}
+            value={row.operator}
             options={[
               ['is', t('routing.operator_is')],
               ['starts_with', t('routing.operator_starts_with')],
               ['contains', t('routing.operator_contains')],
             ]}
-            onPick={test => change(index, { test })}
+            onPick={operator => change(index, { operator })}
           />
           <input
             class="input"
@@ -81,13 +81,13 @@ interface FactFieldProps {
 
 function FactField({ fact, facts, onChange }: FactFieldProps) {
   const t = useWords()
-  // The text field must not disappear when what is typed so far equals a listed field.
+  // The text field must not disappear when the text typed so far happens to match a listed field.
   const [typed, setTyped] = useState<string | null>(null)
   const isOther = fact === typed || !facts.has(fact)
   return (
     <div class="fact">
       <SelectField
-        isBare
+        isLabelHidden
         label={t('routing.field')}
         value={isOther ? OTHER : fact}
         options={[...facts, [OTHER, t('fact.other')]]}

@@ -31,9 +31,9 @@ export function HoursSheet({ hours, save, onClose }: Props) {
     setDraft({ ...draft, ...part })
     setChanged(true)
   }
-  const onDay = (day: Day) => draft.week.filter(each => each.day === day)
+  const rangesOn = (day: Day) => draft.week.filter(each => each.day === day)
   const setDay = (day: Day, open: readonly TimeRange[]) =>
-    change({ week: DAYS.flatMap(each => (each === day ? open.map(range => ({ day, ...range })) : onDay(each))) })
+    change({ week: DAYS.flatMap(each => (each === day ? open.map(range => ({ day, ...range })) : rangesOn(each))) })
   const days = draft.days.map(day => ({ ...day, open: day.open ?? [] }))
   const zones = 'supportedValuesOf' in Intl ? Intl.supportedValuesOf('timeZone') : []
   const clear = async () => {
@@ -66,7 +66,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
           <TimeRanges
             key={day}
             name={dayName(day, t.locale, 'long')}
-            open={onDay(day).map(({ from, to }) => ({ from, to }))}
+            open={rangesOn(day).map(({ from, to }) => ({ from, to }))}
             onChange={open => setDay(day, open)}
           />
         ))}
@@ -85,7 +85,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
             />
             <TimeRanges
               name={date}
-              isNamed
+              isNameHidden
               open={open}
               onChange={next => change({ days: replaceAt(days, index, { date, open: next }) })}
               onRemove={() => change({ days: removeAt(days, index) })}
@@ -113,17 +113,17 @@ export function HoursSheet({ hours, save, onClose }: Props) {
 interface TimeRangesProps {
   name: string
   /** Hides the name, because a date field before the ranges already shows it. */
-  isNamed?: boolean
+  isNameHidden?: boolean
   open: readonly TimeRange[]
   onChange: (open: readonly TimeRange[]) => void
   onRemove?: () => void
 }
 
-function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps) {
+function TimeRanges({ name, isNameHidden, open, onChange, onRemove }: TimeRangesProps) {
   const t = useWords()
   return (
     <div class="time-ranges">
-      {!isNamed && <b>{name}</b>}
+      {!isNameHidden && <b>{name}</b>}
       <span>
         {open.length === 0 && <span class="muted">{t('hours.closed')}</span>}
         {open.map((range, index) => (

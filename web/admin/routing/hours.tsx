@@ -63,7 +63,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
   )
 }
 
-/** Visitors who leave a message outside business hours are usually gone when the reply comes. */
+/** Warns if replies are not emailed, because visitors who write outside business hours rarely wait for a reply. */
 function EmailWarning() {
   const t = useWords()
   const mail = useResource<SiteResponse<'MailView'>>('mail').value

@@ -31,7 +31,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
     // The focus follows the moved rule, so that the next key press moves it again.
     list.current?.querySelectorAll<HTMLElement>('.drag-handle')[to]?.focus()
   }
-  const sharing = teams.filter(({ shares }) => shares)
+  const fallbackTeams = teams.filter(({ shares }) => shares)
   return (
     <ol class="rules" ref={list}>
       {routes.map((route, index) => (
@@ -97,10 +97,10 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
       <li class="rule fallback">
         <span />
         <p>
-          {sharing.length > 0 ? (
+          {fallbackTeams.length > 0 ? (
             <Sentence
               textKey="routing.fallback_teams"
-              values={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }}
+              values={{ teams: <Joined items={fallbackTeams.map(({ name }) => name)} /> }}
             />
           ) : (
             t('routing.fallback_any')

@@ -39,7 +39,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
   const write = (part: Partial<Rules>) => site.write('PUT', PATH, part, { etag, changes: ['rules', 'desk'] })
   const change = (part: Partial<Rules>) => void act(() => write(part))
   const teams = desk?.teams ?? []
-  const loadNewer = () => {
+  const loadLatest = () => {
     clear()
     void site.load(PATH)
   }
@@ -56,7 +56,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           {t('routing.new_rule')}
         </button>
       </SectionTitle>
-      <ErrorMessage problem={problem} onNewer={loadNewer} />
+      <ErrorMessage problem={problem} onLoadLatest={loadLatest} />
       <RouteList
         routes={rules.routes}
         teams={teams}
@@ -74,7 +74,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
             values={{
               time: (
                 <SelectField
-                  isBare
+                  isLabelHidden
                   label={t('routing.sticky_time')}
                   value={String(rules.sticky_s)}
                   options={durationOptions([0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY], rules.sticky_s, t, 'routing.off')}
@@ -92,7 +92,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
             values={{
               time: (
                 <SelectField
-                  isBare
+                  isLabelHidden
                   label={t('routing.requeue_time')}
                   value={String(rules.requeue_s)}
                   options={durationOptions(

@@ -26,21 +26,21 @@ export const operatorOf = (condition: Condition): ConditionOperator =>
 /** A condition while it is being edited. */
 export interface ConditionRow {
   fact: string
-  test: ConditionOperator
+  operator: ConditionOperator
   text: string
 }
 
-export const NEW_CONDITION: ConditionRow = { fact: 'page', test: 'contains', text: '' }
+export const NEW_CONDITION: ConditionRow = { fact: 'page', operator: 'contains', text: '' }
 
 export const rowOf = (condition: Condition): ConditionRow => ({
   fact: condition.fact,
-  test: operatorOf(condition),
+  operator: operatorOf(condition),
   text: condition.is?.join(', ') ?? condition.starts_with ?? condition.contains ?? '',
 })
 
-export const conditionOf = ({ fact, test, text }: ConditionRow): Condition => ({
+export const conditionOf = ({ fact, operator, text }: ConditionRow): Condition => ({
   fact: fact.trim(),
-  [test]: test === 'is' ? parseList(text) : text,
+  [operator]: operator === 'is' ? parseList(text) : text,
 })
 
 /** The localized name of a weekday. January 4, 2021 was a Monday. */

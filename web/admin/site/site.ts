@@ -33,7 +33,7 @@ export class Site {
   me: AgentView | null = null
   /** One symbol for each open form that has unsaved changes. */
   readonly unsaved = new Set<symbol>()
-  /** Saves the open section's form, if it has one that setup should not skip. Resolves to whether that worked. */
+  /** Set by a form with unsaved changes, so that onboarding can save it first. Resolves to true on success. */
   saveOpenForm: (() => Promise<boolean>) | null = null
   #resources = new Map<string, Resource>()
   #listeners = new Map<string, Set<() => void>>()

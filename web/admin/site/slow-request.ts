@@ -24,7 +24,7 @@ export async function slowFetch(site: Site, method: string, path: string, body?:
   return response
 }
 
-/** Browsers guess a file's type from its name, so the node detects the type of every upload except WebAssembly. */
+/** Browsers only guess a file's type from its name, so the node is left to detect it, except for WebAssembly. */
 const fileType = ({ type }: Blob) => (type === 'application/wasm' ? type : 'application/octet-stream')
 
 /** The same as `slowFetch`, for a response in JSON. */

@@ -52,9 +52,9 @@ export function useAction() {
 /** While `isChanged` is true, leaving the page or the section asks for confirmation. */
 export function useUnsavedWarning(isChanged: boolean): void {
   const site = useSite()
-  const mark = useMemo(() => Symbol('unsaved'), [])
+  const formId = useMemo(() => Symbol('unsaved'), [])
   useEffect(() => {
-    if (isChanged) site.unsaved.add(mark)
-    return () => void site.unsaved.delete(mark)
-  }, [site, mark, isChanged])
+    if (isChanged) site.unsaved.add(formId)
+    return () => void site.unsaved.delete(formId)
+  }, [site, formId, isChanged])
 }

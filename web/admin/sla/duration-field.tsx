@@ -41,7 +41,7 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
         onText={text => change(text, unit)}
       />
       <SelectField
-        isBare
+        isLabelHidden
         label={t('sla_targets.unit', { name: label })}
         value={unit}
         options={(Object.keys(UNITS) as Unit[]).map(each => [each, t(`sla_targets.${each}`)] as const)}

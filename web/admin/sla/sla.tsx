@@ -1,5 +1,5 @@
 import type { SiteResponse } from '../../api/schemas.ts'
-import { Foldout, Switch, TextField } from '../components/form.tsx'
+import { Collapsible, Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import type { Desk } from '../people/people-data.ts'
@@ -74,7 +74,7 @@ function Settings({ saved }: { saved: SlaSettings }) {
         onSwitch={business_hours => change({ business_hours })}
       />
       {teams.length > 0 && (
-        <Foldout title={t('sla_targets.teams')} isOpen={saved.teams.length > 0}>
+        <Collapsible title={t('sla_targets.teams')} isOpen={saved.teams.length > 0}>
           {teams.map(({ team, name }) => (
             <fieldset key={team} class="team-targets">
               <legend dir="auto">{name}</legend>
@@ -91,7 +91,7 @@ function Settings({ saved }: { saved: SlaSettings }) {
               </div>
             </fieldset>
           ))}
-        </Foldout>
+        </Collapsible>
       )}
     </SaveForm>
   )

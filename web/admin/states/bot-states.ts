@@ -3,7 +3,7 @@ import type { FakeApi } from '../testing/fake-api.ts'
 import { evaluation } from '../testing/fake-bots.ts'
 import { chooseFile, fill, pause, press, type State } from './actions.ts'
 
-async function unfold() {
+async function expand() {
   for (const details of document.querySelectorAll('dialog details')) details.setAttribute('open', '')
   await pause(30)
 }
@@ -18,7 +18,7 @@ async function openModel() {
   await press('model.file')
 }
 
-/** Empties lists: each argument is a path and the name of its list. */
+/** Empties lists in the fake API. Each argument is an API path and the field that holds its list. */
 const without =
   (...lists: (readonly [string, string])[]) =>
   (api: FakeApi) => {
@@ -33,7 +33,7 @@ export const botStates: Record<string, State> = {
   'bots-no-entries': { section: 'bots', prepare: without(ENTRIES) },
   bots: { section: 'bots' },
   'bot-new': { section: 'bots', act: () => press('bots.new') },
-  bot: { section: 'bots', act: () => press('action.edit_named', { name: 'Shop assistant' }).then(unfold) },
+  bot: { section: 'bots', act: () => press('action.edit_named', { name: 'Shop assistant' }).then(expand) },
   'bot-test': { section: 'bots', act: ask('Can I return order PM-104233?') },
   'bot-test-unsure': { section: 'bots', act: ask('It broke') },
   'bot-test-handoff': { section: 'bots', act: ask('I want a real person') },
@@ -47,7 +47,7 @@ export const botStates: Record<string, State> = {
   'bot-model-rejected': {
     section: 'bots',
     async act(api: FakeApi) {
-      api.refusals['bots/repairs/model'] = { status: 400, detail: 'the file is not a model file' }
+      api.writeErrors['bots/repairs/model'] = { status: 400, detail: 'the file is not a model file' }
       await openModel()
       await chooseFile('not a model')
     },
@@ -77,7 +77,7 @@ export const botStates: Record<string, State> = {
   'knowledge-import-rejected': {
     section: 'bots/knowledge',
     async act(api) {
-      api.refusals.knowledge = { status: 400, detail: 'the file has no column for answers' }
+      api.writeErrors.knowledge = { status: 400, detail: 'the file has no column for answers' }
       await press('csv.import')
       await chooseFile('Question')
     },

@@ -5,7 +5,7 @@ import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import type { Word } from '../../ui/words.ts'
-import { settingsIn } from '../settings-index.ts'
+import { settingsBySection } from '../settings-index.ts'
 import { states } from './states.ts'
 
 // Three of the tests open every screen, which takes minutes on a busy machine.
@@ -34,21 +34,25 @@ it('screens fit the narrowest phone without axe violations', async () => {
 })
 
 it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale => {
-  const cutOff = (page: Page) =>
+  const findTruncatedLabels = (page: Page) =>
     page.evaluate(() =>
       [...document.querySelectorAll('.sidebar span, label, th, .btn, .segmented')]
         .filter(element => element.scrollWidth > element.clientWidth + 1 && !element.closest('.sr-only'))
         .map(element => element.textContent ?? ''),
     )
   const options = { viewport: { width: 1200, height: 720 }, shown: { locale } }
-  expect(await screens.checkStates(['appearance', 'people', 'rule', 'reports'], options, cutOff)).toEqual({})
+  expect(await screens.checkStates(['appearance', 'people', 'rule', 'reports'], options, findTruncatedLabels)).toEqual(
+    {},
+  )
 })
 
 it('search finds and opens every setting by its name', async () => {
   const { page, faults } = await screens.window(WIDE)
   await screens.show(page, { state: 'people' })
   const missing: string[] = []
-  for (const setting of Object.entries(settingsIn).flatMap(([section, all]) => all.map(each => ({ section, each })))) {
+  for (const setting of Object.entries(settingsBySection).flatMap(([section, all]) =>
+    all.map(each => ({ section, each })),
+  )) {
     const [label, shown] = typeof setting.each === 'string' ? [setting.each, setting.each] : setting.each
     const words = { ...adminEn, ...adminSystemsEn, ...adminBotsEn } as Readonly<Record<string, Word>>
     await page.keyboard.press('Control+k')

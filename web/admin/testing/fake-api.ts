@@ -31,9 +31,9 @@ export class FakeApi {
   /** The `GET` responses, by path. */
   readonly resources = initialData() as Record<string, Row>
   /** The write requests, oldest first. */
-  readonly written: { method: string; path: string; body: unknown }[] = []
+  readonly writeRequests: { method: string; path: string; body: unknown }[] = []
   /** Error responses to writes, by path prefix. */
-  readonly refusals: Record<string, { status: number; detail: string }> = {}
+  readonly writeErrors: Record<string, { status: number; detail: string }> = {}
   #version = 1
 
   fetch = async (address: string | URL | Request, init: RequestInit = {}): Promise<Response> => {
@@ -58,34 +58,34 @@ export class FakeApi {
 
   #write(method: string, path: string, init: RequestInit): FakeResponse {
     const body = typeof init.body === 'string' ? (JSON.parse(init.body) as Row) : {}
-    const refusal = Object.entries(this.refusals).find(([start]) => path.startsWith(start))?.[1]
-    if (refusal) return { status: refusal.status, body: refusal }
+    const error = Object.entries(this.writeErrors).find(([start]) => path.startsWith(start))?.[1]
+    if (error) return { status: error.status, body: error }
     const tag = new Headers(init.headers).get('If-Match')
     if (tag && tag !== `"${this.#version}"`) return { status: 412 }
     this.#version++
-    this.written.push({ method, path, body })
-    const [first = '', name = '', action = ''] = path.split('/').map(decodeURIComponent)
-    if (first === 'agents') return this.#writePerson(method, name, action, body)
-    if (first === 'bots') return this.#writeBot(method, name, action, body)
-    if (first === 'knowledge') return this.#writeEntry(method, name, body)
-    if (first === 'reviews') return this.#dismiss(body.ids as string[])
-    if (first === 'connectors' && action === 'test') return this.#read(path, new URLSearchParams())
-    if (first === 'channel-accounts' && action === 'test') return { status: 200, body: { ok: true, error: null } }
-    if (first === 'channel-accounts')
-      return this.#change(first, 'accounts', 'name', method, name, savedAccount(name, body))
-    if (first === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)
-    if (first === 'seats') return this.#change('desk', 'seats', 'agent', method, name, body)
-    if (first === 'attributes')
+    this.writeRequests.push({ method, path, body })
+    const [collection = '', name = '', action = ''] = path.split('/').map(decodeURIComponent)
+    if (collection === 'agents') return this.#writePerson(method, name, action, body)
+    if (collection === 'bots') return this.#writeBot(method, name, action, body)
+    if (collection === 'knowledge') return this.#writeEntry(method, name, body)
+    if (collection === 'reviews') return this.#dismiss(body.ids as string[])
+    if (collection === 'connectors' && action === 'test') return this.#read(path, new URLSearchParams())
+    if (collection === 'channel-accounts' && action === 'test') return { status: 200, body: { ok: true, error: null } }
+    if (collection === 'channel-accounts')
+      return this.#change(collection, 'accounts', 'name', method, name, savedAccount(name, body))
+    if (collection === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)
+    if (collection === 'seats') return this.#change('desk', 'seats', 'agent', method, name, body)
+    if (collection === 'attributes')
       return this.#change('attributes', 'attributes', 'name', method, action, { ...body, whose: name })
-    if (first === 'keys' && method === 'POST')
+    if (collection === 'keys' && method === 'POST')
       return {
         ...this.#change('keys', 'keys', 'name', 'PUT', String(body.name), body),
         body: { key: 'key.made-for-you' },
       }
     if (path === 'mail/test') return { status: 200, body: { sent: false, why: 'the server refused the sender' } }
-    if (first === 'identity-keys') return this.#generateKey(method, name)
-    const list = LISTS[first]
-    if (list && name) return this.#change(first, list[0], list[1], method, name, body)
+    if (collection === 'identity-keys') return this.#generateKey(method, name)
+    const list = LISTS[collection]
+    if (list && name) return this.#change(collection, list[0], list[1], method, name, body)
     this.resources[path] = { ...this.resources[path], ...body }
     return { status: 200, body: this.resources[path] }
   }
@@ -138,7 +138,7 @@ export class FakeApi {
     const { settings = {} } = this.resources
     const others = (settings.identity_keys as string[]).filter(each => each !== name)
     this.resources.settings = { ...settings, identity_keys: method === 'DELETE' ? others : [...others, name] }
-    return method === 'DELETE' ? { status: 204 } : { status: 200, body: { name, secret: 'drawn-for-you' } }
+    return method === 'DELETE' ? { status: 204 } : { status: 200, body: { name, secret: 'generated-secret' } }
   }
 
   #writePerson(method: string, agent: string, action: string, body: Row): FakeResponse {

@@ -1,4 +1,4 @@
-// The bots of the made-up site, and the routes that compute something from them.
+// The bots of the fake site, and their test results, evaluation and report.
 import { DEFAULT_SETTINGS } from '../bots/bot.ts'
 import type { Bot, BotReport, Connector, Evaluation, TestResult } from '../bots/types.ts'
 
@@ -61,14 +61,14 @@ export const evaluation: Evaluation = {
 
 /** Answers questions about returns, hands off requests for a person, and suggests entries for the rest. */
 export function testResult(text: string): TestResult {
-  const nothing = { answer: null, choices: [], handoff: null, confidence: null, matches: [], entities: [] }
-  if (text.includes('person')) return { ...nothing, step: 'handoff_intent', handoff: 'requested' }
+  const emptyResult = { answer: null, choices: [], handoff: null, confidence: null, matches: [], entities: [] }
+  if (text.includes('person')) return { ...emptyResult, step: 'handoff_intent', handoff: 'requested' }
   const names = ['Returns', 'Refund status', 'Repairs']
   const matches = (best: number) => names.map((entry, index) => ({ entry, score: best / (1 + 4 * index) }))
   if (!text.includes('return')) {
     const choices = [...names, 'Talk to a person']
     return {
-      ...nothing,
+      ...emptyResult,
       step: 'suggestions',
       answer: 'Did you mean one of these?',
       choices,
@@ -77,7 +77,7 @@ export function testResult(text: string): TestResult {
     }
   }
   return {
-    ...nothing,
+    ...emptyResult,
     step: 'knowledge',
     answer:
       'You can return any item within **30 days**.\n\n1. Print the [return label](https://pinemoss.example/returns).\n2. Drop off the parcel.',

@@ -1,4 +1,4 @@
-// Made-up accounts on messaging platforms.
+// Fake accounts on messaging platforms.
 import { type Account, type Accounts, FIELDS, newDraft } from '../channels/platforms.ts'
 
 /** An account as the API returns it: with the names of its secrets, but not their values. */

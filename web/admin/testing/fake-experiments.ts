@@ -1,7 +1,7 @@
-// A made-up experiment and its report, by API path.
+// A fake experiment and its report, by API path.
 import type { Experiment, Report } from '../experiments/experiment.ts'
 
-const usual = { bot: null, skip_bots: false, team: null, greeting: {} }
+const defaults = { bot: null, skip_bots: false, team: null, greeting: {} }
 
 const experiment: Experiment = {
   name: 'greeting',
@@ -10,8 +10,8 @@ const experiment: Experiment = {
   goal: 'purchase',
   started_ms: Date.now() - 7 * 86_400_000,
   variants: [
-    { ...usual, name: 'control', percent: 80 },
-    { ...usual, name: 'advice', percent: 20, greeting: { en: 'Need help choosing?', 'zh-CN': '需要帮您挑选吗？' } },
+    { ...defaults, name: 'control', percent: 80 },
+    { ...defaults, name: 'advice', percent: 20, greeting: { en: 'Need help choosing?', 'zh-CN': '需要帮您挑选吗？' } },
   ],
 }
 

@@ -1,4 +1,4 @@
-// The knowledge base of the made-up site.
+// The knowledge base of the fake site.
 import { NEW_ENTRY } from '../bots/entry.ts'
 import type { Entry, EntryPage, ImportResult, ReviewGroup } from '../bots/types.ts'
 
@@ -44,8 +44,8 @@ export const entries: readonly CountedEntry[] = [
     { answered: 310, handed_off: 12 },
   ),
   entry('Tent care handbook', [], 'Dry your tent completely before you store it.'),
-  ...Array.from({ length: 57 }, (_, at) =>
-    entry(`Tent size ${at + 10}`, [`How large is tent ${at + 10}?`], `It sleeps ${2 + (at % 4)} people.`),
+  ...Array.from({ length: 57 }, (_, index) =>
+    entry(`Tent size ${index + 10}`, [`How large is tent ${index + 10}?`], `It sleeps ${2 + (index % 4)} people.`),
   ),
   entry('发票', ['可以开发票吗？', '怎么开发票'], '可以，请在订单页面申请电子发票。', { answered: 7 }),
 ]

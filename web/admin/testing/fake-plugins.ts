@@ -1,4 +1,4 @@
-// Made-up plug-ins, by API path.
+// Fake plug-ins, by API path.
 import type { PluginStatus } from '../plugins/plugin.ts'
 
 const at_ms = Date.now() - 600_000

@@ -1,4 +1,4 @@
-// The API responses of a made-up site.
+// The API responses of a fake site.
 import { sample } from '../../ui/api-reference/sample.ts'
 import { botReport, bots, connectors } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'

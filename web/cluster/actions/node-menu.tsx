@@ -13,7 +13,7 @@ import { drainNode, type Planner, removeNode, returnToService } from './plans.ts
 /** The menu of actions for a node. */
 export function NodeMenu({ node, connections }: { node: NodeView; connections: number | null }) {
   const t = useWords()
-  const [planner, plan] = useState<{ planner: Planner } | null>(null)
+  const [dialog, setDialog] = useState<{ planner: Planner } | null>(null)
   if (!useHasRole('operator')) return null
   const name = node.node
   return (
@@ -22,27 +22,27 @@ export function NodeMenu({ node, connections }: { node: NodeView; connections: n
         {() => (
           <>
             {node.state !== 'active' && (
-              <MenuItem icon={plus} onPick={() => afterMenuCloses(() => plan({ planner: returnToService(name) }))}>
+              <MenuItem icon={plus} onPick={() => afterMenuCloses(() => setDialog({ planner: returnToService(name) }))}>
                 {t('undrain.submit')}
               </MenuItem>
             )}
             {node.state === 'active' && node.up && (
               <MenuItem
                 icon={pass}
-                onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}
+                onPick={() => afterMenuCloses(() => setDialog({ planner: drainNode(name, connections) }))}
               >
                 {t('drain.submit', { node: name })}
               </MenuItem>
             )}
             {node.state !== 'leaving' && (
-              <MenuItem icon={close} onPick={() => afterMenuCloses(() => plan({ planner: removeNode(name) }))}>
+              <MenuItem icon={close} onPick={() => afterMenuCloses(() => setDialog({ planner: removeNode(name) }))}>
                 {t('remove_node.submit', { node: name })}
               </MenuItem>
             )}
           </>
         )}
       </MenuButton>
-      {planner && <PlanDialog planner={planner.planner} onClose={() => plan(null)} />}
+      {dialog && <PlanDialog planner={dialog.planner} onClose={() => setDialog(null)} />}
     </>
   )
 }

@@ -24,9 +24,9 @@ it('a drain is refused when a shard would lose its majority', () => {
   expect(drainNode('n3', 0)(cluster.view, t).refusal).toBe(
     'n2 is down. Without n3, all shards would lose quorum and stop accepting writes.',
   )
-  const more = new FakeCluster(4, 1)
-  more.kill('n4')
-  expect(drainNode('n3', 0)(more.view, t).refusal).toBeNull()
+  const largerCluster = new FakeCluster(4, 1)
+  largerCluster.kill('n4')
+  expect(drainNode('n3', 0)(largerCluster.view, t).refusal).toBeNull()
 })
 
 it('a removal is refused when fewer than three active nodes would be left', () => {

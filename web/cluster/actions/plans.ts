@@ -76,16 +76,16 @@ export const returnToService =
 export const removeNode =
   (node: string): Planner =>
   (view, t) => {
-    const left = view.nodes.filter(each => isActive(each) && each.node !== node).length
+    const remaining = view.nodes.filter(each => isActive(each) && each.node !== node).length
     const isUp = view.nodes.some(each => each.node === node && each.up)
-    const few = left < ACTIVE_MIN ? t('remove_node.too_few_nodes', { n: left }) : null
+    const tooFewNodes = remaining < ACTIVE_MIN ? t('remove_node.too_few_nodes', { n: remaining }) : null
     return {
       title: t('remove_node.confirm', { node }),
       text: joinSentences(t, [
         t(isUp ? 'remove_node.description' : 'remove_node.rebuilds_replicas'),
         t('remove_node.warning'),
       ]),
-      refusal: few ?? (isUp ? quorumBlocker(node, view, t) : null),
+      refusal: tooFewNodes ?? (isUp ? quorumBlocker(node, view, t) : null),
       confirmLabel: t('remove_node.submit', { node }),
       isDanger: true,
       ...setState(node, 'leaving'),
@@ -124,8 +124,8 @@ function leaderBlocker(shard: ShardView | undefined, node: NodeView | undefined,
 
 /** The nodes that a replica of this shard can move to. */
 export function moveTargets(shard: ShardView, nodes: readonly NodeView[]): string[] {
-  const holders = new Set(shard.replicas.map(replica => replica.node))
-  return nodes.filter(node => isActive(node) && !holders.has(node.node)).map(node => node.node)
+  const replicaNodes = new Set(shard.replicas.map(replica => replica.node))
+  return nodes.filter(node => isActive(node) && !replicaNodes.has(node.node)).map(node => node.node)
 }
 
 export const moveReplica =

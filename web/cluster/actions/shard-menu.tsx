@@ -15,10 +15,10 @@ import { moveReplica, moveTargets, transferLeader } from './plans.ts'
 export function ShardMenu({ shard }: { shard: ShardView }) {
   const t = useWords()
   const { view } = useCluster()
-  const [shown, show] = useState<{ leader: string } | 'move' | null>(null)
+  const [dialog, setDialog] = useState<{ leader: string } | 'move' | null>(null)
   const name = shard.shard
   if (!useHasRole('operator') || !view) return <>{name}</>
-  const close = () => show(null)
+  const close = () => setDialog(null)
   const others = shard.replicas.filter(replica => replica.node !== shard.leader && replica.voter !== false)
   return (
     <>
@@ -35,32 +35,32 @@ export function ShardMenu({ shard }: { shard: ShardView }) {
         {() => (
           <>
             {others.map(({ node }) => (
-              <MenuItem key={node} icon={star} onPick={() => afterMenuCloses(() => show({ leader: node }))}>
+              <MenuItem key={node} icon={star} onPick={() => afterMenuCloses(() => setDialog({ leader: node }))}>
                 {t('transfer_leader.menu_item', { node })}
               </MenuItem>
             ))}
-            <MenuItem icon={pass} onPick={() => afterMenuCloses(() => show('move'))}>
+            <MenuItem icon={pass} onPick={() => afterMenuCloses(() => setDialog('move'))}>
               {t('move_replica.title')}
             </MenuItem>
           </>
         )}
       </MenuRoot>
-      {shown === 'move' && <MoveDialog shard={shard} view={view} onClose={close} />}
-      {shown && shown !== 'move' && <PlanDialog planner={transferLeader(name, shown.leader)} onClose={close} />}
+      {dialog === 'move' && <MoveDialog shard={shard} view={view} onClose={close} />}
+      {dialog && dialog !== 'move' && <PlanDialog planner={transferLeader(name, dialog.leader)} onClose={close} />}
     </>
   )
 }
 
 function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterView; onClose: () => void }) {
   const t = useWords()
-  const possible = moveTargets(shard, view.nodes)
+  const targets = moveTargets(shard, view.nodes)
   const [from, setFrom] = useState(shard.replicas[0]?.replica ?? '')
-  const [to, setTo] = useState(possible[0] ?? '')
+  const [to, setTo] = useState(targets[0] ?? '')
   const replica = shard.replicas.find(each => each.replica === from) ?? shard.replicas[0]
   if (!replica) return null
   return (
     <PlanDialog planner={moveReplica(shard, replica, to)} onClose={onClose}>
-      {possible.length > 0 && (
+      {targets.length > 0 && (
         <div class="two-columns">
           <SelectField
             label={t('move_replica.from')}
@@ -71,7 +71,7 @@ function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterV
           <SelectField
             label={t('move_replica.to')}
             value={to}
-            options={possible.map(node => [node, node])}
+            options={targets.map(node => [node, node])}
             onPick={setTo}
           />
         </div>

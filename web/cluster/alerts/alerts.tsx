@@ -18,9 +18,9 @@ export function Alerts() {
   const list = useResource<AdminResponse<'AlertTargets'>>('alerts')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={t('alerts.title')} about={t('alerts.description')}>
+    <Section title={t('alerts.title')} description={t('alerts.description')}>
       {isAdmin && <TargetForm onSaved={list.load} />}
-      <AsyncContent from={list}>
+      <AsyncContent resource={list}>
         {({ targets }) =>
           targets.length === 0 ? (
             <p class="description">{t('alerts.empty')}</p>
@@ -43,8 +43,8 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
   const { act, problem, isBusy } = useAction()
   const [isDelivered, setDelivered] = useState(false)
   const [isRemoving, setRemoving] = useState(false)
-  const mayTest = useHasRole('operator') && target.has_url
-  const mayRemove = useHasRole('admin')
+  const canTest = useHasRole('operator') && target.has_url
+  const canRemove = useHasRole('admin')
   const path = `alerts/${encodeURIComponent(target.name)}`
   const test = async () => {
     setDelivered(false)
@@ -69,12 +69,12 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
       <p role="status">{isDelivered && t('alerts.delivered')}</p>
       <ErrorMessage problem={problem} />
       <p class="form-actions">
-        {mayTest && (
+        {canTest && (
           <button type="button" class="btn" aria-disabled={isBusy} onClick={() => void act(test)}>
             {t('alerts.test')}
           </button>
         )}
-        {mayRemove && (
+        {canRemove && (
           <button type="button" class="btn danger" onClick={() => setRemoving(true)}>
             {t('alerts.remove')}
           </button>

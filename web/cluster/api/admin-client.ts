@@ -78,13 +78,13 @@ export class AdminClient {
 
   /** Tries the node that responded last, then the others. Rejects with `AdminApiError` or `UnreachableError`. */
   async request<Result>(path: string, options: RequestOptions = {}): Promise<Result> {
-    const used = this.#authorization
+    const sentAuthorization = this.#authorization
     try {
       return await this.#request(path, options)
     } catch (error) {
       if (!(error instanceof AdminApiError && error.status === 401)) throw error
       await this.#replacing
-      if (this.#authorization === used) throw error
+      if (this.#authorization === sentAuthorization) throw error
       return this.#request(path, options)
     }
   }

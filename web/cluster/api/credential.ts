@@ -4,7 +4,7 @@ import { AdminApiError, AdminClient, passwordAuthorization, tokenAuthorization }
 import type { Role } from './types.ts'
 
 const KEY = 'everdesk.cluster.authorization'
-/** A code works only once, so its request waits longer than others for the result. */
+/** A code works only once and cannot be retried, so its request gets a longer timeout. */
 const CODE_TIMEOUT_MS = 10_000
 
 type OperatorLogin = AdminResponse<'OperatorLogin'>

@@ -36,9 +36,9 @@ function toFallbackNode({ node, admin, peer }: NodeView, ownUrl: URL): FallbackN
   if (isLoopback(host) && !(isLoopback(machine) && isLoopback(ownUrl.hostname))) {
     return { node, url: null, isPrivate: false, tunnel: `ssh -L ${ownUrl.port || port}:${admin} ${machine}` }
   }
-  const reached = isWildcard(host) ? machine : host
+  const reachableHost = isWildcard(host) ? machine : host
   // These listeners use plain HTTP. An operator who connected over HTTPS or a tunnel would send the password over the
   // network unencrypted.
-  const isPrivate = ownUrl.protocol === 'http:' && (isLoopback(reached) || !isLoopback(ownUrl.hostname))
-  return { node, url: `http://${reached}:${port}/`, isPrivate, tunnel: null }
+  const isPrivate = ownUrl.protocol === 'http:' && (isLoopback(reachableHost) || !isLoopback(ownUrl.hostname))
+  return { node, url: `http://${reachableHost}:${port}/`, isPrivate, tunnel: null }
 }

@@ -1,5 +1,5 @@
-// The leader changes that this page has observed. They substitute for the server's history on older builds, and for a
-// node that has just died.
+// The leader changes that this page has observed. They replace the server's history when the nodes run an older build
+// that has none.
 import type { LeaderChange, ShardView } from './types.ts'
 
 const CHANGES_MAX = 1000

@@ -4,14 +4,14 @@ import { AdminApiError } from './admin-client.ts'
 import { login } from './credential.ts'
 import { ClusterPoller } from './poller.ts'
 
-const OWN = 'http://10.0.0.1:9080/'
+const OWN_URL = 'http://10.0.0.1:9080/'
 let cluster: FakeCluster
 let poller: ClusterPoller
 
 beforeEach(async () => {
   cluster = new FakeCluster()
   vi.stubGlobal('fetch', cluster.fetch)
-  poller = new ClusterPoller((await login(OWN, 'secret')).client, () => {})
+  poller = new ClusterPoller((await login(OWN_URL, 'secret')).client, () => {})
   await poller.poll()
 })
 afterEach(() => vi.unstubAllGlobals())
@@ -59,7 +59,7 @@ it('observed leader changes are used when nodes have no history', async () => {
 
 it('a 401 fails the login and signs the operator out', async () => {
   vi.stubGlobal('fetch', async () => new Response('{"title":"Unauthorized"}', { status: 401 }))
-  await expect(login(OWN, 'wrong')).rejects.toThrow(AdminApiError)
+  await expect(login(OWN_URL, 'wrong')).rejects.toThrow(AdminApiError)
   const onLogout = vi.fn()
   await new ClusterPoller(poller.client, onLogout).poll()
   expect(onLogout).toHaveBeenCalled()
@@ -67,10 +67,10 @@ it('a 401 fails the login and signs the operator out', async () => {
 
 it('a poll tries the next node while the home node hangs', async () => {
   vi.stubGlobal('fetch', (url: string, init?: RequestInit) =>
-    url.startsWith(OWN) ? new Promise(() => {}) : cluster.fetch(url, init),
+    url.startsWith(OWN_URL) ? new Promise(() => {}) : cluster.fetch(url, init),
   )
-  const begun = Date.now()
+  const startedAt = Date.now()
   await poller.poll()
   expect(poller.state).toMatchObject({ isDisconnected: false, view: { node: 'n2' } })
-  expect(Date.now() - begun).toBeLessThan(2000)
+  expect(Date.now() - startedAt).toBeLessThan(2000)
 })

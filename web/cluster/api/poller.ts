@@ -21,7 +21,7 @@ export interface ClusterState {
   view: ClusterView | null
   /** The time when the view was received, by the cluster's clock. */
   seenAt: number
-  /** The node that served the page. */
+  /** The home node: the one that served the page. */
   home: string | null
   /** No node responds, so `view` is the last known state. */
   isDisconnected: boolean
@@ -177,12 +177,12 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
  * node that still leads a shard is only slow.
  */
 export function withoutUnresponsive(view: ClusterView): ClusterView {
-  const isSilent = (name: string) => {
+  const isUnresponsive = (name: string) => {
     const replicas = view.shards.flatMap(shard => shard.replicas.filter(replica => replica.node === name))
     const leads = view.shards.some(shard => shard.leader === name)
     return name !== view.node && !leads && replicas.length > 0 && replicas.every(replica => replica.applied === null)
   }
-  return { ...view, nodes: view.nodes.map(node => (isSilent(node.node) ? { ...node, up: false } : node)) }
+  return { ...view, nodes: view.nodes.map(node => (isUnresponsive(node.node) ? { ...node, up: false } : node)) }
 }
 
 /** Removes leaders that are down, even if other nodes still report them. */

@@ -27,7 +27,7 @@ export type NodeHttps = AdminSchema<'NodeHttps'>
 type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }> &
   Partial<Pick<AdminSchema<'Verdict'>, 'shards_without_majority'>>
 
-/** A node began to lead a shard. */
+/** The record of a node becoming the leader of a shard. */
 export type LeaderChange = AdminResponse<'LeaderChange'>
 
 /** A node's metrics for a five-second interval. */

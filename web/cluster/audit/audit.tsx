@@ -11,7 +11,7 @@ export function Audit() {
   const { client } = useClusterSession().poller
   const { act, problem } = useAction()
   return (
-    <Section title={t('audit.title')} about={t('audit.cluster_description')}>
+    <Section title={t('audit.title')} description={t('audit.cluster_description')}>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => client.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
     </Section>

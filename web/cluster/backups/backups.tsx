@@ -29,8 +29,8 @@ export function Backups() {
     await resource.load()
   }
   return (
-    <Section title={t('backup.title')} about={t('backup.description')}>
-      <AsyncContent from={resource}>
+    <Section title={t('backup.title')} description={t('backup.description')}>
+      <AsyncContent resource={resource}>
         {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-text">{t('backup.empty')}</p>)}
       </AsyncContent>
       {isAdmin && (

@@ -29,7 +29,7 @@ export function Certificates() {
   return (
     <Section
       title={t('certificates.title')}
-      about={t('certificates.description')}
+      description={t('certificates.description')}
       actions={
         isAdmin && (
           <button type="button" class="btn" onClick={() => setConfirming(true)}>
@@ -38,7 +38,7 @@ export function Certificates() {
         )
       }
     >
-      <AsyncContent from={resource}>
+      <AsyncContent resource={resource}>
         {({ authorities, nodes }) => {
           const newest = Math.max(...authorities.map(({ authority }) => authority))
           const outdated = nodes.filter(({ authority }) => authority !== newest).map(({ node }) => node)

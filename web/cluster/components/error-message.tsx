@@ -12,7 +12,7 @@ const TEXT_BY_STATUS: Record<number, ClusterKey> = {
 /** Shows an error, the suggested next step and the node's detail message. */
 export function ErrorMessage({ problem }: { problem: unknown }) {
   const t = useWords()
-  const refusal = problem instanceof AdminApiError ? problem : null
-  const text = refusal ? (TEXT_BY_STATUS[refusal.status] ?? 'error.rejected') : 'error.unreachable'
-  return <Alert text={problem ? t(text) : null} detail={refusal?.detail} />
+  const apiError = problem instanceof AdminApiError ? problem : null
+  const text = apiError ? (TEXT_BY_STATUS[apiError.status] ?? 'error.rejected') : 'error.unreachable'
+  return <Alert text={problem ? t(text) : null} detail={apiError?.detail} />
 }

@@ -5,14 +5,14 @@ import type { Resource } from './use-resource.ts'
 
 interface SectionProps {
   title: string
-  about: string
+  description: string
   /** Buttons next to the title. */
   actions?: ComponentChildren
   children: ComponentChildren
 }
 
 /** A page with a title and a description. */
-export function Section({ title, about, actions, children }: SectionProps) {
+export function Section({ title, description, actions, children }: SectionProps) {
   return (
     <>
       <header class="title">
@@ -20,7 +20,7 @@ export function Section({ title, about, actions, children }: SectionProps) {
         <span class="spacer" />
         {actions}
       </header>
-      <p class="description">{about}</p>
+      <p class="description">{description}</p>
       {children}
     </>
   )
@@ -28,22 +28,22 @@ export function Section({ title, about, actions, children }: SectionProps) {
 
 /** Renders a resource, with an error and a retry button if loading fails. */
 export function AsyncContent<Value>({
-  from,
+  resource,
   children,
 }: {
-  from: Resource<Value>
+  resource: Resource<Value>
   children: (value: Value) => ComponentChildren
 }) {
   const t = useWords()
   return (
     <>
-      <ErrorMessage problem={from.problem} />
-      {from.problem !== null && (
-        <button type="button" class="btn align-start" onClick={() => void from.load()}>
+      <ErrorMessage problem={resource.problem} />
+      {resource.problem !== null && (
+        <button type="button" class="btn align-start" onClick={() => void resource.load()}>
           {t('retry')}
         </button>
       )}
-      {from.value !== null && children(from.value)}
+      {resource.value !== null && children(resource.value)}
     </>
   )
 }

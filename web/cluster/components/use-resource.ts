@@ -8,8 +8,8 @@ export interface Resource<Value> {
   load: () => Promise<void>
 }
 
-/** Fetches an API path, and polls it if `every_ms` is given. */
-export function useResource<Value>(path: string, every_ms?: number): Resource<Value> {
+/** Fetches an API path, and polls it if `interval_ms` is given. */
+export function useResource<Value>(path: string, interval_ms?: number): Resource<Value> {
   const { client } = useClusterSession().poller
   const [value, setValue] = useState<Value | null>(null)
   const [problem, setProblem] = useState<unknown>(null)
@@ -23,10 +23,10 @@ export function useResource<Value>(path: string, every_ms?: number): Resource<Va
   }, [client, path])
   useEffect(() => {
     void load()
-    if (!every_ms) return
-    const timer = setInterval(() => document.visibilityState === 'visible' && void load(), every_ms)
+    if (!interval_ms) return
+    const timer = setInterval(() => document.visibilityState === 'visible' && void load(), interval_ms)
     return () => clearInterval(timer)
-  }, [load, every_ms])
+  }, [load, interval_ms])
   return { value, problem, load }
 }
 

@@ -22,9 +22,9 @@ export function Drills() {
   const resource = useResource<AdminResponse<'Reports'>>('drills')
   const isAdmin = useHasRole('admin')
   return (
-    <Section title={t('drill.title')} about={t('drill.description')}>
+    <Section title={t('drill.title')} description={t('drill.description')}>
       {isAdmin && <NewDrill onDone={resource.load} />}
-      <AsyncContent from={resource}>
+      <AsyncContent resource={resource}>
         {({ drills }) => (
           <ol class="card-list">
             {[...drills].reverse().map(report => (

@@ -59,5 +59,5 @@ function sumByOwner(uses: readonly CpuUse[]): CpuUse[] {
     const { seconds = 0, cores = 0 } = sums.get(owner) ?? {}
     sums.set(owner, { ...use, seconds: seconds + use.seconds, cores: cores + use.cores })
   }
-  return [...sums.values()].sort((one, other) => other.cores - one.cores)
+  return [...sums.values()].sort((a, b) => b.cores - a.cores)
 }

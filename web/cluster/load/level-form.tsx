@@ -17,8 +17,8 @@ export function LevelForm() {
   const setting = useResource<AdminResponse<'SettingView'>>(PATH)
   const { act, problem, isBusy } = useAction()
   const [picked, setPicked] = useState<Mode | null>(null)
-  const mayWrite = useHasRole('operator')
-  if (!mayWrite || !setting.value) return null
+  const canWrite = useHasRole('operator')
+  if (!canWrite || !setting.value) return null
   const saved = MODES.find(mode => mode === setting.value?.value) ?? 'unset'
   const value = picked ?? saved
   const save = async () => {

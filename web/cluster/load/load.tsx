@@ -2,7 +2,7 @@ import type { AdminResponse } from '../../api/schemas.ts'
 import { AsyncContent, Section } from '../components/section.tsx'
 import { useResource } from '../components/use-resource.ts'
 import { formatBytes, formatNumber, formatSpan } from '../format.ts'
-import { colorOf } from '../overview/node-card.tsx'
+import { nodeColorClass } from '../overview/node-card.tsx'
 import { useCluster } from '../use-cluster.ts'
 import { type ClusterKey, useWords } from '../words.ts'
 import { CpuTables } from './cpu-tables.tsx'
@@ -16,9 +16,9 @@ export function Load() {
   const t = useWords()
   const load = useResource<AdminResponse<'ClusterLoad'>>('load', REFRESH_MS)
   return (
-    <Section title={t('load.title')} about={t('load.description')}>
+    <Section title={t('load.title')} description={t('load.description')}>
       <LevelForm />
-      <AsyncContent from={load}>
+      <AsyncContent resource={load}>
         {({ nodes }) => (
           <>
             <ul class="nodes">
@@ -45,7 +45,7 @@ function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
     ['load.search_lag', formatNumber(t, load.search_lag)],
   ]
   return (
-    <li class={`card node ${colorOf(index)}`}>
+    <li class={`card node ${nodeColorClass(index)}`}>
       <header>
         <i class="node-swatch" />
         <h2>{load.node}</h2>

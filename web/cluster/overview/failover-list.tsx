@@ -10,9 +10,9 @@ const SHOWN_FIRST = 5
 export function FailoverList() {
   const t = useWords()
   const { changes, hasHistory } = useCluster()
-  const [showsAll, showAll] = useState(false)
+  const [isExpanded, setExpanded] = useState(false)
   const found = failovers(changes)
-  const shown = showsAll ? found : found.slice(0, SHOWN_FIRST)
+  const shown = isExpanded ? found : found.slice(0, SHOWN_FIRST)
   return (
     <section class="failovers" aria-labelledby="failovers">
       <h2 id="failovers">{t('failover.title')}</h2>
@@ -25,7 +25,7 @@ export function FailoverList() {
         </ol>
       )}
       {found.length > shown.length && (
-        <button type="button" class="btn" onClick={() => showAll(true)}>
+        <button type="button" class="btn" onClick={() => setExpanded(true)}>
           {t('failover.show_all')}
         </button>
       )}

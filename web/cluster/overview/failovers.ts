@@ -25,11 +25,11 @@ export function failovers(changes: readonly LeaderChange[]): Failover[] {
     last.set(change.shard, change)
     if (!previous || (previous.node === change.node && !change.gap_ms)) continue
     const { shard, node: to, from_ms, gap_ms } = change
-    const same = found.find(each => each.from === previous.node && from_ms - each.at_ms < GROUP_WINDOW_MS)
-    if (!same) found.unshift({ at_ms: from_ms, from: previous.node, moves: [{ shard, to }], gap_ms })
+    const group = found.find(each => each.from === previous.node && from_ms - each.at_ms < GROUP_WINDOW_MS)
+    if (!group) found.unshift({ at_ms: from_ms, from: previous.node, moves: [{ shard, to }], gap_ms })
     else {
-      same.moves.push({ shard, to })
-      if (gap_ms !== null) same.gap_ms = Math.max(same.gap_ms ?? 0, gap_ms)
+      group.moves.push({ shard, to })
+      if (gap_ms !== null) group.gap_ms = Math.max(group.gap_ms ?? 0, gap_ms)
     }
   }
   for (const { moves } of found) moves.sort((a, b) => numberOf(a.shard) - numberOf(b.shard))

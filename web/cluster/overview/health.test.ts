@@ -43,7 +43,7 @@ it('one node down is a warning that includes the failover time', () => {
 it('replicas that are missing on running nodes are not reported as an election', () => {
   const cluster = new FakeCluster()
   const [, , shard] = cluster.view.shards
-  if (shard) cluster.lead(shard, null)
+  if (shard) cluster.setLeader(shard, null)
   cluster.view.health.shards_without_majority = ['g2']
   expect(summarizeHealth(stateOf(cluster), t)?.text).toMatch(/^g2 has lost quorum. Some nodes are running without/)
 })
@@ -52,7 +52,7 @@ it('a shard without a leader is reported as an outage', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2')
   const [, , shard] = cluster.view.shards
-  if (shard) cluster.lead(shard, null)
+  if (shard) cluster.setLeader(shard, null)
   expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'bad', title: 'g2 has no leader right now' })
 })
 

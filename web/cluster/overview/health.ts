@@ -23,31 +23,36 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
     return { tone: 'warn', title: t('health.disconnected', { node: view.node }), text: t('health.disconnected_hint') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
-  // Only the node can tell that enough nodes are up, but lack their replicas.
-  const emptied = leaderless.filter(
+  // A shard also has no quorum if its nodes are up but have lost their replicas. Only the server can detect that.
+  const missingReplicas = leaderless.filter(
     shard => hasQuorum(shard, view.nodes) && view.health.shards_without_majority?.includes(shard.shard),
   )
-  const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes) || emptied.includes(shard))
-  const names = (shards: typeof stuck) => list(shards.map(shard => shard.shard))
-  const chats = stuck.filter(shard => shard.shard !== META)
-  const start = down.length > 0 ? t('health.restart', { nodes: joinWithOr(t, down) }) : ''
-  if (chats.length > 0) {
-    const isAll = stuck.length === view.shards.length
-    const lost = isAll
+  const withoutQuorum = leaderless.filter(shard => !hasQuorum(shard, view.nodes) || missingReplicas.includes(shard))
+  const names = (shards: typeof withoutQuorum) => list(shards.map(shard => shard.shard))
+  const conversationShards = withoutQuorum.filter(shard => shard.shard !== META)
+  const restartHint = down.length > 0 ? t('health.restart', { nodes: joinWithOr(t, down) }) : ''
+  if (conversationShards.length > 0) {
+    const isAll = withoutQuorum.length === view.shards.length
+    const quorumText = isAll
       ? t('health.all_quorum_lost')
-      : t('health.quorum_lost', { n: stuck.length, shards: names(stuck) })
-    const title = chats.length === view.shards.length - 1 ? t('health.all_unavailable') : t('health.some_unavailable')
+      : t('health.quorum_lost', { n: withoutQuorum.length, shards: names(withoutQuorum) })
+    const title =
+      conversationShards.length === view.shards.length - 1 ? t('health.all_unavailable') : t('health.some_unavailable')
     return {
       tone: 'bad',
       title,
-      text: joinSentences(t, [lost, t(emptied.length > 0 ? 'health.replicas_missing' : 'health.messages_safe'), start]),
+      text: joinSentences(t, [
+        quorumText,
+        t(missingReplicas.length > 0 ? 'health.replicas_missing' : 'health.messages_safe'),
+        restartHint,
+      ]),
     }
   }
-  if (stuck.length > 0)
+  if (withoutQuorum.length > 0)
     return {
       tone: 'bad',
       title: t('health.meta_unavailable'),
-      text: joinSentences(t, [t('health.meta_unavailable_hint'), start]),
+      text: joinSentences(t, [t('health.meta_unavailable_hint'), restartHint]),
     }
   if (leaderless.length > 0) {
     const text = t('health.electing_hint')
@@ -70,8 +75,8 @@ function describeFailovers(state: ClusterState, down: readonly string[], t: Clus
   const found = failovers(state.changes).filter(isRelevant)
   const moves = found.flatMap(each => each.moves)
   const gap = Math.max(0, ...found.map(each => each.gap_ms ?? 0))
-  const next = t('health.restart_soon', { nodes: joinWithAnd(t, down) })
-  if (moves.length === 0) return next
-  const moved = gap > 0 ? 'health.new_leaders_after' : 'health.new_leaders'
-  return joinSentences(t, [t(moved, { n: moves.length, time: formatSpan(t, gap) }), next])
+  const restartHint = t('health.restart_soon', { nodes: joinWithAnd(t, down) })
+  if (moves.length === 0) return restartHint
+  const textKey = gap > 0 ? 'health.new_leaders_after' : 'health.new_leaders'
+  return joinSentences(t, [t(textKey, { n: moves.length, time: formatSpan(t, gap) }), restartHint])
 }

@@ -6,19 +6,19 @@ import { useWords } from '../words.ts'
 import { Sparkline } from './sparkline.tsx'
 
 /** A node has the same color everywhere, chosen by its index in the node list. */
-export const colorOf = (index: number) => `node-color-${(index % 4) + 1}`
+export const nodeColorClass = (index: number) => `node-color-${(index % 4) + 1}`
 
 export function NodeCard({ node, index }: { node: NodeView; index: number }) {
   const t = useWords()
   const { view, metrics } = useCluster()
-  const all = metrics[node.node] ?? []
-  const last = node.up ? all.at(-1) : undefined
-  const connections = all.map(sample => sample.sockets)
+  const samples = metrics[node.node] ?? []
+  const last = node.up ? samples.at(-1) : undefined
+  const connections = samples.map(sample => sample.sockets)
   const [min, max] = [Math.min(...connections), Math.max(...connections)]
-  const leads = view?.shards.filter(shard => shard.leader === node.node).length ?? 0
+  const leaderCount = view?.shards.filter(shard => shard.leader === node.node).length ?? 0
   const https = view?.https?.find(each => each.node === node.node)
   return (
-    <li class={`card node ${colorOf(index)} ${node.up ? '' : 'down'}`}>
+    <li class={`card node ${nodeColorClass(index)} ${node.up ? '' : 'down'}`}>
       <header>
         <i class="node-swatch" />
         <h2>{node.node}</h2>
@@ -38,10 +38,10 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
         </div>
         <div>
           <dt>{t('node.leaders')}</dt>
-          <dd>{formatNumber(t, leads)}</dd>
+          <dd>{formatNumber(t, leaderCount)}</dd>
         </div>
       </dl>
-      {last && <MoreMetrics metrics={all} last={last} />}
+      {last && <MoreMetrics metrics={samples} last={last} />}
       {https && (https.acme || https.expires_ms) && (
         <p class="muted https" title={https.domains.join(', ')}>
           {https.expires_ms
@@ -56,7 +56,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
       )}
       <Sparkline
         class="sparkline"
-        metrics={all}
+        metrics={samples}
         select={sample => sample.sockets}
         isUp={node.up}
         label={t('node.chart', { node: node.node, least: formatNumber(t, min), most: formatNumber(t, max) })}
@@ -68,7 +68,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
 /** A row of secondary metrics, each with its own sparkline. */
 function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; last: MetricsSample }) {
   const t = useWords()
-  const shown: [string, (sample: MetricsSample) => number | null, (value: number) => string][] = [
+  const stats: [string, (sample: MetricsSample) => number | null, (value: number) => string][] = [
     [t('node.ack'), sample => sample.ack_p99_ms, value => formatSpan(t, value)],
     [t('node.cpu'), sample => sample.cpu_cores, value => formatNumber(t, value)],
     [t('node.memory'), sample => sample.memory_bytes, value => formatBytes(t, value)],
@@ -76,7 +76,7 @@ function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; las
   ]
   return (
     <dl class="secondary-stats">
-      {shown.map(([name, select, format]) => {
+      {stats.map(([name, select, format]) => {
         const value = select(last)
         return (
           <div key={name}>

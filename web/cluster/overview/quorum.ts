@@ -1,16 +1,16 @@
 // Checks whether shards have a majority of their voters. A shard without a quorum cannot serve requests.
 import type { NodeView, ReplicaView, ShardView } from '../api/types.ts'
 
-function upVoters(shard: ShardView, nodes: readonly NodeView[], without?: string): { up: number; all: number } {
-  const up = new Set(nodes.filter(node => node.up && node.node !== without).map(node => node.node))
+function upVoters(shard: ShardView, nodes: readonly NodeView[], stoppedNode?: string): { up: number; all: number } {
+  const up = new Set(nodes.filter(node => node.up && node.node !== stoppedNode).map(node => node.node))
   const voters = shard.replicas.filter(replica => replica.voter !== false)
   // A replica that is behind cannot take over from a node that stops now.
-  const counts = (replica: ReplicaView) => up.has(replica.node) && !(without && replica.caught_up === false)
-  return { up: voters.filter(counts).length, all: voters.length }
+  const isAvailable = (replica: ReplicaView) => up.has(replica.node) && !(stoppedNode && replica.caught_up === false)
+  return { up: voters.filter(isAvailable).length, all: voters.length }
 }
 
-export function hasQuorum(shard: ShardView, nodes: readonly NodeView[], without?: string): boolean {
-  const { up, all } = upVoters(shard, nodes, without)
+export function hasQuorum(shard: ShardView, nodes: readonly NodeView[], stoppedNode?: string): boolean {
+  const { up, all } = upVoters(shard, nodes, stoppedNode)
   return 2 * up > all
 }
 

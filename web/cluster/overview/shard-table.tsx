@@ -5,10 +5,10 @@ import type { ClusterView, NodeView, ReplicaView, ShardView } from '../api/types
 import { formatNumber, formatShortTime, formatSpan } from '../format.ts'
 import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { type ClusterTranslator, useWords } from '../words.ts'
-import { laneSegments } from './lanes.ts'
-import { colorOf } from './node-card.tsx'
+import { nodeColorClass } from './node-card.tsx'
 import { hasQuorum } from './quorum.ts'
 import { WINDOW_MS } from './sparkline.tsx'
+import { timelineSegments } from './timeline.ts'
 
 /** With more nodes than this, the columns show only the leader and the lagging replicas. */
 const COLUMNS_MAX = 5
@@ -31,7 +31,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
   const t = useWords()
   const { changes, isDisconnected } = useCluster()
   const now = useClusterSession().poller.client.now()
-  const [showsAll, showAll] = useState(false)
+  const [isExpanded, setExpanded] = useState(false)
   const hasColumns = view.nodes.length <= COLUMNS_MAX
   const isNotable = (shard: ShardView) =>
     !shard.leader ||
@@ -40,10 +40,10 @@ export function ShardTable({ view }: { view: ClusterView }) {
     ) ||
     shard.replicas.some(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
   // Shards without a quorum come first. An election ends too quickly to be worth reordering the rows.
-  const isStuck = (shard: ShardView) => !shard.leader && !hasQuorum(shard, view.nodes)
-  const sorted = [...view.shards].sort((a, b) => Number(isStuck(b)) - Number(isStuck(a)))
-  const shown = showsAll || view.shards.length <= ROWS_MAX ? sorted : sorted.filter(isNotable)
-  const folded = sorted.length - shown.length
+  const hasLostQuorum = (shard: ShardView) => !shard.leader && !hasQuorum(shard, view.nodes)
+  const sorted = [...view.shards].sort((a, b) => Number(hasLostQuorum(b)) - Number(hasLostQuorum(a)))
+  const shown = isExpanded || view.shards.length <= ROWS_MAX ? sorted : sorted.filter(isNotable)
+  const hiddenCount = sorted.length - shown.length
   return (
     <div class="card shards">
       <table>
@@ -76,15 +76,15 @@ export function ShardTable({ view }: { view: ClusterView }) {
                 <LeaderAndLag shard={shard} nodes={view.nodes} />
               )}
               <td class="history">
-                <Lane shard={shard} now={now} nodes={view.nodes} />
+                <Timeline shard={shard} now={now} nodes={view.nodes} />
               </td>
             </tr>
           ))}
         </tbody>
       </table>
-      {folded > 0 && (
-        <button type="button" class="btn ghost" onClick={() => showAll(true)}>
-          {t('shard.more_unchanged', { n: folded })}
+      {hiddenCount > 0 && (
+        <button type="button" class="btn ghost" onClick={() => setExpanded(true)}>
+          {t('shard.more_unchanged', { n: hiddenCount })}
         </button>
       )}
     </div>
@@ -142,11 +142,11 @@ function Replica({ shard, node, index, now }: ReplicaProps) {
   if (shard.leader === node.node) {
     const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
-    return <span class={`leader ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.role_leader')}</span>
+    return <span class={`leader ${nodeColorClass(index)} ${isFresh ? 'fresh' : ''}`}>{t('shard.role_leader')}</span>
   }
   if (!replica) return <EmptyCell label={t('shard.no_replica')} />
   if (!node.up) return <EmptyCell label={t('shard.down')} />
-  if (replica.copy) return <span class="behind numeric">{copyText(replica.copy, t)}</span>
+  if (replica.copy) return <span class="behind numeric">{describeCopy(replica.copy, t)}</span>
   if (replica.voter === false) return <span class="follower">{t('shard.catching_up')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN)
     return <span class="behind numeric">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
@@ -154,7 +154,7 @@ function Replica({ shard, node, index, now }: ReplicaProps) {
   return <span class="follower">{t('shard.role_follower')}</span>
 }
 
-function copyText(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator): string {
+function describeCopy(copy: NonNullable<ReplicaView['copy']>, t: ClusterTranslator): string {
   if (copy.blocked) return t('shard.waiting')
   return t('shard.copying', { percent: Math.floor((100 * copy.sent_bytes) / Math.max(copy.total_bytes, 1)) })
 }
@@ -175,30 +175,30 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
     <>
       <td>
         {node ? (
-          <span class={`leader ${colorOf(index)}`}>{node.node}</span>
+          <span class={`leader ${nodeColorClass(index)}`}>{node.node}</span>
         ) : (
           <span class="tag danger">{t('shard.no_leader')}</span>
         )}
       </td>
       <td class="behind numeric">
         {behind
-          .map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, t) : formatNumber(t, lag ?? 0)}`)
+          .map(({ node, copy, lag }) => `${node}: ${copy ? describeCopy(copy, t) : formatNumber(t, lag ?? 0)}`)
           .join(', ')}
       </td>
     </>
   )
 }
 
-function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: readonly NodeView[] }) {
+function Timeline({ shard, now, nodes }: { shard: ShardView; now: number; nodes: readonly NodeView[] }) {
   const t = useWords()
   const { changes, isDisconnected } = useCluster()
   const outages = useOutages(now)
   return (
     <div class="lane">
-      {laneSegments(shard, changes, now, WINDOW_MS).map(({ node, from, until, gap_ms }) => (
+      {timelineSegments(shard, changes, now, WINDOW_MS).map(({ node, from, until, gap_ms }) => (
         <span
           key={`${node} ${until}`}
-          class={`leader-span ${colorOf(nodes.findIndex(each => each.node === node))}`}
+          class={`leader-span ${nodeColorClass(nodes.findIndex(each => each.node === node))}`}
           style={{ insetInlineStart: percent(from), width: percent(until - from) }}
         >
           {until - from > NAME_LABEL_SHARE_MIN &&

@@ -16,7 +16,7 @@ const health = {
   ] as WarningCause[],
 }
 
-it('warnings are in the language of the reader, and unknown ones as the node says them', async () => {
+it("known warnings are translated, and unknown ones keep the node's text", async () => {
   expect(warningsOf(health, await loadClusterTranslator('zh-CN'))).toEqual([
     { text: 'n2 的时钟比其他节点慢 1 min 28 s，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
     { text: unknown, language: 'en' },
@@ -26,7 +26,7 @@ it('warnings are in the language of the reader, and unknown ones as the node say
   ])
 })
 
-it('disks, links and clients are told with their figures', async () => {
+it('disk, link and client warnings include their measurements', async () => {
   const causes = [
     { node: 'n2', text: 'a', about: 'slow_disk', sync_ms: 480 },
     { node: 'n3', text: 'b', about: 'disk_space', free_bytes: 700 * 2 ** 20 },
@@ -35,8 +35,8 @@ it('disks, links and clients are told with their figures', async () => {
     { node: 'n1', text: 'e', about: 'lossy_link', to: ['n2'], percent: 12 },
     { node: 'n3', text: 'f', about: 'silent_clients', clients: 40 },
   ] as WarningCause[]
-  const told = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await loadClusterTranslator('en'))
-  expect(told.map(warning => warning.text)).toEqual([
+  const shown = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await loadClusterTranslator('en'))
+  expect(shown.map(warning => warning.text)).toEqual([
     'The disk on n2 is slow: an fsync took 480 ms. Messages may be delayed.',
     'n3 has only 734 MB of disk space left and will stop if it runs out. Free up space or expand the disk.',
     'Network latency from n1 to n2 and n3 is high: a round trip took 210 ms.',

@@ -14,8 +14,8 @@ export function Reference() {
   const { client } = useClusterSession().poller
   const base = client.base.replace(/\/$/, '')
   return (
-    <Section title={t('api.title')} about={t('api.description')}>
-      <AsyncContent from={useResource<Document>(PATH)}>
+    <Section title={t('api.title')} description={t('api.description')}>
+      <AsyncContent resource={useResource<Document>(PATH)}>
         {document => (
           <ApiReference
             document={document}

@@ -10,7 +10,7 @@ import { type ClusterKey, useWords } from '../words.ts'
 type SettingView = AdminResponse<'SettingView'>
 
 /** The cluster settings that have a translated description. */
-const ABOUT: Record<string, ClusterKey> = {
+const DESCRIPTIONS: Record<string, ClusterKey> = {
   copy_mib_per_s: 'settings.copy_mib_per_s',
   dead_after_s: 'settings.dead_after_s',
   drain_over_s: 'settings.drain_over_s',
@@ -36,8 +36,8 @@ export function Settings() {
   const t = useWords()
   const resource = useResource<AdminResponse<'Settings'>>('settings')
   return (
-    <Section title={t('settings.title')} about={t('settings.description')}>
-      <AsyncContent from={resource}>
+    <Section title={t('settings.title')} description={t('settings.description')}>
+      <AsyncContent resource={resource}>
         {({ settings }) => (
           <ul class="settings">
             {settings.map(setting => (
@@ -54,11 +54,11 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
   const t = useWords()
   const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
-  const mayWrite = useHasRole('operator')
+  const canWrite = useHasRole('operator')
   const { name, value, type, least, most } = setting
   const [text, setText] = useState(value ?? '')
   const path = `settings/${name}`
-  const about = ABOUT[name]
+  const descriptionKey = DESCRIPTIONS[name]
   const bounds = least !== null && most !== null ? { type: 'number' as const, min: least, max: most } : {}
   const save = async () => {
     const request = text === '' ? { method: 'DELETE' as const } : { method: 'PUT' as const, body: { value: text } }
@@ -74,13 +74,13 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
       >
         <TextField
           label={name}
-          hint={about ? t(about) : setting.about}
+          hint={descriptionKey ? t(descriptionKey) : setting.about}
           value={text}
           onText={setText}
           placeholder={setting.default ?? t('settings.set_by_flags')}
           {...(type === 'number' ? bounds : {})}
         />
-        {mayWrite && text !== (value ?? '') && (
+        {canWrite && text !== (value ?? '') && (
           <button type="submit" class="btn primary" aria-disabled={isBusy}>
             {t('settings.save')}
           </button>

@@ -73,13 +73,13 @@ export function Sites() {
     await resource.load()
   }
   return (
-    <Section title={t('site.title')} about={t('site.description')}>
+    <Section title={t('site.title')} description={t('site.description')}>
       <ErrorMessage problem={problem} />
       <p class="lead-text" role="status">
         {erased?.isComplete && t('site.erased', erased.progress)}
         {erased && !erased.isComplete && isBusy && t('site.erasing', erased.progress)}
       </p>
-      <AsyncContent from={resource}>
+      <AsyncContent resource={resource}>
         {({ sites }) => (
           <ul class="card-list">
             {sites.map(site => (

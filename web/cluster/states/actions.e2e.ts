@@ -31,7 +31,7 @@ it('a dead node is shown as down and leads no shard', async () => {
   await expect.poll(() => page.locator('tbody .leader.node-color-2').count()).toBe(0)
 })
 
-it('the page names its new node when the home node dies', async () => {
+it('the page shows its fallback node when the home node dies', async () => {
   const page = await open()
   await page.evaluate(() => {
     const { cluster } = window as unknown as Window

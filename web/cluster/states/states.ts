@@ -27,7 +27,7 @@ export const states: Readonly<Record<string, State>> = {
   electing: {
     prepare: cluster => {
       const [, , shard] = cluster.view.shards
-      if (shard) cluster.lead(shard, null, 800)
+      if (shard) cluster.setLeader(shard, null, 800)
     },
   },
   behind: {
@@ -107,7 +107,7 @@ export const states: Readonly<Record<string, State>> = {
   'drill-refused': {
     section: 'drills',
     act: async cluster => {
-      cluster.refusal = 'drills are not allowed: start the nodes with --allow-drills'
+      cluster.writeError = 'drills are not allowed: start the nodes with --allow-drills'
       click('main [type=submit]')
       await until(() => document.querySelector('.alert'))
     },

@@ -26,7 +26,7 @@ export class FakeCluster {
   /** Nodes that the page cannot reach, although other nodes may. */
   unreachable = new Set<string>()
   /** If set, every write is rejected with this message. */
-  refusal: string | null = null
+  writeError: string | null = null
   /** The responses to all other requests, by method and path. */
   readonly responses = responsesAt(this.now)
   readonly calls: Call[] = []
@@ -86,7 +86,7 @@ export class FakeCluster {
       const voters = shard.replicas.filter(replica => up.includes(replica.node)).map(replica => replica.node)
       const hasMajority = 2 * voters.length > shard.replicas.length
       if (shard.leader === name || !hasMajority) {
-        this.lead(
+        this.setLeader(
           shard,
           hasMajority ? (voters[Number(shard.shard.slice(1)) % voters.length] ?? null) : null,
           ago_ms,
@@ -96,8 +96,8 @@ export class FakeCluster {
     }
   }
 
-  /** Gives a shard another leader. */
-  lead(shard: ShardView, leader: string | null, ago_ms = 0, gap_ms = 3): void {
+  /** Changes a shard's leader. Null leaves the shard without one. */
+  setLeader(shard: ShardView, leader: string | null, ago_ms = 0, gap_ms = 3): void {
     const before = findLast(this.changes, change => change.shard === shard.shard)
     const ended = this.now - ago_ms
     if (before) before.until_ms = ended
@@ -108,7 +108,7 @@ export class FakeCluster {
     this.changes.push({ shard: name, node: leader, epoch, from_ms: ended + gap_ms, until_ms: null, gap_ms })
   }
 
-  figures(name: string): MetricsSample[] {
+  metricsOf(name: string): MetricsSample[] {
     const offset = this.view.nodes.findIndex(node => node.node === name)
     return Array.from({ length: SAMPLE_COUNT }, (_, index) => {
       const wave = Math.sin(index / 7 + offset) + Math.sin(index / 2.3) / 2
@@ -136,12 +136,12 @@ export class FakeCluster {
       node.state = body.state
       for (const each of this.view.shards) {
         const other = each.replicas.find(replica => replica.node !== name && replica.lag !== null)
-        if (each.leader === name && body.state !== 'active') this.lead(each, other?.node ?? null)
+        if (each.leader === name && body.state !== 'active') this.setLeader(each, other?.node ?? null)
       }
       return { node: name, state: node.state, next: null }
     }
     if (shard && body?.to) {
-      this.lead(shard, body.to)
+      this.setLeader(shard, body.to)
       return { shard: shardName, leader: body.to }
     }
     return null
@@ -160,10 +160,10 @@ export class FakeCluster {
     if (path === 'me') return jsonResponse({ role: this.role, node: target })
     if (path === 'history/leaders') return jsonResponse({ changes: this.changes, nodes: [] })
     const [, node] = /^nodes\/(n\d+)\/figures$/.exec(path) ?? []
-    if (node) return jsonResponse({ node, figures: this.figures(node) })
-    if (method !== 'GET' && this.refusal) return jsonResponse({ title: 'Forbidden', detail: this.refusal }, 403)
-    const done = method !== 'GET' && this.#write(path, JSON.parse(String(init.body ?? 'null')))
-    if (done) return jsonResponse(done)
+    if (node) return jsonResponse({ node, figures: this.metricsOf(node) })
+    if (method !== 'GET' && this.writeError) return jsonResponse({ title: 'Forbidden', detail: this.writeError }, 403)
+    const result = method !== 'GET' && this.#write(path, JSON.parse(String(init.body ?? 'null')))
+    if (result) return jsonResponse(result)
     const response = this.responses[`${method} ${path}`]
     return response === undefined ? jsonResponse({ title: 'Not Found' }, 404) : jsonResponse(response)
   }

@@ -33,9 +33,9 @@ export function Tokens() {
   const resource = useResource<AdminResponse<'Tokens'>>('api-tokens')
   const [revoking, setRevoking] = useState<string | null>(null)
   return (
-    <Section title={t('token.title')} about={t('token.description')}>
+    <Section title={t('token.title')} description={t('token.description')}>
       <NewToken names={resource.value?.tokens.map(token => token.name) ?? []} onDone={resource.load} />
-      <AsyncContent from={resource}>
+      <AsyncContent resource={resource}>
         {({ tokens }) => (
           <ul class="card-list">
             {tokens.map(({ name, role, expires_ms, expired }) => (

@@ -43,7 +43,7 @@ export function Totp() {
       {codes.length > 0 ? (
         <NewCodes codes={codes} onSaved={() => showCodes([])} />
       ) : (
-        <AsyncContent from={status}>
+        <AsyncContent resource={status}>
           {({ enabled, recovery_codes_left }) =>
             enabled ? (
               <>

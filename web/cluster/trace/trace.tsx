@@ -5,7 +5,7 @@ import { TextField } from '../components/fields.tsx'
 import { Section } from '../components/section.tsx'
 import { useAction, useResource } from '../components/use-resource.ts'
 import { formatNumber, formatSpan, formatTime } from '../format.ts'
-import { colorOf } from '../overview/node-card.tsx'
+import { nodeColorClass } from '../overview/node-card.tsx'
 import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import './trace.css'
@@ -35,7 +35,7 @@ export function Trace() {
       setFound(await client.request<MessageTrace>(path))
     })
   return (
-    <Section title={t('trace.title')} about={t('trace.description')}>
+    <Section title={t('trace.title')} description={t('trace.description')}>
       <form
         class="form"
         onSubmit={event => {
@@ -73,26 +73,29 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   const first = steps[0]?.at_ms ?? ts_ms
   // The time until a message is read depends on people, so the scale covers only the cluster's steps.
   const last = Math.max(first + 1, ...steps.filter(step => step.step !== 'read').map(step => step.at_ms))
-  const share = (time_ms: number) => Math.min(1, Math.max(0, (time_ms - first) / (last - first)))
+  const positionOf = (time_ms: number) => Math.min(1, Math.max(0, (time_ms - first) / (last - first)))
   const entry = steps.find(step => step.index !== null)
   return (
-    <section class="card card-section" aria-labelledby="way">
-      <h2 id="way">
+    <section class="card card-section" aria-labelledby="trace-title">
+      <h2 id="trace-title">
         {t('trace.message_title', { seq: `${seq}` })}{' '}
         <span class="muted">{[shard, from, formatTime(t, ts_ms)].filter(Boolean).join(' · ')}</span>
       </h2>
       {steps.length === 0 && <p class="description">{t('trace.expired')}</p>}
       <ol class="trace-steps">
         {steps.map(({ step, node, at_ms, party }, index) => (
-          <li key={`${step} ${node} ${party}`} class={colorOf(view?.nodes.findIndex(each => each.node === node) ?? 0)}>
+          <li
+            key={`${step} ${node} ${party}`}
+            class={nodeColorClass(view?.nodes.findIndex(each => each.node === node) ?? 0)}
+          >
             <i class="node-swatch" />
             <span>{t(`trace.${step}`)}</span>
             <span class="muted truncate">{party ? `${node}, ${party}` : node}</span>
             <span class="duration-bar">
               <i
                 style={{
-                  insetInlineStart: `${100 * share(steps[index - 1]?.at_ms ?? first)}%`,
-                  width: `${100 * (share(at_ms) - share(steps[index - 1]?.at_ms ?? first))}%`,
+                  insetInlineStart: `${100 * positionOf(steps[index - 1]?.at_ms ?? first)}%`,
+                  width: `${100 * (positionOf(at_ms) - positionOf(steps[index - 1]?.at_ms ?? first))}%`,
                 }}
               />
             </span>

@@ -30,8 +30,8 @@ export function Upgrade() {
   const isAdmin = useHasRole('admin')
   const isDown = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
-    <Section title={t('upgrade.title')} about={t('upgrade.description')}>
-      <AsyncContent from={resource}>
+    <Section title={t('upgrade.title')} description={t('upgrade.description')}>
+      <AsyncContent resource={resource}>
         {({ version, next, nodes }) => (
           <>
             <p class="lead-text">

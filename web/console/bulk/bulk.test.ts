@@ -13,7 +13,7 @@ let screen: Screen
 let intercept: (url: string) => Response | undefined
 let inFlight: { now: number; max: number }
 
-const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const advanceTime = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 const checked = () => [...screen.selection.state.sessions]
 const closed = () => [...site.sessions.values()].filter(({ view }) => view.state === 'closed').length
 
@@ -42,12 +42,12 @@ async function openQueue(count: number, role: Role = 'supervisor') {
   screen = new Screen(desk, new Lists(desk))
   void desk.start()
   screen.openView('waiting')
-  await pass(500)
+  await advanceTime(500)
 }
 
 async function selectAll() {
   void screen.selection.selectAll()
-  await pass(100)
+  await advanceTime(100)
 }
 
 afterEach(() => {
@@ -56,7 +56,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-test('a selection has ranges, and loses rows that leave the view', async () => {
+test('a selection supports ranges, and drops rows that leave the view', async () => {
   await openQueue(6)
   screen.select('s1')
   screen.extendSelection(1)
@@ -64,10 +64,10 @@ test('a selection has ranges, and loses rows that leave the view', async () => {
   screen.selection.toggle('s3')
   expect(checked()).toEqual(['s1', 's2', 's4'])
   site.assign('s2', 'a2')
-  await pass(1000)
+  await advanceTime(1000)
   expect(checked()).toEqual(['s1', 's4'])
   screen.openView('all')
-  await pass(0)
+  await advanceTime(0)
   expect(checked()).toEqual([])
 })
 
@@ -78,7 +78,7 @@ test('select all covers unloaded rows, and skips those that changed since', asyn
   site.assign('s240', 'a2')
   site.visitor('late', 'Hello')
   screen.runBulk({ kind: 'resolve' })
-  await pass(2000)
+  await advanceTime(2000)
   expect(screen.bulk.state.job).toMatchObject({ succeeded: 249, failures: [{ session: 's240', reason: 'changed' }] })
   expect([closed(), inFlight.max]).toEqual([249, CONCURRENCY])
 })
@@ -89,10 +89,10 @@ test('a rate limit pauses every worker, and cancel ends the job', async () => {
   let writes = 0
   intercept = () => (++writes > 8 ? Response.json({ retry_after_ms: 30_000 }, { status: 429 }) : undefined)
   screen.runBulk({ kind: 'resolve' })
-  await pass(29_000)
+  await advanceTime(29_000)
   expect(writes).toBeLessThanOrEqual(8 + CONCURRENCY)
   screen.bulk.cancel()
-  await pass(1000)
+  await advanceTime(1000)
   expect(screen.bulk.state.job).toMatchObject({ status: 'ended', succeeded: 8, failures: [] })
   expect(closed()).toBe(8)
 })
@@ -103,9 +103,9 @@ test("a short rate limit pauses for a second, which leaves room for the agent's 
   let writes = 0
   intercept = () => (++writes === 1 ? Response.json({ retry_after_ms: 50 }, { status: 429 }) : undefined)
   screen.runBulk({ kind: 'resolve' })
-  await pass(900)
+  await advanceTime(900)
   expect(writes).toBeLessThanOrEqual(2 * CONCURRENCY)
-  await pass(2000)
+  await advanceTime(2000)
   expect(screen.bulk.state.job).toMatchObject({ status: 'ended', succeeded: 20, failures: [] })
 })
 
@@ -117,14 +117,14 @@ test('failures are listed with their reasons, and can be retried', async () => {
     return url.includes('/s1/') ? Response.json({}, { status: 503 }) : undefined
   }
   screen.runBulk({ kind: 'label', label: 'spam', on: true })
-  await pass(10_000)
+  await advanceTime(10_000)
   expect(screen.bulk.state.job?.failures).toMatchObject([
     { session: 's0', reason: 'refused', detail: 'too many labels' },
     { session: 's1', reason: 'network' },
   ])
   intercept = () => undefined
   screen.bulk.retryFailed()
-  await pass(100)
+  await advanceTime(100)
   expect([...site.sessions.values()].map(({ view }) => view.labels)).toEqual([['spam'], ['spam'], ['spam']])
 })
 
@@ -132,10 +132,10 @@ test('an agent can take queued conversations, but cannot resolve them', async ()
   await openQueue(2, 'agent')
   await selectAll()
   screen.runBulk({ kind: 'resolve' })
-  await pass(100)
+  await advanceTime(100)
   expect(screen.bulk.state.job?.failures.map(({ reason }) => reason)).toEqual(['not_yours', 'not_yours'])
   await selectAll()
   screen.runBulk({ kind: 'transfer', to: { agent: 'a1' } })
-  await pass(500)
+  await advanceTime(500)
   expect(screen.desk.state.mine).toHaveLength(2)
 })

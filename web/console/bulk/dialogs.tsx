@@ -41,7 +41,9 @@ export function BulkResolve() {
 export function BulkAssign() {
   const screen = useScreen()
   const label = useWords()('bulk.confirm_assign', useCount())
-  return <RecipientPicker label={label} hasMe hasTeams onPick={to => screen.runBulk({ kind: 'transfer', to })} />
+  return (
+    <RecipientPicker label={label} includesMe includesTeams onPick={to => screen.runBulk({ kind: 'transfer', to })} />
+  )
 }
 
 export function BulkSnooze() {

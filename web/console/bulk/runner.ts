@@ -10,7 +10,7 @@ import { rowFromView } from '../desk/inbox-row.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange } from '../permissions.ts'
 
-/** Browsers open six connections to a host, and the agent's other work needs some. */
+/** Browsers allow six connections per host, so this leaves two for the agent's other work. */
 export const CONCURRENCY = 4
 /** The limit of `GET /v1/inbox/lines`. */
 const BATCH = 100
@@ -142,8 +142,8 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     return !action.to.agent && (state === 'waiting' || state === 'snoozed') ? 'unassigned' : ['transfer', action.to]
   }
 
-  /** Retries temporary errors a few times, and rate limits until the job is canceled. */
-  async #retry<Answer>(request: () => Promise<Answer>): Promise<Answer> {
+  /** Retries a temporary error a few times. A rate-limited request is retried until the job is canceled. */
+  async #retry<Result>(request: () => Promise<Result>): Promise<Result> {
     for (let attempts = 1; ; ) {
       while (this.#isRunning && Date.now() < this.#pausedUntil) await sleep(this.#pausedUntil - Date.now())
       // The request was not sent, so it counts as neither a success nor a failure.

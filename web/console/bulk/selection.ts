@@ -100,7 +100,7 @@ export class Selection extends Observable<SelectionState> {
     if (this.#state.sessions.size > 0) this.#set(new Set())
   }
 
-  /** Only a fully loaded list shows that a conversation has left the view. `BulkRunner` checks the others. */
+  /** Deselects rows that left the view. This needs a fully loaded list; otherwise `BulkRunner` skips them later. */
   #dropUnlisted() {
     const { sessions, all } = this.#state
     const { entries, total } = this.#lists.state

@@ -6,7 +6,7 @@ import { countParts, windowState } from './limits.ts'
 const HOUR = 3_600_000
 const link = { account: 'shop', address: 'o1', queued: [], text_max: 6, text_unit: 'bytes', reply_until_ms: 9 * HOUR }
 
-it('the reply window ends with the last hour or the last message', () => {
+it('the reply window is ending in its last hour or with one message left', () => {
   expect([0, 8, 9].map(hours => windowState(link, hours * HOUR))).toEqual(['open', 'ending', 'closed'])
   expect([2, 1, 0].map(n => windowState({ ...link, messages_left: n }, 0))).toEqual(['open', 'ending', 'used'])
   expect(windowState({ ...link, reply_until_ms: null }, 99 * HOUR)).toBe('open')
@@ -17,12 +17,12 @@ it("a text is measured in the platform's unit", () => {
 })
 
 it('the newest delivery event wins, and the cursor applies only to sent messages', () => {
-  const stateAfter = (theirRead: number, ...states: Delivery['state'][]) => {
+  const stateAfter = (visitorRead: number, ...states: Delivery['state'][]) => {
     const events: SessionEvent[] = [
       { session: 's', seq: 1, ts: 0, kind: 'message', from: { kind: 'agent', id: 'a2' }, text: 'Hi' },
       ...states.map((state, at) => ({ session: 's', seq: at + 2, ts: 0, kind: 'hidden', delivery: { of: 1, state } })),
     ]
-    const items = buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: '', theirRead, link })
+    const items = buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: '', visitorRead, link })
     return items.map(item => item.kind === 'message' && item.outbound?.state).join()
   }
   expect(stateAfter(0)).toBe('queued')

@@ -42,17 +42,17 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
 })
 
 function describeActivity({ item, people, attributes, me }: ActivityRowProps, t: ConsoleTranslator): string {
-  const { what, by, agent, before, event } = item
+  const { activity, by, agent, previousAgent, event } = item
   const nameOf = (id: string | null) => (id === me ? t('activity.you') : personName(people, id))
   const other = event.bot ? botName(event.bot) : t(by === 'visitor' ? 'inbox.visitor_short' : 'conversation.system')
   const name = by === 'agent' || agent ? nameOf(agent) : other
   const clean = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
-  switch (what) {
+  switch (activity) {
     case 'assigned':
-      if (before === me) return t('activity.took_over', { name })
-      if (before)
+      if (previousAgent === me) return t('activity.took_over', { name })
+      if (previousAgent)
         return t(agent === me ? 'activity.transferred_to_you' : 'activity.transferred', {
-          before: nameOf(before),
+          before: nameOf(previousAgent),
           name,
         })
       return agent === me ? t('activity.assigned_to_you') : t('activity.assigned', { name })

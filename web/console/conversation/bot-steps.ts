@@ -12,7 +12,7 @@ const STEPS = [
   'fallback',
 ] as const
 
-/** A step that this page does not know keeps its API name. */
+/** Returns the translated name of a step, or its API name if the step is unknown. */
 export function stepName(step: string, t: ConsoleTranslator): string {
   const known = STEPS.find(each => each === step)
   return known ? t(`bot_step.${known}`) : step

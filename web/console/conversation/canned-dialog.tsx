@@ -33,7 +33,7 @@ export function CannedDialog({ text, onClose }: CannedDialogProps) {
   const [isLoaded, setLoaded] = useState(false)
   const [edited, setEdited] = useState<Reply | null>(text ? { shortcut: '', text } : null)
   useEffect(() => void replies.load(0).then(() => setLoaded(true)), [])
-  const mine = replies.known.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
+  const mine = replies.cached.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
   const title = t(!edited ? 'personal_reply.title' : edited.shortcut ? 'personal_reply.edit' : 'personal_reply.new')
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: keys in the dialog must not trigger shortcuts
@@ -109,7 +109,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
       .trim()
       .replace(/^[/／、]/, '')
     const text = String(data.get('text')).trim()
-    // The server treats shortcuts that differ only in case or accents as one.
+    // The server treats shortcuts that differ only in case or accents as the same.
     const isSame = (other: string) => matchesQuery(other, shortcut) && matchesQuery(shortcut, other)
     const { canned } = await replies.load()
     if (!SHORTCUT.test(shortcut) || byteLength(shortcut) > SHORTCUT_BYTES_MAX)

@@ -15,7 +15,7 @@ export function TargetBar({ composer: { target, selectTarget }, name }: { compos
     <p class="reply-target">
       <span class="truncate">
         {target.kind === 'edit' ? t('message.editing') : t('message.replying', { name })}
-        {target.kind === 'answer' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
+        {target.kind === 'quote' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
       </span>
       <button type="button" class="icon-button small" aria-label={t('cancel')} onClick={() => selectTarget(null)}>
         <Icon path={close} size={14} />
@@ -68,7 +68,7 @@ export function ComposerProblems({ composer, hasTooManyFiles, unfilled }: Compos
 export function BlockedReply({ composer, canSend }: { composer: ComposerState; canSend: boolean }) {
   const t = useWords()
   const screen = useScreen()
-  const canReopen = composer.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
+  const canReopen = composer.field === 'reply' && (screen.can('reopen') || screen.can('start'))
   return (
     <p class="hint blocked" role="alert">
       <span>{t(canReopen ? 'composer.not_open' : 'composer.not_assigned')}</span>

@@ -9,7 +9,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { findLast } from '../../ui/list.ts'
 import { Markdown } from '../../ui/markdown.tsx'
-import { toTyped } from '../../ui/markdown-parser.ts'
+import { toComposerText } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
@@ -56,7 +56,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const composer = useComposerState(conversation)
   const { mode, text, target, uploads, canAttach, canInvite, isBlocked, setText, selectTarget } = composer
   const [caret, setCaret] = useState(0)
-  const [hasEmoji, setEmoji] = useState(false)
+  const [showsEmojiPicker, setShowsEmojiPicker] = useState(false)
   const [hasPreview, setPreview] = useState(false)
   const isNote = composer.field === 'note'
   const link = state.view?.link
@@ -86,27 +86,28 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   // Popups open above the composer and must not leave the window.
   useLayoutEffect(() => {
     const form = field.current?.form
-    if (suggestions || hasEmoji) form?.style.setProperty('--room-above', `${form.getBoundingClientRect().top}px`)
+    if (suggestions || showsEmojiPicker)
+      form?.style.setProperty('--room-above', `${form.getBoundingClientRect().top}px`)
   })
 
   // If the agent sends during an upload, the text stays in the field and is sent when the upload finishes.
-  const [held, setHeld] = useState<typeof composer.field | null>(null)
+  const [pendingSend, setPendingSend] = useState<typeof composer.field | null>(null)
   const submit = () => {
     if (unfilled) {
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
     }
     if ((!canSend && !isUploading) || isBlocked) return
-    if (isUploading) setHeld(composer.field)
+    if (isUploading) setPendingSend(composer.field)
     else composer.send()
   }
   useLayoutEffect(() => {
-    const isWaiting = held === composer.field && canAttach
-    if (!held || (isWaiting && isUploading)) return
-    setHeld(null)
+    const isWaiting = pendingSend === composer.field && canAttach
+    if (!pendingSend || (isWaiting && isUploading)) return
+    setPendingSend(null)
     // Send only from the field that was waiting. If an upload failed, the text may not make sense without the file.
     if (isWaiting && !uploads.some(upload => upload.failure)) submit()
-  }, [held, isUploading, composer.field, canAttach])
+  }, [pendingSend, isUploading, composer.field, canAttach])
 
   const insertText = (insert: string, from: number, to: number) => {
     const select = findUnfilled(insert)
@@ -121,7 +122,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     await conversation.refresh()
   }
   const insertReply = ({ entry, answer }: SuggestedReply) => {
-    replacement.replace(toTyped(answer), [entry])
+    replacement.replace(toComposerText(answer), [entry])
     field.current?.focus()
   }
   /** Returns the focus to the field, for buttons that disappear when they are pressed. */
@@ -169,14 +170,14 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       }}
     >
       {suggestions && <SuggestionList suggestions={suggestions} onPick={choice => void pick(choice)} />}
-      {hasEmoji && (
+      {showsEmojiPicker && (
         <EmojiPicker
           onPick={emoji => {
-            setEmoji(false)
+            setShowsEmojiPicker(false)
             insertText(emoji, field.current?.selectionStart ?? 0, field.current?.selectionEnd ?? 0)
           }}
           onClose={() => {
-            setEmoji(false)
+            setShowsEmojiPicker(false)
             field.current?.focus()
           }}
         />
@@ -258,8 +259,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           type="button"
           class="icon-button small"
           aria-label={t('chat.emoji')}
-          aria-expanded={hasEmoji}
-          onClick={() => setEmoji(!hasEmoji)}
+          aria-expanded={showsEmojiPicker}
+          onClick={() => setShowsEmojiPicker(!showsEmojiPicker)}
         >
           <Icon path={smile} size={16} />
         </button>

@@ -21,9 +21,9 @@ import { rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
 import type { MessageTarget } from './use-found-message.ts'
 
-const REFUSED: Record<string, ConsoleKey> = {
-  gone: 'action.reassigned',
-  full: 'action.at_capacity',
+const ACTION_ERRORS: Record<string, ConsoleKey> = {
+  reassigned: 'action.reassigned',
+  at_capacity: 'action.at_capacity',
   failed: 'action.failed',
   no_bot: 'action.not_with_bot',
 }
@@ -34,13 +34,13 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
-  const { refused } = useStore(screen)
+  const { actionError } = useStore(screen)
   const isViewer = useDesk().me.role === 'viewer'
   const device = useStore(screen.desk.encryption)
   const isLocked = device.keyring.size === 0 && state.isEncrypted === true
   const isKnown = state.view !== null || conversation.isMine
-  const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
-  const name = visitorName(line, session, t)
+  const row = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
+  const name = visitorName(row, session, t)
   const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
@@ -63,8 +63,8 @@ export function ConversationPane({ session, target = null }: { session: string; 
     [session],
   )
   usePollUnlessMine(conversation.isMine, () => conversation.refresh())
-  const isTheirs = state.view?.state === 'bot' || (state.view?.state === 'open' && !conversation.isMine)
-  useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
+  const isHandledByOther = state.view?.state === 'bot' || (state.view?.state === 'open' && !conversation.isMine)
+  useEffect(() => (isHandledByOther ? screen.desk.watch(session) : undefined), [session, isHandledByOther])
 
   return (
     <main class="conversation" aria-label={t('conversation.label', { name })}>
@@ -75,7 +75,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
         <h2 class="truncate" dir="auto" aria-level={isPhone() ? 1 : 2}>
           {name}
         </h2>
-        {line && <ChannelBadge channel={line.channel} account={state.view?.link?.account} />}
+        {row && <ChannelBadge channel={row.channel} account={state.view?.link?.account} />}
         <TeamTag session={session} />
         <SlaTag state={state} />
         <span class="spacer" />
@@ -84,21 +84,21 @@ export function ConversationPane({ session, target = null }: { session: string; 
       <div class="phone-only">
         <ConnectionBanner />
       </div>
-      {refused && (
+      {actionError && (
         <p class="banner warn" role="alert">
-          {t(REFUSED[refused] ?? 'action.failed')}
+          {t(ACTION_ERRORS[actionError] ?? 'action.failed')}
         </p>
       )}
       <AssignmentBanner state={state} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
       {state.isEncrypted === false && device.status !== 'none' && <p class="banner">{t('e2e.plain')}</p>}
-      {state.isGone ? (
+      {state.isNotFound ? (
         <p class="empty">{t('empty.not_found')}</p>
       ) : (
         <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
       )}
       {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
-      {!isViewer && isKnown && !isLocked && !state.isGone && (
+      {!isViewer && isKnown && !isLocked && !state.isNotFound && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
@@ -108,7 +108,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
 
 function TeamTag({ session }: { session: string }) {
   const { lists } = useScreen()
-  // Subscribing renders the tag again when the team has loaded.
+  // Subscribe, so that the tag re-renders when the team has loaded.
   useStore(lists)
   const team = lists.teamOf(session)
   return team && <span class="tag truncate wide-only">{team}</span>
@@ -206,13 +206,13 @@ function ConversationActions({ state }: { state: ConversationState }) {
           <span class="button-label">{t('action.assign_to_me')}</span>
         </button>
       )}
-      {can('begin') && (
+      {can('start') && (
         <button type="button" class="btn" onClick={() => void screen.startConversation()}>
           <Icon path={pen} size={16} />
           <span class="button-label">{t('action.start_conversation')}</span>
         </button>
       )}
-      {can('reopen') && !can('begin') && (
+      {can('reopen') && !can('start') && (
         <button type="button" class="btn" onClick={() => void screen.reopen()}>
           <Icon path={undo} size={16} />
           <span class="button-label">{t('action.reopen')}</span>

@@ -1,7 +1,7 @@
 import { sanitizeName } from '../../ui/text.ts'
 import { useDesk } from '../use-screen.ts'
 
-/** The names of knowledge base entries. They link to the admin pages for the roles that can open those. */
+/** The names of knowledge base entries. For admins and owners, they link to the admin pages. */
 export function EntryLinks({ entries }: { entries: readonly string[] }) {
   const { role } = useDesk().me
   const canOpen = role === 'admin' || role === 'owner'

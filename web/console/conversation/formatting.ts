@@ -57,7 +57,7 @@ export const FORMATS: readonly Format[] = [
   },
 ]
 
-/** Without a selection, Ctrl K stays the command palette's shortcut. */
+/** Returns the format for a shortcut. Without a selection, Ctrl+K opens the command palette instead. */
 export function formatForKey(event: KeyboardEvent, { from, to }: TextRange): Format | undefined {
   if (!hasCommandKey(event)) return undefined
   // With Shift, `key` is the symbol above the digit, which depends on the layout.

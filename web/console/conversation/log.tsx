@@ -73,7 +73,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             key={row.key}
             item={row.item}
             isLast={row.isLast}
-            hasState={row.hasState}
+            showsDeliveryState={row.showsDeliveryState}
             people={people}
             me={me.agent}
             visitor={name}
@@ -81,8 +81,8 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             conversation={conversation}
             canWrite={conversation.isMine}
             link={state.view?.link}
-            isPlain={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
-            isFound={row.item.seq === found}
+            isUnencrypted={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
+            isHighlighted={row.item.seq === found}
             onCanned={onCanned}
           />
         ),

@@ -27,7 +27,7 @@ interface MessageProps {
   item: MessageItem
   isLast: boolean
   /** Whether to show the delivery state, which only the agent's newest message has. */
-  hasState: boolean
+  showsDeliveryState: boolean
   people: readonly Person[]
   me: string
   visitor: string
@@ -37,19 +37,19 @@ interface MessageProps {
   /** Messages on a messaging platform cannot be edited, unsent or reacted to. */
   link: ChannelLink | null | undefined
   /** Whether this message is the search result or mention that the agent opened. */
-  isFound: boolean
+  isHighlighted: boolean
   /** Whether this is an unencrypted message in an encrypted conversation. */
-  isPlain: boolean
+  isUnencrypted: boolean
   onCanned: (text: string) => void
 }
 
 export const Message = memo((props: MessageProps) => {
-  const { item, isFound } = props
+  const { item, isHighlighted } = props
   const t = useWords()
   const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, t)
   const at = timeFormats(t.locale).clock(item.at)
-  const sr = <span class="sr-only">{`${name}, ${at}: `}</span>
+  const screenReaderLabel = <span class="sr-only">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     const { conversation, people, me } = props
     return (
@@ -60,8 +60,8 @@ export const Message = memo((props: MessageProps) => {
         author={name}
         time={at}
         isMine={item.agent === me}
-        isFound={isFound}
-        isPlain={props.isPlain}
+        isHighlighted={isHighlighted}
+        isUnencrypted={props.isUnencrypted}
       />
     )
   }
@@ -69,10 +69,10 @@ export const Message = memo((props: MessageProps) => {
   return (
     <li
       id={`said-${item.seq}`}
-      class={`message ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isFound ? 'highlighted' : ''}`}
-      aria-current={isFound || undefined}
+      class={`message ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
+      aria-current={isHighlighted || undefined}
     >
-      {sr}
+      {screenReaderLabel}
       {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
       <div class="message-parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
@@ -91,7 +91,7 @@ export const Message = memo((props: MessageProps) => {
         <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
       <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
-      {props.isPlain && <p class="meta">{t('e2e.plain')}</p>}
+      {props.isUnencrypted && <p class="meta">{t('e2e.plain')}</p>}
       <MessageFooter {...props} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
@@ -189,7 +189,7 @@ function MessageMenu({ item, conversation, isMine, isLinked, onTranslate, onCann
               ))}
             </div>
           )}
-          <MenuItem icon={reply} onPick={() => screen.composer?.answer(item)}>
+          <MenuItem icon={reply} onPick={() => screen.composer?.quote(item)}>
             {t('message.reply')}
           </MenuItem>
           {item.from === 'visitor' && item.text && !item.encryption && screen.desk.assist.availability.isOn && (
@@ -250,7 +250,7 @@ function Reactions({
 }
 
 function MessageFooter(props: MessageProps & { name: string; at: string }) {
-  const { item, isLast, hasState, name, at, me } = props
+  const { item, isLast, showsDeliveryState, name, at, me } = props
   const t = useWords()
   if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.conversation} />
   if (item.delivery === 'sending') {
@@ -262,10 +262,10 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
     )
   }
   if (item.bot) return <BotFooter bot={item.bot} record={item.record} at={at} />
-  if (item.outbound || (!isLast && !hasState)) return null
-  const about =
+  if (item.outbound || (!isLast && !showsDeliveryState)) return null
+  const promptLabel =
     item.kind === 'prompt' ? ` · ${t(item.agent ? 'conversation.invitation' : 'conversation.sent_by_trigger')}` : ''
-  if (hasState) {
+  if (showsDeliveryState) {
     return (
       <p class="meta">
         <Icon path={item.delivery === 'read' ? checks : check} size={14} />
@@ -275,7 +275,7 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
   }
   return (
     <p class="meta" dir="auto">
-      {item.agent === me ? at : `${shortName(name)} · ${at}${about}`}
+      {item.agent === me ? at : `${shortName(name)} · ${at}${promptLabel}`}
     </p>
   )
 }

@@ -20,31 +20,36 @@ interface NoteProps {
   author: string
   time: string
   isMine: boolean
-  isFound: boolean
-  isPlain: boolean
+  isHighlighted: boolean
+  isUnencrypted: boolean
 }
 
 /** A private note. Its author edits it in place, so its text never enters the composer. */
-export function Note({ item, conversation, people, author, time, isMine, isFound, isPlain }: NoteProps) {
+export function Note({ item, conversation, people, author, time, isMine, isHighlighted, isUnencrypted }: NoteProps) {
   const t = useWords()
   const root = useRef<HTMLLIElement>(null)
   const [action, setAction] = useState<'edit' | 'delete' | null>(null)
   const canChange = isMine && item.seq !== null && !item.isRecalled
   const isUnreadable = item.encryption === 'unreadable' && !item.isRecalled
   const done = () => {
-    // The focus stays on the note. In the composer, the agent's next words could go to the visitor.
+    // Keep the focus on the note. If the composer got it, the agent might send private text to the visitor.
     if (root.current?.contains(document.activeElement)) root.current.focus()
     setAction(null)
   }
   return (
-    <li ref={root} tabIndex={-1} class={`note ${isFound ? 'highlighted' : ''}`} aria-current={isFound || undefined}>
+    <li
+      ref={root}
+      tabIndex={-1}
+      class={`note ${isHighlighted ? 'highlighted' : ''}`}
+      aria-current={isHighlighted || undefined}
+    >
       {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
       <div class="note-body">
         <p>
           <b dir="auto">{author}</b>{' '}
           <small>
             {t('conversation.private_note')} · {t('conversation.team_only')} · {time}
-            {isPlain && ` · ${t('e2e.plain')}`}
+            {isUnencrypted && ` · ${t('e2e.plain')}`}
             {item.isEdited && !item.isRecalled && ` · ${t('chat.edited')}`}
           </small>
         </p>
@@ -70,7 +75,7 @@ export function Note({ item, conversation, people, author, time, isMine, isFound
         <MenuButton label={t('note.actions')} icon={more} buttonClass="icon-button small">
           {() => (
             <>
-              {!item.encryption && !isPlain && (
+              {!item.encryption && !isUnencrypted && (
                 <MenuItem icon={pen} onPick={() => setAction('edit')}>
                   {t('message.edit')}
                 </MenuItem>

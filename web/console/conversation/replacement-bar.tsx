@@ -4,7 +4,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { EntryLinks } from './entry-links.tsx'
 import type { ReplacementState } from './use-replacement.ts'
 
-/** Names the sources of an inserted text, and offers to restore the agent's own. */
+/** Lists the sources of an inserted text, and offers to restore what the agent had typed. */
 export function ReplacementBar({ replacement, onUndo }: { replacement: ReplacementState; onUndo: () => void }) {
   const t = useWords()
   const { current, canUndo } = replacement

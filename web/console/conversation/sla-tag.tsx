@@ -17,7 +17,7 @@ export function SlaTag({ state: { session, view } }: { state: ConversationState 
   const [sla, setSla] = useState<LineView['sla']>()
   const reloadedAt = useNow(RELOAD_MS)
   const canBeDue = view !== null && view.state !== 'closed' && view.state !== 'bot'
-  // The open conversation need not be in the list that is shown.
+  // Fetch the deadline here, because the open conversation may not be in the current list.
   useEffect(() => {
     if (!canBeDue) return setSla(undefined)
     let isCurrent = true

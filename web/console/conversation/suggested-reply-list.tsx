@@ -12,7 +12,7 @@ interface SuggestedReplyListProps {
   onHide: () => void
 }
 
-/** These appear automatically, so they are part of the composer: a popup would cover the visitor's question. */
+/** Lists suggested replies inside the composer. They appear automatically, and a popup would cover the question. */
 export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyListProps) {
   const t = useWords()
   return (

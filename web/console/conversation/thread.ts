@@ -6,7 +6,7 @@ import type { ActivityItem, MessageItem, TimelineItem } from '../desk/timeline.t
 export type ThreadRow =
   | { kind: 'day'; key: string; at: number }
   | { kind: 'activity'; key: string; item: ActivityItem }
-  | { kind: 'message'; key: string; item: MessageItem; isLast: boolean; hasState: boolean }
+  | { kind: 'message'; key: string; item: MessageItem; isLast: boolean; showsDeliveryState: boolean }
 
 /** Messages that are closer together than this share one timestamp. */
 const GROUP_GAP_MS = 5 * 60_000
@@ -23,7 +23,13 @@ export function buildThread(items: readonly TimelineItem[], me: string, now = Da
     if (item.kind === 'activity') rows.push({ kind: 'activity', key: item.key, item })
     else {
       const next = items[at + 1]
-      rows.push({ kind: 'message', key: item.key, item, isLast: !isSameGroup(item, next), hasState: item === newest })
+      rows.push({
+        kind: 'message',
+        key: item.key,
+        item,
+        isLast: !isSameGroup(item, next),
+        showsDeliveryState: item === newest,
+      })
     }
   })
   return rows
@@ -52,10 +58,10 @@ export function pastConversations(items: readonly TimelineItem[]): PastConversat
   let open: PastConversation | null = null
   for (const item of items) {
     if (item.kind === 'activity') {
-      if (item.what === 'closed' && open) past.unshift(open)
-      if (item.what === 'closed') open = null
-      if (item.what === 'reopened') open = past.shift() ?? null
-      if (item.what === 'rated' && past[0]) past[0].score = item.event.score ?? null
+      if (item.activity === 'closed' && open) past.unshift(open)
+      if (item.activity === 'closed') open = null
+      if (item.activity === 'reopened') open = past.shift() ?? null
+      if (item.activity === 'rated' && past[0]) past[0].score = item.event.score ?? null
     } else if (item.from === 'visitor' && item.seq !== null) {
       open ??= { seq: item.seq, at: item.at, text: item.text || (item.files[0]?.name ?? ''), score: null }
     }

@@ -13,7 +13,7 @@ export async function downloadTranscript(desk: Desk, session: string, t: Console
   if (page) saveFile(`${session.slice(0, 8)}.html`, page)
 }
 
-/** It omits notes, because transcripts are sent to customers. */
+/** Builds the transcript in the browser. It omits notes, because transcripts are sent to customers. */
 async function localTranscript(desk: Desk, session: string, t: ConsoleTranslator): Promise<Blob> {
   const conversation = desk.conversation(session)
   await conversation.loadBackTo(1)

@@ -14,7 +14,7 @@ export function Translation({ session, text, onClose }: { session: string; text:
       {call?.status === 'failed' ? (
         <AssistError detail={call.detail} />
       ) : (
-        // The key replaces the element at the end, so that screen readers announce the translation once.
+        // The key changes when the translation is complete, so that screen readers announce it once.
         <p key={call?.status} class="message-bubble" aria-hidden={isRunning}>
           <span class="text" dir="auto">
             {call?.text || '…'}

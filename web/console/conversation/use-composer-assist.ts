@@ -1,7 +1,7 @@
 // Invariant: an assist result reaches only the draft that the call started from, and only if that is unchanged.
 // The text streams into a preview, so Enter can never send half of it.
 import { useLayoutEffect } from 'preact/hooks'
-import { toTyped } from '../../ui/markdown-parser.ts'
+import { toComposerText } from '../../ui/markdown-parser.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { factOf } from '../desk/inbox-row.ts'
 import { useAssistCall, useHasAssist } from '../use-assist.ts'
@@ -30,9 +30,9 @@ export function useComposerAssist(
     run(task: AssistTask) {
       const request = isOn && assistRequest(task, input)
       if (!request) return
-      // Drafts are written from entries, which are Markdown.
+      // A draft is based on knowledge base entries, which are Markdown.
       void start(request, (result, sources) =>
-        replacement.replace(task === 'draft' ? toTyped(result) : result, sources),
+        replacement.replace(task === 'draft' ? toComposerText(result) : result, sources),
       )
     },
   }

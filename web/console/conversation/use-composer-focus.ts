@@ -28,8 +28,8 @@ export function useComposerFocus(
         // Focus synchronously, so that the next keystroke is text and does not trigger a shortcut.
         field.current?.focus()
       },
-      answer(item) {
-        composer.selectTarget({ kind: 'answer', item })
+      quote(item) {
+        composer.selectTarget({ kind: 'quote', item })
         focusLater()
       },
       edit(item) {

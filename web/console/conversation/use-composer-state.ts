@@ -1,6 +1,6 @@
 // The composer's state. Two invariants keep a note from reaching the customer:
 // - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
-// - Each way to send reads only its own draft and its own uploads. A note is edited in the log, not here.
+// - Each send function reads only its own draft and its own uploads. A note is edited in the log, not here.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
@@ -10,8 +10,8 @@ import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
 
-/** A message that is being answered or edited. */
-export type Target = { kind: 'answer' | 'edit'; item: MessageItem }
+/** A message that is being quoted in a reply, or edited. */
+export type Target = { kind: 'quote' | 'edit'; item: MessageItem }
 
 export type ComposerState = ReturnType<typeof useComposerState>
 
@@ -21,7 +21,7 @@ export function useComposerState(conversation: Conversation) {
   const { desk } = screen
   const { drafts } = desk
   const { session } = conversation
-  const { claimed } = useStore(screen)
+  const { claimedSession } = useStore(screen)
   const draft = useDraft(session)
   const lost = { reply: useLostFiles(conversation, 'reply', draft), note: useLostFiles(conversation, 'note', draft) }
   const [target, setTarget] = useState<Target | null>(null)
@@ -31,7 +31,7 @@ export function useComposerState(conversation: Conversation) {
   const canReply = conversation.isMine || canInvite
   const hasReply = draft.reply !== '' || conversation.state.uploads.reply.length > 0
   const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
-  const mode: Mode = draft.isNote || (opensAsNote && claimed !== session) ? 'note' : 'reply'
+  const mode: Mode = draft.isNote || (opensAsNote && claimedSession !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
   const canAttach = field === 'note' || (field === 'reply' && conversation.isMine)
   useEffect(() => () => conversation.setTyping(false), [conversation])
@@ -78,7 +78,7 @@ export function useComposerState(conversation: Conversation) {
     if (!conversation.isMine || !conversation.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined }))
       return
     clear('reply')
-    setTarget(was => (was === target ? null : was))
+    setTarget(previous => (previous === target ? null : previous))
   }
 
   return {
@@ -128,7 +128,7 @@ export function useComposerState(conversation: Conversation) {
   }
 }
 
-/** Records the names of a field's files in the draft, and returns those that an earlier page had attached. */
+/** Records the names of a field's files in the draft, and returns those whose files were lost in a reload. */
 function useLostFiles(conversation: Conversation, mode: Mode, draft: Draft) {
   const { drafts } = useScreen().desk
   const attached = conversation.state.uploads[mode].flatMap(({ name, failure }) => (failure ? [] : [name]))

@@ -15,19 +15,19 @@ export type ReplacementState = ReturnType<typeof useReplacement>
 export function useReplacement(composer: ComposerState) {
   const [last, setLast] = useState<Replacement | null>(null)
   const { field, text } = composer
-  useEffect(() => setLast(was => (was?.field === field && text ? was : null)), [field, text === ''])
+  useEffect(() => setLast(previous => (previous?.field === field && text ? previous : null)), [field, text === ''])
   const current = last?.field === field && text ? last : null
   return {
     current,
-    /** Undo would discard what the agent has typed since. */
+    /** False once the agent edits the text, because undo would discard those edits. */
     canUndo: current?.after === text,
     /** Applies to the draft that was shown when this function was created, and only if its text is unchanged. */
     replace(after: string, sources: readonly string[]) {
-      composer.update(now => (now === text ? after : now))
+      composer.update(latest => (latest === text ? after : latest))
       setLast({ field, before: text, after, sources })
     },
     undo() {
-      if (current) composer.update(now => (now === current.after ? current.before : now))
+      if (current) composer.update(latest => (latest === current.after ? current.before : latest))
       setLast(null)
     },
   }

@@ -27,7 +27,7 @@ export function useSuggestions(
 ): Suggestions | null {
   const { replies, account } = useScreen().desk
   const { people } = useDesk()
-  const [, setLoaded] = useState(replies.known)
+  const [, setLoaded] = useState(replies.cached)
   const [at, setAt] = useState(0)
   const [closed, setClosed] = useState('')
   const typedQuery = queryAtCaret(text, caret, mode)
@@ -39,18 +39,18 @@ export function useSuggestions(
   }, [queryKey])
   useEffect(() => setAt(0), [queryKey, activeQuery?.query])
   if (!activeQuery || closed === queryKey) return null
-  const values = { view, site: account.site, username: account.name, displayName: replies.known.displayName }
-  const choices = findSuggestions(activeQuery, { ...replies.known, people }).map(choice =>
+  const values = { view, site: account.site, username: account.name, displayName: replies.cached.displayName }
+  const choices = findSuggestions(activeQuery, { ...replies.cached, people }).map(choice =>
     choice.canned ? { ...choice, text: fillVariables(choice.text, values) } : choice,
   )
-  // Text such as `1/2` or a path is not a query, so an empty list would be in the way.
+  // Text such as `1/2` or a path is not a query, so do not show an empty list for it.
   if (choices.length === 0 && (activeQuery.query || activeQuery.isInSentence)) return null
   return {
     ...activeQuery,
     choices,
     canRunMacros,
     at: Math.min(at, Math.max(0, choices.length - 1)),
-    move: by => setAt(was => (was + by + choices.length) % Math.max(1, choices.length)),
+    move: by => setAt(previous => (previous + by + choices.length) % Math.max(1, choices.length)),
     close: () => setClosed(queryKey),
   }
 }

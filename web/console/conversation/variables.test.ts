@@ -14,7 +14,7 @@ test.each([
   expect(fillVariables(text, values)).toBe(filled)
 })
 
-test('variables about the visitor are unfilled, except in code', () => {
+test('unfilled visitor variables are found, except in code', () => {
   expect(findUnfilled('Hi {{visitor.name}}')).toEqual({ variable: '{{visitor.name}}', from: 3, to: 19 })
   expect(findUnfilled('Write `{{visitor.name}}` or {{total}}')).toBeNull()
 })

@@ -24,7 +24,7 @@ export function fillVariables(text: string, { view, site, displayName, username 
   })
 }
 
-/** The first variable about the visitor that is still in the text. */
+/** Returns the first `{{visitor.*}}` variable that has not been filled in. */
 export function findUnfilled(text: string): { variable: string; from: number; to: number } | null {
   for (const { 1: variable, index } of text.matchAll(CODE_OR_UNFILLED)) {
     if (variable) return { variable, from: index, to: index + variable.length }

@@ -22,8 +22,9 @@ function summarize(items: readonly TimelineItem[]): Summary[] {
   for (const item of items) {
     const last = all[all.length - 1]
     if (item.kind === 'activity') {
-      if (last && (item.what === 'closed' || item.what === 'reopened')) last.isClosed = item.what === 'closed'
-      if (last && item.what === 'rated') last.score = item.event.score ?? null
+      if (last && (item.activity === 'closed' || item.activity === 'reopened'))
+        last.isClosed = item.activity === 'closed'
+      if (last && item.activity === 'rated') last.score = item.event.score ?? null
     } else if (item.kind === 'message' && item.seq !== null && (!last || last.isClosed)) {
       const text = item.text || (item.files[0]?.name ?? '')
       all.push({ seq: item.seq, at: item.at, text, isClosed: false, score: null })

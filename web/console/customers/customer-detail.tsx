@@ -26,7 +26,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
   const state = useStore(conversation)
   const online = usePresence(session) ?? null
   const [isMerging, setMerging] = useState(false)
-  const view: ProfileView | null = state.isGone ? null : state.view
+  const view: ProfileView | null = state.isNotFound ? null : state.view
   useEffect(() => {
     // The cached conversation may be stale.
     if (state.view) void conversation.refresh()
@@ -51,7 +51,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
           </button>
         )}
       </header>
-      {state.isGone && <p class="empty">{t('customers.not_found')}</p>}
+      {state.isNotFound && <p class="empty">{t('customers.not_found')}</p>}
       {view && (
         <div class="customer">
           <div class="visitor-panel">

@@ -13,7 +13,7 @@ const QUERY_BYTES_MAX = 128
 export const customerName = ({ session, name, email, phone, user }: Customer, t: ConsoleTranslator) =>
   visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
 
-/** The site's own visitor attributes. Sites could define `phone` before it was built in. */
+/** The site's own visitor attributes. It skips `phone`, which older sites defined before it was built in. */
 export async function fetchAttributes(api: Pick<SiteApi, 'get'>): Promise<AttributeView[]> {
   const { attributes } = await api.get<{ attributes: AttributeView[] }>('attributes')
   return attributes.filter(({ whose, name }) => whose === 'visitor' && name !== 'phone')

@@ -72,17 +72,17 @@ export async function readCustomers(
   attributes: readonly AttributeView[],
   t: (key: CustomerKey) => string,
 ): Promise<ImportFile> {
-  const ownColumns = attributes.map(attribute => ({
+  const customColumns = attributes.map(attribute => ({
     key: keyOf(attribute),
     names: [attribute.title, attribute.name].map(normalizeHeader).filter(Boolean),
   }))
   // A custom attribute such as "Mobile" takes precedence over a built-in field's alias, but not over its export header.
-  const ownNames = new Set(ownColumns.flatMap(({ names }) => names))
+  const customNames = new Set(customColumns.flatMap(({ names }) => names))
   const columns: Column[] = Object.entries(HEADERS).map(([key, names]) => ({
     key,
-    names: names.split(' ').filter((name, at) => !ownNames.has(name) || (at === 0 && key in TITLES)),
+    names: names.split(' ').filter((name, at) => !customNames.has(name) || (at === 0 && key in TITLES)),
   }))
-  const { rows: all, faults, headers, ignored, delimiter } = await readTable(text, [...columns, ...ownColumns])
+  const { rows: all, faults, headers, ignored, delimiter } = await readTable(text, [...columns, ...customColumns])
   if (!IDENTIFIERS.some(key => headers.has(key))) return failedFile({ row: null, text: 'csv.no_header' })
 
   const used = attributes.filter(attribute => headers.has(keyOf(attribute)))
@@ -92,8 +92,8 @@ export async function readCustomers(
   const pause = yieldEvery()
   for (const { row, cells } of all) {
     const result = toCustomer(cells, { headers, attributes: used, delimiter })
-    const fault = 'text' in result ? result : checkIdentity(result, row, seen)
-    if (fault) rejected.push({ row, cells, ...fault })
+    const rowError = 'text' in result ? result : checkIdentity(result, row, seen)
+    if (rowError) rejected.push({ row, cells, ...rowError })
     else rows.push({ row, cells, customer: result as NewCustomer })
     if (row % 256 === 0) await pause()
   }
@@ -105,7 +105,7 @@ export async function readCustomers(
   return { rows, rejected, headers, ignored, preview }
 }
 
-type Fault = Pick<Rejection, 'text' | 'placeholders'>
+type RowError = Pick<Rejection, 'text' | 'placeholders'>
 
 interface Layout {
   headers: ReadonlyMap<string, string>
@@ -118,8 +118,8 @@ const singleLine = (text = '') => text.replace(/\s+/g, ' ')
 const encoder = new TextEncoder()
 const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder.encode(text).length > VALUE_BYTES_MAX
 
-function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Layout): NewCustomer | Fault {
-  const fault = (text: CustomerKey, key: string): Fault => ({
+function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Layout): NewCustomer | RowError {
+  const rowError = (text: CustomerKey, key: string): RowError => ({
     text,
     placeholders: { name: shorten(headers.get(key) ?? key), value: shorten(cells[key] ?? ''), n: VALUE_BYTES_MAX },
   })
@@ -127,34 +127,34 @@ function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Lay
   for (const field of FIELDS) {
     const value = expandExponent(normalizeContact(field, singleLine(field === 'name' ? fullName(cells) : cells[field])))
     if (!value) continue
-    if (isTooLong(value)) return fault('import.too_long', field)
-    if (ROUNDED.test(value)) return fault('import.rounded', field)
-    if (field === 'email' && !EMAIL.test(value)) return fault('import.invalid_email', field)
-    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return fault('import.invalid_phone', field)
-    // Programs that take a phone number for a decimal number append ".0".
+    if (isTooLong(value)) return rowError('import.too_long', field)
+    if (ROUNDED.test(value)) return rowError('import.rounded', field)
+    if (field === 'email' && !EMAIL.test(value)) return rowError('import.invalid_email', field)
+    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return rowError('import.invalid_phone', field)
+    // Programs that treat a phone number as a decimal number append ".0".
     customer[field] = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
   }
   for (const attribute of attributes) {
     const key = keyOf(attribute)
     const cell = singleLine(cells[key])
     if (!cell) continue
-    if (isTooLong(cell)) return fault('import.too_long', key)
+    if (isTooLong(cell)) return rowError('import.too_long', key)
     const value = parseAttribute(attribute, cell, delimiter)
-    if (value === null) return fault(`import.invalid_${attribute.type}` as CustomerKey, key)
+    if (value === null) return rowError(`import.invalid_${attribute.type}` as CustomerKey, key)
     customer.attributes = { ...customer.attributes, [attribute.name]: value }
   }
   return customer
 }
 
 function fullName({ name, given = '', family = '' }: Row['cells']): string {
-  // Beside a column of first names, "Name" holds the last name.
+  // If the file also has a first name column, "Name" holds the last name.
   if (name && (!given || family || name.includes(given))) return name
   const last = family || name || ''
   return HAN.test(last + given) ? last + given : `${given} ${last}`
 }
 
-/** A second row for the same customer would silently overwrite the first. */
-function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, number>): Fault | null {
+/** Rejects a row without an identifier, and a duplicate, which would silently overwrite the earlier row. */
+function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, number>): RowError | null {
   const field = IDENTIFIERS.find(each => customer[each])
   if (!field) return { text: 'import.no_identity' }
   const value = customer[field] ?? ''

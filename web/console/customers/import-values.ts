@@ -17,7 +17,7 @@ export function parseAttribute({ type, options }: AttributeView, cell: string, d
 
 const fold = (text: string) => toHalfWidth(text).toLowerCase()
 
-/** Writes out a number such as 2.5000E+04, unless digits were lost when it was rounded. */
+/** Expands scientific notation such as 2.5000E+04, unless rounding has dropped digits. */
 export function expandExponent(text: string): string {
   const [, whole = '', fraction = '', exponent] = /^(-?\d)[.,](\d+)e\+(\d+)$/i.exec(text) ?? []
   const places = Number(exponent)

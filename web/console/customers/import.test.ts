@@ -124,7 +124,7 @@ describe('exporting', () => {
   it.each([
     ['en', { ...consoleEn, ...visitorEn, ...customersEn }],
     ['zh-CN', { ...consoleZhCN, ...visitorZhCN, ...customersZhCN }],
-  ])('writes a file in %s without formulas that imports unchanged', async (language, words) => {
+  ])('an export in %s escapes formulas and imports unchanged', async (language, words) => {
     const details = { name: '=1+"2", 王', email: 'mei@home.example', phone: '+86 138', user: 'u1' }
     const attributes = { plan: 'Pro', balance: '-7.5' }
     const t = createTranslator(words, language) as CustomerTranslator

@@ -44,12 +44,12 @@ export class Importer extends Observable<ImportState> {
     try {
       while (this.state.processed < this.#rows.length) {
         const batch = this.#nextBatch()
-        const found = await this.#import(batch)
+        const batchRejections = await this.#import(batch)
         const { processed, rejected } = this.state
         this.#set({
           status: 'running',
           processed: processed + batch.length,
-          rejected: found.length > 0 ? [...rejected, ...found] : rejected,
+          rejected: batchRejections.length > 0 ? [...rejected, ...batchRejections] : rejected,
         })
       }
       this.#set({ status: 'done' })
@@ -67,11 +67,11 @@ export class Importer extends Observable<ImportState> {
     const rows = this.#rows.slice(this.state.processed, this.state.processed + BATCH_ROWS_MAX)
     const encoder = new TextEncoder()
     let bytes = 0
-    const tooMany = rows.findIndex(({ customer }) => {
+    const overflowIndex = rows.findIndex(({ customer }) => {
       bytes += encoder.encode(JSON.stringify(customer)).length + 1
       return bytes > BATCH_BYTES_MAX
     })
-    return tooMany > 0 ? rows.slice(0, tooMany) : rows
+    return overflowIndex > 0 ? rows.slice(0, overflowIndex) : rows
   }
 
   async #import(batch: readonly ImportRow[]): Promise<Rejection[]> {
@@ -83,16 +83,16 @@ export class Importer extends Observable<ImportState> {
     )
     const rejected: Rejection[] = []
     // Session IDs in another site's export are unknown here, so those rows are imported without them.
-    const foreign: ImportRow[] = []
+    const withoutSession: ImportRow[] = []
     for (const { index, detail } of response.rejected) {
       const { row, cells, customer } = batch[index] as ImportRow
       const { session, ...details } = customer
       if (!session || !UNKNOWN_SESSION.test(detail)) {
         rejected.push({ row, cells, text: 'import.server_rejected', placeholders: { value: detail } })
-      } else if (details.user || details.email || details.phone) foreign.push({ row, cells, customer: details })
+      } else if (details.user || details.email || details.phone) withoutSession.push({ row, cells, customer: details })
       else rejected.push({ row, cells, text: 'import.no_session' })
     }
-    return foreign.length > 0 ? [...rejected, ...(await this.#import(foreign))] : rejected
+    return withoutSession.length > 0 ? [...rejected, ...(await this.#import(withoutSession))] : rejected
   }
 
   #set(part: Partial<ImportState>) {

@@ -19,7 +19,7 @@ type Candidate = Customer & { stored: ConversationView['attributes']['visitor'] 
 type Pair = readonly [removed: Candidate, kept: Candidate]
 
 /** Why a node would refuse to merge this customer into another one. */
-function obstacleOf({ identified, user, state }: Customer) {
+function mergeBlocker({ identified, user, state }: Customer) {
   if (identified || user !== null) return 'merge.has_user'
   return state === 'closed' ? null : 'merge.is_open'
 }
@@ -47,7 +47,7 @@ function CandidatePicker({ session, onPick, onClose }: { session: string; onPick
   }
   const pick = async (picked: Customer) => {
     const [current, other] = await Promise.all([load(session), load(picked.session)])
-    onPick(obstacleOf(other) && !obstacleOf(current) ? [current, other] : [other, current])
+    onPick(mergeBlocker(other) && !mergeBlocker(current) ? [current, other] : [other, current])
   }
   const options = customers
     .filter(customer => customer.session !== session)
@@ -83,7 +83,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   const { desk } = useScreen()
   const { attributes } = useDesk()
   const [removed, kept] = pair
-  const obstacle = obstacleOf(removed)
+  const blocker = mergeBlocker(removed)
   const merge = async () => {
     const merged = await desk.api.write<Customer>('POST', `customers/${removed.session}/merge`, { into: kept.session })
     // A node copies stored details, but not always those that the visitor has only entered in a form.
@@ -113,7 +113,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   return (
     <FormDialog
       title={t('merge.title')}
-      action={obstacle ? null : t('merge.title')}
+      action={blocker ? null : t('merge.title')}
       isDanger
       isWide
       onSubmit={merge}
@@ -143,8 +143,8 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
           {t('merge.swap')}
         </button>
       </p>
-      <p class={obstacle ? 'alert' : ''} role="status">
-        {obstacle ? t(obstacle, { name: customerName(removed, t) }) : t('merge.warning')}
+      <p class={blocker ? 'alert' : ''} role="status">
+        {blocker ? t(blocker, { name: customerName(removed, t) }) : t('merge.warning')}
       </p>
     </FormDialog>
   )

@@ -22,7 +22,7 @@ export function useCustomers(query: string, after: string | null, limit: number,
     let isWanted = true
     const load = async () => {
       let found: Results = { ...NO_RESULTS, next: after }
-      // A node searches a limited number of customers per request, so rare matches take several.
+      // A node searches a limited number of customers per request, so filling a page can take several requests.
       while (found.status === 'loading') {
         const page = await fetchCustomers(api, query, found.next, limit - found.customers.length).catch(() => null)
         if (!isWanted) return

@@ -33,7 +33,7 @@ test("an error event discards the text and returns the server's explanation", as
 test('a stream that breaks off is an error', async () => {
   const { server, result } = await setUp()
   server.send({ text: 'Hel' })
-  server.breakOff()
+  server.interrupt()
   expect(await result).toEqual({ error: '' })
 })
 

@@ -6,12 +6,13 @@ import { filtersOf, matchesFilters } from './views.ts'
 
 function setUp() {
   const site = new FakeSite()
-  const held = site.add('s')
+  const session = site.add('s')
   site.visitor('s', 'How do I return it?', 60_000)
   site.bot('s', 'Within **30 days**.', { step: 'knowledge', entries: ['Returns'] })
-  const items = () => buildTimeline({ events: held.events, unsent: [], failed: [], me: 'a1', base: '', theirRead: 0 })
-  const kinds = () => items().map(item => (item.kind === 'activity' ? item.what : item.kind))
-  return { site, held, items, kinds, row: () => rowFromConversation(held.view, held.events) }
+  const items = () =>
+    buildTimeline({ events: session.events, unsent: [], failed: [], me: 'a1', base: '', visitorRead: 0 })
+  const kinds = () => items().map(item => (item.kind === 'activity' ? item.activity : item.kind))
+  return { site, session, items, kinds, row: () => rowFromConversation(session.view, session.events) }
 }
 
 const detect = (site: FakeSite, name: string, value: string) =>
@@ -24,11 +25,11 @@ test("an answer's record belongs to the answer and is not a note", () => {
 })
 
 test.each(['before', 'after'])('a handoff is one card if `queued` comes %s its record', order => {
-  const { site, held, items, kinds } = setUp()
+  const { site, session, items, kinds } = setUp()
   const { seq } = site.visitor('s', 'Order 10-2418 leaks')
   detect(site, 'order', '10-2418')
   site.handOff('s', { handoff: 'low_confidence', question_seq: seq })
-  if (order === 'after') held.events.push(...held.events.splice(-2).reverse())
+  if (order === 'after') session.events.push(...session.events.splice(-2).reverse())
   expect(kinds()).toEqual(['message', 'message', 'message', 'attribute', 'handoff'])
   expect(items().at(-1)).toMatchObject({
     handoff: { question: 'Order 10-2418 leaks', entities: [{ name: 'order', value: '10-2418' }] },
@@ -56,12 +57,12 @@ test("a bot's note is the summary after a handoff, and a normal note before it",
 })
 
 test('a conversation with a bot waits for an agent only from the handoff', () => {
-  const { site, held, row } = setUp()
+  const { site, session, row } = setUp()
   const views = () => (['bot', 'waiting', 'all'] as const).filter(id => matchesFilters(filtersOf(id, []) ?? {}, row()))
-  expect(row()).toMatchObject({ waitsSince: null, unread: 0 })
+  expect(row()).toMatchObject({ waitingSince: null, unread: 0 })
   expect(views()).toEqual(['bot'])
   site.handOff('s', { handoff: 'requested' })
-  expect(row().waitsSince).toBe(held.events.at(-1)?.ts)
+  expect(row().waitingSince).toBe(session.events.at(-1)?.ts)
   expect(views()).toEqual(['waiting', 'all'])
   expect(row()).toMatchObject({ text: 'How do I return it?', by: 'visitor' })
 })

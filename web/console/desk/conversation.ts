@@ -45,7 +45,7 @@ export interface ConversationState {
   hasEarlier: boolean
   isLoading: boolean
   /** The conversation does not exist, or the agent may not read it. */
-  isGone: boolean
+  isNotFound: boolean
   /** Undefined until the conversation has loaded. */
   isEncrypted: boolean | undefined
   /** The visitor's key, if it has changed within the conversation. Replies are blocked until the agent accepts it. */
@@ -81,12 +81,12 @@ export class Conversation extends Observable<ConversationState> {
   readonly #uploads: Record<Mode, Uploads>
   readonly #acceptedKeys = new Set<string>()
   #view: ConversationView | null = null
-  #theirRead = 0
-  #theirReceived = 0
+  #visitorRead = 0
+  #visitorReceived = 0
   #myRead = 0
   #visitorDraft: string | null = null
   #isVisitorOnline: boolean | null = null
-  #isGone = false
+  #isNotFound = false
   #isFollowed = false
   #loadingEarlier: Promise<void> | null = null
   #state: ConversationState | null = null
@@ -97,7 +97,7 @@ export class Conversation extends Observable<ConversationState> {
   #refreshing: Promise<void> | null = null
   #isOutdated = false
   #typedAt = 0
-  #filesAt = Date.now()
+  #fileUrlsLoadedAt = Date.now()
 
   constructor(session: string, options: ConversationOptions) {
     super()
@@ -114,7 +114,7 @@ export class Conversation extends Observable<ConversationState> {
     const gate: SendGate = new SendGate({
       outbox: this.#outbox,
       // If the conversation cannot be read, encryption fails and the message is shown as not sent.
-      isEncrypted: () => this.isEncrypted ?? (this.#isGone || undefined),
+      isEncrypted: () => this.isEncrypted ?? (this.#isNotFound || undefined),
       encrypt: (_, entry) => this.#encrypt(entry),
       send: sender.request,
     })
@@ -182,8 +182,8 @@ export class Conversation extends Observable<ConversationState> {
     const { unsent, failed } = this.#outbox
     const { me, base } = this.#options
     const events = this.#log.events
-    const theirRead = Math.max(this.#theirRead, this.#view?.visitor_cursor.read ?? 0)
-    const theirReceived = Math.max(this.#theirReceived, this.#view?.visitor_cursor.received ?? 0)
+    const visitorRead = Math.max(this.#visitorRead, this.#view?.visitor_cursor.read ?? 0)
+    const visitorReceived = Math.max(this.#visitorReceived, this.#view?.visitor_cursor.received ?? 0)
     return {
       session: this.session,
       view: this.#view,
@@ -193,13 +193,13 @@ export class Conversation extends Observable<ConversationState> {
         failed,
         me,
         base: base(),
-        theirRead,
-        theirReceived,
+        visitorRead,
+        visitorReceived,
         link: this.#view?.link,
       }),
       hasEarlier: this.#log.first > 1,
       isLoading: this.#loadingEarlier !== null,
-      isGone: this.#isGone,
+      isNotFound: this.#isNotFound,
       isEncrypted: this.isEncrypted,
       unacceptedKey: this.#unacceptedKey,
       visitorDraft: this.#visitorDraft,
@@ -244,10 +244,10 @@ export class Conversation extends Observable<ConversationState> {
         this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
         await this.#catchUp(this.#view.head)
         await this.#renewFiles()
-        this.#isGone = false
+        this.#isNotFound = false
       } catch (error) {
-        this.#isGone = error instanceof ApiError && !error.isTemporary
-        if (!this.#isGone) this.#refreshLater(RETRY_MS)
+        this.#isNotFound = error instanceof ApiError && !error.isTemporary
+        if (!this.#isNotFound) this.#refreshLater(RETRY_MS)
       }
       this.#changed()
     } while (this.#isOutdated)
@@ -268,13 +268,13 @@ export class Conversation extends Observable<ConversationState> {
 
   /** File URLs expire after an hour, but the console stays open all day. */
   async #renewFiles() {
-    if (!this.hasOldFiles) return
+    if (!this.hasStaleFileUrls) return
     this.#log.addHistory(await this.#fetchPage(`limit=${PAGE_MAX}`))
-    this.#filesAt = Date.now()
+    this.#fileUrlsLoadedAt = Date.now()
   }
 
-  get hasOldFiles(): boolean {
-    const isOld = Date.now() - this.#filesAt > FILES_FRESH_MS
+  get hasStaleFileUrls(): boolean {
+    const isOld = Date.now() - this.#fileUrlsLoadedAt > FILES_FRESH_MS
     return isOld && this.#log.events.some(({ attachments }) => attachments?.length)
   }
 
@@ -289,7 +289,7 @@ export class Conversation extends Observable<ConversationState> {
     )
   }
 
-  /** Retries the messages that this device had no key for, and hides those whose key it has lost. */
+  /** Decrypts the messages whose key this device has received since, and hides those whose key it has lost. */
   async decryptAgain(): Promise<void> {
     const { keyring } = this.#options.encryption.state
     const stale = this.#log.events.filter(
@@ -380,8 +380,8 @@ export class Conversation extends Observable<ConversationState> {
 
   handleFrame({ cursor, typing, presence }: ServerFrame): void {
     if (cursor?.from.kind === 'visitor') {
-      this.#theirRead = Math.max(this.#theirRead, cursor.read ?? 0)
-      this.#theirReceived = Math.max(this.#theirReceived, cursor.received ?? 0)
+      this.#visitorRead = Math.max(this.#visitorRead, cursor.read ?? 0)
+      this.#visitorReceived = Math.max(this.#visitorReceived, cursor.received ?? 0)
     } else if (cursor) this.#myRead = Math.max(this.#myRead, cursor.read ?? 0)
     if (typing?.from.kind === 'visitor') {
       this.#setVisitorDraft(typing.on ? (typing.draft ?? '') : null)
@@ -446,7 +446,7 @@ export class Conversation extends Observable<ConversationState> {
     await this.refresh()
   }
 
-  /** Sends the channel's approved message, which is allowed after the reply window. */
+  /** Sends the channel's approved template, which is allowed after the reply window has closed. */
   async sendTemplate(): Promise<void> {
     await this.#options.api.write('POST', `conversations/${this.session}/template`)
   }

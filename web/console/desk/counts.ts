@@ -22,10 +22,10 @@ export interface CountsState {
   /** The saved views that can be counted, by name. */
   saved: Readonly<Record<string, Count>>
   /** The visitors who have a page open. Null until the first response. */
-  onSite: Count | null
+  onlineVisitors: Count | null
 }
 
-export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved: {}, onSite: null }
+export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved: {}, onlineVisitors: null }
 
 /** Changes trigger a refresh, but polling is still needed because conversations become at risk as time passes. */
 const POLL_MS = 15_000
@@ -86,8 +86,8 @@ export class Counts {
     const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
     // Saved views are counted less often, but the start and the end of an outage affect them too.
     if (siteAccuracy !== this.#state.siteAccuracy) this.#savedAt = 0
-    const onSite = online ? countOf(online.count, online.partial) : markStale(this.#state.onSite)
-    this.#update({ ...(site && { site }), siteAccuracy, onSite })
+    const onlineVisitors = online ? countOf(online.count, online.partial) : markStale(this.#state.onlineVisitors)
+    this.#update({ ...(site && { site }), siteAccuracy, onlineVisitors })
     this.#update({ saved: await this.#countSaved() })
     this.#schedule(pollInterval(this.isPollingOnly || siteAccuracy !== 'exact' ? POLL_MS_MIN : POLL_MS))
   }

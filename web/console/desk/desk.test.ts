@@ -59,7 +59,7 @@ test('an accepted offer loads the conversation from its first message', async ()
   expect(desk.state.offers).toEqual([offer])
   expect(await run(desk.accept(offer))).toBe(true)
   expect(desk.state.offers).toEqual([])
-  expect(desk.state.mine.map(({ session, line }) => [session, line?.text])).toEqual([['s1', 'My tent leaks']])
+  expect(desk.state.mine.map(({ session, row }) => [session, row?.text])).toEqual([['s1', 'My tent leaks']])
   desk.stop()
 })
 
@@ -92,7 +92,7 @@ test("a transferred conversation's row has the earlier messages", async () => {
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(500)
   const { ts } = site.sessions.get('s1')?.events[0] ?? {}
-  expect(desk.state.mine[0]?.line).toMatchObject({ text: 'My tent leaks', unread: 1, waitsSince: ts })
+  expect(desk.state.mine[0]?.row).toMatchObject({ text: 'My tent leaks', unread: 1, waitingSince: ts })
   desk.stop()
 })
 
@@ -133,7 +133,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
         if (roll < 0.1) desk.conversation('s1').sendNote(`${step}`)
         else desk.conversation('s1').sendMessage(`${step}`)
       } else if (roll < 0.75) site.visitor('s1', `v${step}`)
-      else if (roll < 0.85) site.cut(random() < 0.5)
+      else if (roll < 0.85) site.disconnect(random() < 0.5)
       else if (roll < 0.95) site.isDown = false
       else {
         desk.stop()
@@ -209,8 +209,8 @@ test('a missed offer explains why the agent is away', async () => {
   await vi.advanceTimersByTimeAsync(5000)
   site.updateSeat({ state: 'away', offers: [] })
   await vi.advanceTimersByTimeAsync(10)
-  expect(desk.state).toMatchObject({ seat: 'away', hasMissed: true })
+  expect(desk.state).toMatchObject({ seat: 'away', hasMissedOffer: true })
   await run(desk.setSeat('online'))
-  expect(desk.state).toMatchObject({ seat: 'online', hasMissed: false })
+  expect(desk.state).toMatchObject({ seat: 'online', hasMissedOffer: false })
   desk.stop()
 })

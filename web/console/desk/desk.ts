@@ -44,8 +44,8 @@ const PEOPLE_EVERY_MS = 60_000
 /** The delay between a change and the refresh that follows it, which gives the server time to apply the change. */
 const REFRESH_DELAY_MS = 300
 /** For this long after an undo or an invitation, an offer of that conversation is accepted automatically. */
-const UNDONE_MS = 20_000
-const INVITED_MS = 600_000
+const AUTO_ACCEPT_AFTER_UNDO_MS = 20_000
+const AUTO_ACCEPT_AFTER_INVITE_MS = 600_000
 
 export interface DeskState {
   connection: 'connecting' | 'online' | 'offline'
@@ -53,8 +53,8 @@ export interface DeskState {
   seat: Seat['state']
   offers: readonly Offer[]
   mentions: readonly { session: string; seq: number }[]
-  /** The agent's conversations, unordered. `line` is undefined until the conversation has loaded. */
-  mine: readonly { session: string; line: InboxRow | undefined }[]
+  /** The agent's conversations, unordered. `row` is undefined until the conversation has loaded. */
+  mine: readonly { session: string; row: InboxRow | undefined }[]
   /** Null until the first response. */
   site: DeskView | null
   people: readonly Person[]
@@ -64,14 +64,14 @@ export interface DeskState {
   /** The site or one of its teams has a response target. */
   hasSla: boolean
   /** The agent's status was set to Away because they missed an offer. */
-  hasMissed: boolean
+  hasMissedOffer: boolean
   /** Whether the agent's seat has been received from the server. Until then, `mine` is not known. */
-  isSeated: boolean
-  /** When the open password link for this account expires, or null if there is none. */
+  isSeatLoaded: boolean
+  /** When the pending password link for this account expires, or null if there is none. */
   passwordLinkExpiresMs: number | null
 }
 
-/** Receives the changes to all conversations of the site, whoever they are assigned to. */
+/** Receives the changes to all conversations of the site, regardless of assignee. */
 export interface InboxSubscriber {
   onChanges(changes: InboxChanges): void
   /** Reports whether changes are being pushed. Changes may have been missed before each `true`. */
@@ -91,7 +91,7 @@ export interface DeskOptions {
   nodes: readonly string[]
   store?: Store
   connect?: Connect
-  /** `isForced`: the server ended the login, not the agent. */
+  /** `isForced` is true if the server signed the agent out. */
   onLogout(isForced: boolean): void
 }
 
@@ -114,10 +114,10 @@ export class Desk extends Observable<DeskState> {
   #watched = new Set<string>()
   #subscriber: InboxSubscriber | null = null
   /** The sessions whose offers are accepted automatically, each with its deadline. */
-  #expected = new Map<string, number>()
+  #autoAccept = new Map<string, number>()
   #state: DeskState
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
-  #peopleAt = 0
+  #peopleLoadedAt = 0
   #isLoggingOut = false
   #stopNetwork = () => {}
 
@@ -163,8 +163,8 @@ export class Desk extends Observable<DeskState> {
       labels: [],
       attributes: [],
       hasSla: false,
-      hasMissed: false,
-      isSeated: false,
+      hasMissedOffer: false,
+      isSeatLoaded: false,
       passwordLinkExpiresMs: null,
     }
   }
@@ -182,7 +182,7 @@ export class Desk extends Observable<DeskState> {
     const { agent } = await this.#loadMe()
     this.#set({ me: { agent: agent.agent, name: agent.name, role: agent.role } })
     // Viewers have no seat, so they use only HTTP.
-    if (agent.role === 'viewer') this.#set({ connection: 'online', isSeated: true })
+    if (agent.role === 'viewer') this.#set({ connection: 'online', isSeatLoaded: true })
     else this.#connection.open()
     void this.refresh()
   }
@@ -229,7 +229,7 @@ export class Desk extends Observable<DeskState> {
   /** Changes the name or photo that visitors see. Rejects with `ApiError`. */
   async changeProfile(path: string, body: object): Promise<ProfileView> {
     const profile = await this.api.write<ProfileView>('PUT', path, body)
-    this.#peopleAt = 0
+    this.#peopleLoadedAt = 0
     await this.refresh()
     return profile
   }
@@ -240,7 +240,7 @@ export class Desk extends Observable<DeskState> {
     this.#end()
   }
 
-  /** Also revokes an open password link. Rejects with `ApiError`. */
+  /** Also revokes a pending password link. Rejects with `ApiError`. */
   async logoutEverywhere(): Promise<void> {
     this.#isLoggingOut = true
     try {
@@ -265,7 +265,7 @@ export class Desk extends Observable<DeskState> {
 
   #updateMine(conversation: Conversation) {
     const { session } = conversation
-    if (conversation.isMine) this.#mine.set(session, { session, line: conversation.row })
+    if (conversation.isMine) this.#mine.set(session, { session, row: conversation.row })
     else if (!this.#mine.delete(session)) return this.#set({})
     this.#set({ mine: [...this.#mine.values()] })
   }
@@ -341,7 +341,7 @@ export class Desk extends Observable<DeskState> {
   async refresh(): Promise<void> {
     clearTimeout(this.#refreshTimer)
     void this.encryption.refresh()
-    const isPeopleDue = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
+    const isPeopleDue = Date.now() - this.#peopleLoadedAt > PEOPLE_EVERY_MS
     const [site, people, labelList, attributeList, account, sla] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
@@ -352,10 +352,10 @@ export class Desk extends Observable<DeskState> {
     ])
     if (sla) this.#set({ hasSla: hasTargets(sla) })
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
-    if (people) this.#peopleAt = Date.now()
+    if (people) this.#peopleLoadedAt = Date.now()
     // The server does not push what this agent has read on another device.
     for (const conversation of this.#conversations.values()) {
-      if ((conversation.isMine && conversation.row?.unread) || (conversation.isNeeded && conversation.hasOldFiles))
+      if ((conversation.isMine && conversation.row?.unread) || (conversation.isNeeded && conversation.hasStaleFileUrls))
         void conversation.refresh()
     }
     this.#set({
@@ -381,7 +381,7 @@ export class Desk extends Observable<DeskState> {
   // --- The seat
 
   async setSeat(state: Seat['state']): Promise<void> {
-    this.#set({ seat: state, hasMissed: false })
+    this.#set({ seat: state, hasMissedOffer: false })
     await this.api.writeWithRetry('PUT', 'me/seat', { state })
   }
 
@@ -422,7 +422,7 @@ export class Desk extends Observable<DeskState> {
       () => true,
       () => false,
     )
-    if (isDone) this.#expected.set(session, Date.now() + INVITED_MS)
+    if (isDone) this.#autoAccept.set(session, Date.now() + AUTO_ACCEPT_AFTER_INVITE_MS)
     await this.conversation(session).refresh()
     return isDone
   }
@@ -443,7 +443,7 @@ export class Desk extends Observable<DeskState> {
 
   async transfer(session: string, to: Recipient): Promise<void> {
     const conversation = this.conversation(session)
-    // The transfer's own note would be plain text.
+    // A note in the transfer request is not encrypted, so an encrypted conversation sends it separately.
     const note = conversation.isEncrypted !== false && to.note
     if (note && !conversation.sendNote(note)) throw new RangeError('the note is too long')
     await conversation.whenSent()
@@ -466,7 +466,7 @@ export class Desk extends Observable<DeskState> {
    * accepted automatically. The number 0 opens the session's first conversation.
    */
   async reopen(session: string, conversationNumber: number): Promise<void> {
-    this.#expected.set(session, Date.now() + UNDONE_MS)
+    this.#autoAccept.set(session, Date.now() + AUTO_ACCEPT_AFTER_UNDO_MS)
     const conversation = this.conversation(session)
     conversation.sendAction({ reopen: { conversation: conversationNumber } })
     await conversation.whenSent()
@@ -518,27 +518,27 @@ export class Desk extends Observable<DeskState> {
 
   #handleEvent(event: SessionEvent) {
     const conversation = this.conversation(event.session)
-    // A log that began with a transfer would lack the messages before it, and so would the conversation's row.
+    // Fetch the history first. Otherwise the log and the row would lack the messages from before a transfer.
     if (conversation.head === undefined && event.seq > 1) void conversation.refresh()
     else conversation.push(event)
   }
 
   #applySeat({ state, offers, mentions = [] }: Seat) {
-    const expected = offers.filter(({ session }) => (this.#expected.get(session) ?? 0) > Date.now())
-    for (const offer of expected) {
-      this.#expected.delete(offer.session)
+    const autoAccept = offers.filter(({ session }) => (this.#autoAccept.get(session) ?? 0) > Date.now())
+    for (const offer of autoAccept) {
+      this.#autoAccept.delete(offer.session)
       void this.accept(offer)
     }
     // Preload the conversation, because the offer shows the visitor's message and the agent is about to open it.
     for (const { session } of offers) this.conversation(session)
     const isLate = ({ until }: Offer) => until - this.api.skewMs <= Date.now() + REFRESH_DELAY_MS
-    const hasMissed = state === 'away' && this.#state.seat !== 'away' && this.#state.offers.some(isLate)
+    const hasMissedOffer = state === 'away' && this.#state.seat !== 'away' && this.#state.offers.some(isLate)
     this.#set({
-      isSeated: true,
+      isSeatLoaded: true,
       seat: state,
-      offers: offers.filter(offer => !expected.includes(offer)),
+      offers: offers.filter(offer => !autoAccept.includes(offer)),
       mentions,
-      hasMissed: hasMissed || (this.#state.hasMissed && state === 'away'),
+      hasMissedOffer: hasMissedOffer || (this.#state.hasMissedOffer && state === 'away'),
     })
     this.#refreshSoon()
   }

@@ -30,7 +30,7 @@ export class DeskEncryption extends Observable<DeviceState> {
   #agent: string
   #loading = Promise.resolve()
   #loadedAt = 0
-  #hasMissedKey = false
+  #sawUnknownKey = false
 
   constructor(api: SiteApi, store: Store, agent: string) {
     super()
@@ -41,9 +41,9 @@ export class DeskEncryption extends Observable<DeviceState> {
 
   /** Loads the keys again if they are stale. It never rejects. */
   refresh(): Promise<void> {
-    const hasKeys = this.#hasMissedKey || this.state.status !== 'none'
+    const hasKeys = this.#sawUnknownKey || this.state.status !== 'none'
     if (Date.now() - this.#loadedAt >= (hasKeys ? FRESH_WITH_KEYS_MS : FRESH_MS)) {
-      this.#hasMissedKey = false
+      this.#sawUnknownKey = false
       this.#loadedAt = Date.now()
       this.#loading = this.#load().catch(() => {
         this.#loadedAt = 0
@@ -64,7 +64,7 @@ export class DeskEncryption extends Observable<DeviceState> {
 
   decrypt: Decrypt = async (event, encrypted) => {
     if (!this.state.keyring.has(encrypted.key)) {
-      this.#hasMissedKey = true
+      this.#sawUnknownKey = true
       await this.refresh()
     }
     return this.decryptWithKnownKeys(event, encrypted)

@@ -26,7 +26,7 @@ it('a row has the waiting time and the unread count', () => {
   expect(rowFromConversation(view, events)).toMatchObject({
     text: 'Hello?',
     by: 'visitor',
-    waitsSince: 4000,
+    waitingSince: 4000,
     unread: 2,
   })
   expect(rowFromConversation(view, events, 4)).toMatchObject({ unread: 1 })
@@ -42,10 +42,10 @@ it('a row shows the edited text of the last message', () => {
 
 it('a closed conversation has no waiting time', () => {
   const { view, events } = sessionOf({ kind: 'message', from: visitor, text: 'Thanks' }, { kind: 'closed', by: fern })
-  expect(rowFromConversation(view, events)).toMatchObject({ waitsSince: null, unread: 0, state: 'closed' })
+  expect(rowFromConversation(view, events)).toMatchObject({ waitingSince: null, unread: 0, state: 'closed' })
 })
 
-it('counts conversations as nodes do', () => {
+it('numbers conversations the same way as the server', () => {
   const count = (...events: (Partial<SessionEvent> & { kind: string })[]) =>
     lastConversation(sessionOf(...events).events)
   const message = { kind: 'message', from: visitor, text: 'Hello' }

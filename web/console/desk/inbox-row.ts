@@ -24,7 +24,7 @@ export interface InboxRow {
   /** The text of the visitor's last message. */
   lastQuestion: string
   /** When the visitor started waiting for a reply. */
-  waitsSince: number | null
+  waitingSince: number | null
   /** The visitor's messages that the conversation's agent has not read. */
   unread: number
   score: number | null
@@ -48,29 +48,30 @@ export function rowFromConversation(
 ): InboxRow {
   let last: SessionEvent | undefined
   let question: SessionEvent | undefined
-  let waitsSince: number | null = null
-  let beforeClose = { at: 0, waitsSince: waitsSince as number | null }
+  let waitingSince: number | null = null
+  let beforeClose = { at: 0, waitingSince: waitingSince as number | null }
   let unread = 0
   const edits = new Map<number, string>()
   for (const event of events) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')
     if (event.kind === 'closed') {
-      beforeClose = { at: event.ts, waitsSince }
-      waitsSince = null
+      beforeClose = { at: event.ts, waitingSince }
+      waitingSince = null
     }
-    if (event.kind === 'reopened' && event.ts - beforeClose.at <= UNDO_WITHIN_MS) waitsSince ??= beforeClose.waitsSince
+    if (event.kind === 'reopened' && event.ts - beforeClose.at <= UNDO_WITHIN_MS)
+      waitingSince ??= beforeClose.waitingSince
     // The wait for an agent starts at the handoff.
-    if (event.bot?.record?.handoff) waitsSince = event.ts
+    if (event.bot?.record?.handoff) waitingSince = event.ts
     if (event.kind !== 'message') continue
     last = event
     if (event.from?.kind === 'visitor') {
-      waitsSince ??= event.ts
+      waitingSince ??= event.ts
       question = event
       if (event.seq > read) unread++
     } else if (event.from?.kind === 'agent') {
       // An agent who replies has read the earlier messages.
-      waitsSince = null
+      waitingSince = null
       unread = 0
     }
   }
@@ -95,7 +96,7 @@ export function rowFromConversation(
     author: shown?.from?.kind === 'agent' ? shown.from.id : null,
     lastQuestion: (question && edits.get(question.seq)) ?? question?.text ?? '',
     at: last?.ts ?? events.at(-1)?.ts ?? 0,
-    waitsSince: needsNoAgent ? null : waitsSince,
+    waitingSince: needsNoAgent ? null : waitingSince,
     unread: needsNoAgent ? 0 : unread,
     score: view.rating?.score ?? null,
     comment: events.filter(({ kind }) => kind === 'rated').at(-1)?.comment ?? null,
@@ -118,7 +119,7 @@ export const rowFromView = (view: LineView): InboxRow => ({
   author: view.author,
   lastQuestion: view.by === 'visitor' ? view.text : '',
   at: view.at_ms,
-  waitsSince: view.state === 'bot' ? null : view.waits_since_ms,
+  waitingSince: view.state === 'bot' ? null : view.waits_since_ms,
   unread: view.state === 'bot' ? 0 : view.unread,
   score: view.score,
   comment: view.comment ?? null,
@@ -131,11 +132,11 @@ export const rowFromView = (view: LineView): InboxRow => ({
 export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   ...own,
   team: own.team ?? listed.team,
-  sla: own.waitsSince === null ? null : (own.sla ?? listed.sla),
-  hasLeft: own.waitsSince !== null && listed.hasLeft,
+  sla: own.waitingSince === null ? null : (own.sla ?? listed.sla),
+  hasLeft: own.waitingSince !== null && listed.hasLeft,
   comment: own.comment ?? listed.comment,
   at: Math.max(own.at, listed.at),
-  waitsSince: own.waitsSince && (listed.waitsSince ?? own.waitsSince),
+  waitingSince: own.waitingSince && (listed.waitingSince ?? own.waitingSince),
 })
 
 /** Returns a detail of the visitor. A stored attribute takes precedence over a fact that their page reports. */

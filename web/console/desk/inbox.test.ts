@@ -45,7 +45,7 @@ async function open(view: ViewId) {
   await vi.advanceTimersByTimeAsync(1000)
 }
 
-const shown = () => lists.state.entries.map(({ session, line }) => `${session}: ${line?.text}`)
+const shown = () => lists.state.entries.map(({ session, row }) => `${session}: ${row?.text}`)
 
 /** Returns the rows that a node lists for the current view, as many as the console has loaded. */
 function onServer(): string[] {
@@ -97,10 +97,10 @@ test('rows of a shard without a leader stay in the list', async () => {
   setUp()
   for (const session of ['s1', 's2']) site.visitor(session, 'Hello', MINUTE)
   await open('waiting')
-  site.missing = ['s1']
+  site.unavailableSessions = ['s1']
   await vi.advanceTimersByTimeAsync(MINUTE)
   expect(shown()).toEqual(['s1: Hello', 's2: Hello'])
-  site.missing = []
+  site.unavailableSessions = []
   site.assign('s1', 'a2')
   await vi.advanceTimersByTimeAsync(3000)
   expect(shown()).toEqual(['s2: Hello'])
@@ -130,7 +130,7 @@ test("the agent's conversations resolved today are listed newest first", async (
     site.append(session, { kind: 'closed', by: { kind: 'agent', id: 'a1' } }, ago * MINUTE)
   }
   await open('mine')
-  expect(lists.state.done.map(({ session }) => session)).toEqual(['s3', 's2'])
+  expect(lists.state.resolved.map(({ session }) => session)).toEqual(['s3', 's2'])
 })
 
 test("pushes keep a partly loaded list equal to the server's", async () => {
@@ -168,7 +168,7 @@ test.each(['all', 'waiting', 'mine'] as const)('the list "%s" converges on a fau
       else if (roll < 0.6) site.assign(session, agent)
       else if (roll < 0.75) site.agent(session, `a${step}`, 0, agent)
       else if (roll < 0.85) site.append(session, { kind: 'closed', by: { kind: 'agent', id: agent } })
-      else if (roll < 0.9) site.cut(random() < 0.3)
+      else if (roll < 0.9) site.disconnect(random() < 0.3)
       else if (roll < 0.95) lists.setVisibleRange(0, Math.floor(random() * 300))
       else site.isDown = false
       await vi.advanceTimersByTimeAsync(random() * 1000)

@@ -14,13 +14,13 @@ const PAGE_MAX = 200
 const PRELOAD_ROWS = 100
 
 interface RowUpdate {
-  line: InboxRow
+  row: InboxRow
   isOwn: boolean
 }
 
 export class Inbox {
   readonly filters: Filters
-  lines: readonly InboxRow[] = []
+  rows: readonly InboxRow[] = []
   /** The number of rows in the view, or null if the server does not count them. */
   total: number | null = null
   isLoaded = false
@@ -34,7 +34,7 @@ export class Inbox {
   #next: string | null = null
   /** The last row of the last page, as it was when it loaded. The next page starts after it. */
   #lastLoaded: InboxRow | undefined
-  #wanted = 0
+  #wantedCount = 0
   #isOutdated = false
   #loading: Promise<void> | null = null
   /** The updates that arrived during the current request. They are applied again, because the response may be older. */
@@ -57,7 +57,7 @@ export class Inbox {
 
   /** Sets how many rows, counted from the first, must be loaded. */
   setVisibleCount(count: number): void {
-    this.#wanted = count + PRELOAD_ROWS
+    this.#wantedCount = count + PRELOAD_ROWS
     if (this.isLoaded) void this.#startLoading()
   }
 
@@ -68,9 +68,9 @@ export class Inbox {
   }
 
   /** Applies a change to any conversation of the site. `isOwn`: the change is local, and was not pushed by a node. */
-  applyChange(line: InboxRow, isOwn = false): void {
-    if (this.#loading) this.#updatesDuringLoad.push({ line, isOwn })
-    if (!this.#put({ line, isOwn })) return
+  applyChange(row: InboxRow, isOwn = false): void {
+    if (this.#loading) this.#updatesDuringLoad.push({ row, isOwn })
+    if (!this.#put({ row, isOwn })) return
     this.#onChange()
     void this.#startLoading()
   }
@@ -80,7 +80,7 @@ export class Inbox {
     const known = this.#bySession.get(session)
     if (!known) return
     this.#bySession.delete(session)
-    this.lines = this.lines.filter(each => each !== known)
+    this.rows = this.rows.filter(each => each !== known)
     if (this.total !== null) this.total--
     this.#onChange()
   }
@@ -93,13 +93,13 @@ export class Inbox {
   }
 
   async #loadAll() {
-    while (this.#isOutdated || (this.isLoaded && this.hasMore && this.lines.length < this.#wanted)) {
+    while (this.#isOutdated || (this.isLoaded && this.hasMore && this.rows.length < this.#wantedCount)) {
       const isReload = this.#isOutdated
       this.#isOutdated = false
       this.#updatesDuringLoad = []
       try {
         if (isReload) await this.#reload()
-        else this.#append(await this.#fetchPage(this.#next, this.#wanted - this.lines.length))
+        else this.#append(await this.#fetchPage(this.#next, this.#wantedCount - this.rows.length))
         this.hasFailed = false
       } catch {
         this.hasFailed = true
@@ -116,13 +116,13 @@ export class Inbox {
     let isPartial = false
     let total: number | null
     do {
-      const page = await this.#fetchPage(next, this.#wanted - found.length)
+      const page = await this.#fetchPage(next, this.#wantedCount - found.length)
       found.push(...page.lines.map(rowFromView))
       isPartial ||= page.partial
       ;({ next, total } = page)
-    } while (next !== null && found.length < this.#wanted)
+    } while (next !== null && found.length < this.#wantedCount)
     const sessions = new Set(found.map(({ session }) => session))
-    const missed = isPartial ? this.lines.filter(({ session }) => !sessions.has(session)) : []
+    const missed = isPartial ? this.rows.filter(({ session }) => !sessions.has(session)) : []
     const before = this.#bySession
     this.#bySession = new Map()
     this.#next = next
@@ -139,25 +139,25 @@ export class Inbox {
     this.#lastLoaded = found.at(-1) ?? this.#lastLoaded
     this.total = total
     this.isPartial ||= partial
-    const [last, first] = [this.lines.at(-1), found[0]]
+    const [last, first] = [this.rows.at(-1), found[0]]
     const isAfterLast = !last || !first || compareBy(this.#order)(last, first) < 0
     if (!isAfterLast || found.some(({ session }) => this.#bySession.has(session)))
       return this.#add(found, this.#bySession)
     // Appending avoids sorting thousands of rows again for each page.
-    for (const line of found) this.#bySession.set(line.session, line)
-    this.lines = [...this.lines, ...found]
+    for (const row of found) this.#bySession.set(row.session, row)
+    this.rows = [...this.rows, ...found]
   }
 
   /** Unchanged rows keep their identity, so that they are not rendered again. */
-  #add(lines: readonly InboxRow[], before: ReadonlyMap<string, InboxRow>) {
-    for (const line of lines) this.#bySession.set(line.session, reuseUnchanged(before.get(line.session), line))
-    this.lines = [...this.#bySession.values()].sort(compareBy(this.#order))
+  #add(rows: readonly InboxRow[], before: ReadonlyMap<string, InboxRow>) {
+    for (const row of rows) this.#bySession.set(row.session, reuseUnchanged(before.get(row.session), row))
+    this.rows = [...this.#bySession.values()].sort(compareBy(this.#order))
   }
 
-  #fetchPage(after: string | null, wanted: number): Promise<InboxPage> {
+  #fetchPage(after: string | null, wantedCount: number): Promise<InboxPage> {
     const query = queryOf(this.filters)
     query.set('sort', this.#order)
-    query.set('limit', String(Math.min(PAGE_MAX, Math.max(PAGE_MIN, wanted))))
+    query.set('limit', String(Math.min(PAGE_MAX, Math.max(PAGE_MIN, wantedCount))))
     if (after !== null) query.set('after', after)
     return this.#api.get<InboxPage>(`inbox?${query}`)
   }
@@ -165,35 +165,35 @@ export class Inbox {
   /** Inserts, moves or removes a row. Returns whether the list has changed. */
   #put(update: RowUpdate): boolean {
     if (!this.isLoaded) return false
-    const known = this.#bySession.get(update.line.session)
-    const line = reuseUnchanged(known, known && update.isOwn ? mergeRows(known, update.line) : update.line)
-    if (line === known) return false
-    const others = known ? this.lines.filter(each => each !== known) : [...this.lines]
+    const known = this.#bySession.get(update.row.session)
+    const row = reuseUnchanged(known, known && update.isOwn ? mergeRows(known, update.row) : update.row)
+    if (row === known) return false
+    const others = known ? this.rows.filter(each => each !== known) : [...this.rows]
     const compare = compareBy(this.#order)
     // A row that sorts after the loaded pages will arrive with its own page.
-    const isMatch = matchesFilters(this.filters, line, Date.now() + this.#api.skewMs)
-    const isInLoadedRange = isMatch && (!this.hasMore || !this.#lastLoaded || compare(line, this.#lastLoaded) <= 0)
+    const isMatch = matchesFilters(this.filters, row, Date.now() + this.#api.skewMs)
+    const isInLoadedRange = isMatch && (!this.hasMore || !this.#lastLoaded || compare(row, this.#lastLoaded) <= 0)
     if (!isInLoadedRange && !known) return false
-    if (isInLoadedRange) others.splice(insertionIndex(others, line, compare), 0, line)
-    if (isInLoadedRange) this.#bySession.set(line.session, line)
-    else this.#bySession.delete(line.session)
+    if (isInLoadedRange) others.splice(insertionIndex(others, row, compare), 0, row)
+    if (isInLoadedRange) this.#bySession.set(row.session, row)
+    else this.#bySession.delete(row.session)
     if (this.total !== null && !this.hasMore) this.total = others.length
     else if (this.total !== null && known && !isMatch) this.total--
-    this.lines = others
+    this.rows = others
     return true
   }
 }
 
 /** Finds the position of a row in sorted rows, by binary search. */
 function insertionIndex(
-  lines: readonly InboxRow[],
-  line: InboxRow,
+  rows: readonly InboxRow[],
+  row: InboxRow,
   compare: (a: InboxRow, b: InboxRow) => number,
 ): number {
-  let [low, high] = [0, lines.length]
+  let [low, high] = [0, rows.length]
   while (low < high) {
     const middle = (low + high) >> 1
-    if (compare(lines[middle] as InboxRow, line) < 0) low = middle + 1
+    if (compare(rows[middle] as InboxRow, row) < 0) low = middle + 1
     else high = middle
   }
   return low

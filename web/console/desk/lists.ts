@@ -33,7 +33,7 @@ import {
 
 export interface ListEntry {
   session: string
-  line: InboxRow | undefined
+  row: InboxRow | undefined
   /** The note that mentions the agent. `note` is missing until it has loaded. */
   mention?: { seq: number; note?: SessionEvent }
   /** Set in the list of online visitors. */
@@ -52,7 +52,7 @@ export interface ListState {
   /** The number of entries, including those that are not loaded yet. */
   total: number
   /** The conversations that the agent has resolved today. Only `mine` has them. */
-  done: readonly ListEntry[]
+  resolved: readonly ListEntry[]
   /** The agent's open conversations, whichever view is shown. */
   ownRows: readonly InboxRow[]
   isLoaded: boolean
@@ -63,11 +63,11 @@ export interface ListState {
   viewCounts: CountsState
 }
 
-type SearchResult = Omit<ListEntry, 'line'>
+type SearchResult = Omit<ListEntry, 'row'>
 
 /** A reload picks up missed updates, and visitors who have left the queue. */
 const RESYNC_MS = 30_000
-/** Conversations become at risk without an update. */
+/** Conversations become at risk as time passes, which the server does not push. */
 const RISK_RESYNC_MS = 10_000
 const POLL_MS = 4000
 /** The delay before an incomplete or failed list is loaded again. It grows with the duration of the request. */
@@ -89,7 +89,7 @@ export class Lists extends Observable<ListState> {
     order: 'wait',
     entries: [],
     total: 0,
-    done: [],
+    resolved: [],
     ownRows: [],
     isLoaded: false,
     hasFailed: false,
@@ -177,7 +177,7 @@ export class Lists extends Observable<ListState> {
   setVisibleRange(first: number, end: number): void {
     this.#inbox()?.setVisibleCount(end)
     if (this.#state.view === 'mine') this.#closed.setVisibleCount(end - this.#state.entries.length)
-    const visible = this.#state.entries.slice(first, end).filter(({ line, online }) => !line || online)
+    const visible = this.#state.entries.slice(first, end).filter(({ row, online }) => !row || online)
     if (visible.length) this.#rowLoader.setVisible(visible.map(({ session }) => session))
   }
 
@@ -188,14 +188,14 @@ export class Lists extends Observable<ListState> {
 
   /** Returns a session's row from whichever list or cache has it. */
   row(session: string): InboxRow | undefined {
-    const own = this.#desk.state.mine.find(each => each.session === session)?.line
+    const own = this.#desk.state.mine.find(each => each.session === session)?.row
     const listed = this.#inbox()?.get(session) ?? this.#closed.get(session)
     return own ?? listed ?? this.#rowLoader.get(session) ?? this.#desk.rowOf(session)
   }
 
   /** Returns the name of the team that a conversation is queued for or assigned to. */
   teamOf(session: string): string | null {
-    const listed = this.#allInboxes.map(inbox => inbox.get(session)).find(line => line?.team)
+    const listed = this.#allInboxes.map(inbox => inbox.get(session)).find(row => row?.team)
     const team = listed?.team ?? this.#teams.get(session)
     return this.#desk.state.site?.teams.find(each => each.team === team)?.name ?? null
   }
@@ -203,14 +203,14 @@ export class Lists extends Observable<ListState> {
   /** The site's labels, followed by any others that the loaded conversations have. */
   get labels(): readonly string[] {
     const siteLabels = this.#desk.state.labels.map(({ label }) => label)
-    const listed = this.#allInboxes.flatMap(({ lines }) => lines.flatMap(({ labels }) => labels))
+    const listed = this.#allInboxes.flatMap(({ rows }) => rows.flatMap(({ labels }) => labels))
     return [...new Set([...siteLabels, ...listed.sort()])]
   }
 
   /** Removes a reopened conversation from the resolved ones, without waiting for the server. */
   markReopened(session: string): void {
-    const line = this.row(session)
-    if (line) this.#applyOwnRow({ ...line, state: 'waiting' })
+    const row = this.row(session)
+    if (row) this.#applyOwnRow({ ...row, state: 'waiting' })
   }
 
   async loadSaved(): Promise<void> {
@@ -267,25 +267,25 @@ export class Lists extends Observable<ListState> {
     if (this.#teams.size > TEAMS_MAX) this.#teams.clear()
     for (const { session, team } of lines) this.#teams.set(session, team)
     for (const inbox of this.#allInboxes) {
-      for (const line of lines) inbox.applyChange(rowFromView(line))
+      for (const view of lines) inbox.applyChange(rowFromView(view))
       for (const session of gone) inbox.remove(session)
     }
     this.#counts.refreshSoon()
   }
 
-  #applyOwnRow(line: InboxRow) {
-    for (const inbox of this.#allInboxes) inbox.applyChange(line, true)
+  #applyOwnRow(row: InboxRow) {
+    for (const inbox of this.#allInboxes) inbox.applyChange(row, true)
   }
 
   /** Applies the agent's own changes to every list, without waiting for the server's push. */
   #syncOwnRows(mine: Desk['state']['mine']) {
     const before = this.#own
     this.#open.setVisibleCount(mine.length)
-    this.#own = new Map(mine.map(({ session, line }) => [session, line]))
-    for (const [session, line] of this.#own) if (line && line !== before.get(session)) this.#applyOwnRow(line)
+    this.#own = new Map(mine.map(({ session, row }) => [session, row]))
+    for (const [session, row] of this.#own) if (row && row !== before.get(session)) this.#applyOwnRow(row)
     for (const session of before.keys()) {
-      const { row: line } = this.#desk.conversation(session)
-      if (line && !this.#own.has(session)) this.#applyOwnRow(line)
+      const { row } = this.#desk.conversation(session)
+      if (row && !this.#own.has(session)) this.#applyOwnRow(row)
     }
     this.#changed()
   }
@@ -409,21 +409,25 @@ export class Lists extends Observable<ListState> {
 
   #computeState(): ListState {
     const { view } = this.#state
-    const { isSeated, mentions } = this.#desk.state
+    const { isSeatLoaded, mentions } = this.#desk.state
     const inbox = this.#inbox()
     if (inbox) {
       const { isLoaded, hasFailed, isPartial, hasMore } = inbox
-      const entries = inbox.lines.map(line => this.#entryOf({ session: line.session }, line))
+      const entries = inbox.rows.map(row => this.#entryOf({ session: row.session }, row))
       const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? PLACEHOLDER_ROWS : 0))
       return this.#stateWith(entries, { total, isLoaded, hasFailed, isPartial })
     }
     if (view === 'mine') {
       const isPartial = this.#open.isPartial || this.#closed.isPartial
-      return this.#stateWith(this.#ownEntries(), { done: this.#resolvedEntries(), isLoaded: isSeated, isPartial })
+      return this.#stateWith(this.#ownEntries(), {
+        resolved: this.#resolvedEntries(),
+        isLoaded: isSeatLoaded,
+        isPartial,
+      })
     }
     const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#results
     const entries = found.map(each => this.#entryOf(each, this.row(each.session)))
-    return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#resultsStatus)
+    return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeatLoaded } : this.#resultsStatus)
   }
 
   get #resultsStatus() {
@@ -431,23 +435,23 @@ export class Lists extends Observable<ListState> {
   }
 
   #stateWith(entries: readonly ListEntry[], more: Partial<ListState>): ListState {
-    const { entries: before, done } = this.#state
-    const defaults = { total: entries.length, done: [], isLoaded: false, hasFailed: false, isPartial: false }
+    const { entries: before, resolved } = this.#state
+    const defaults = { total: entries.length, resolved: [], isLoaded: false, hasFailed: false, isPartial: false }
     return {
       ...this.#state,
       ...defaults,
       ...more,
       entries: reuseIfEqual(before, entries),
-      done: reuseIfEqual(done, more.done ?? []),
+      resolved: reuseIfEqual(resolved, more.resolved ?? []),
     }
   }
 
   #computeOwnRows(): readonly InboxRow[] {
     const before = new Map(this.#state.ownRows.map(row => [row.session, row]))
-    const rows = this.#desk.state.mine.flatMap(({ session, line }) => {
+    const rows = this.#desk.state.mine.flatMap(({ session, row }) => {
       const listed = this.#open.get(session)
-      const row = line && listed ? mergeRows(listed, line) : (line ?? listed)
-      return row ? [reuseUnchanged(before.get(session), row)] : []
+      const merged = row && listed ? mergeRows(listed, row) : (row ?? listed)
+      return merged ? [reuseUnchanged(before.get(session), merged)] : []
     })
     return reuseIfEqual(this.#state.ownRows, rows)
   }
@@ -455,24 +459,24 @@ export class Lists extends Observable<ListState> {
   /** Conversations whose rows have not loaded yet come last. */
   #ownEntries(): ListEntry[] {
     const rows = [...this.#state.ownRows].sort(compareBy(this.#state.order))
-    const loading = this.#desk.state.mine.filter(({ session, line }) => !line && !this.#open.get(session))
-    return [...rows.map(line => this.#entryOf({ session: line.session }, line)), ...loading]
+    const loading = this.#desk.state.mine.filter(({ session, row }) => !row && !this.#open.get(session))
+    return [...rows.map(row => this.#entryOf({ session: row.session }, row)), ...loading]
   }
 
   #resolvedEntries(): ListEntry[] {
     const midnight = new Date().setHours(0, 0, 0, 0)
-    return this.#closed.lines
+    return this.#closed.rows
       .filter(({ session, at }) => at >= midnight && !this.#own.has(session))
-      .map(line => this.#entryOf({ session: line.session }, line))
+      .map(row => this.#entryOf({ session: row.session }, row))
   }
 
   /** Returns the same object while nothing has changed, so that its row is not rendered again. */
-  #entryOf(found: SearchResult, line: InboxRow | undefined): ListEntry {
-    const isInboxRow = !found.online && !found.mention && !found.hit && line
-    const key = isInboxRow ? line : found
+  #entryOf(found: SearchResult, row: InboxRow | undefined): ListEntry {
+    const isInboxRow = !found.online && !found.mention && !found.hit && row
+    const key = isInboxRow ? row : found
     const known = this.#entries.get(key)
-    if (known && known.line === line) return known
-    const entry = { ...found, line }
+    if (known && known.row === row) return known
+    const entry = { ...found, row }
     this.#entries.set(key, entry)
     return entry
   }

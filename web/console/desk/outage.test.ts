@@ -13,7 +13,7 @@ let desk: Desk
 let lists: Lists
 let latency_ms: number
 
-const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const advanceTime = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 const sessions = () => lists.state.entries.map(({ session }) => session).sort()
 const openCount = () => siteCount(lists.state.viewCounts, ({ open, waiting }) => open + waiting)
 
@@ -42,34 +42,34 @@ async function open(view: ViewId) {
   lists = new Lists(desk)
   lists.selectView(view)
   void desk.start()
-  await pass(1000)
+  await advanceTime(1000)
 }
 
 test.each(['all', 'mine'] as const)('the list "%s" is partial until the shard is back', async view => {
-  site.missing = ['s1', 's2']
+  site.unavailableSessions = ['s1', 's2']
   await open(view)
   expect(lists.state).toMatchObject({ isPartial: true, entries: [] })
-  site.missing = []
-  await pass(3000)
+  site.unavailableSessions = []
+  await advanceTime(3000)
   expect(lists.state.isPartial).toBe(false)
   expect(sessions()).toEqual(view === 'all' ? ['s1', 's2'] : [])
 })
 
-test('a live list notices an outage with the counts, and keeps its rows', async () => {
+test('a live list detects an outage through the counts, and keeps its rows', async () => {
   await open('all')
-  site.missing = ['s1']
-  await pass(16_000)
+  site.unavailableSessions = ['s1']
+  await advanceTime(16_000)
   expect([lists.state.isPartial, sessions()]).toEqual([true, ['s1', 's2']])
 })
 
 test('slow responses during an outage do not delay the recovery', async () => {
-  site.missing = ['s1']
+  site.unavailableSessions = ['s1']
   await open('all')
   latency_ms = 8000
-  await pass(12_000)
+  await advanceTime(12_000)
   latency_ms = 0
-  site.missing = []
-  await pass(11_000)
+  site.unavailableSessions = []
+  await advanceTime(11_000)
   expect([lists.state.isPartial, sessions()]).toEqual([false, ['s1', 's2']])
 })
 
@@ -77,18 +77,18 @@ test('counts are lower bounds during an outage, and exact after it', async () =>
   site.views = [{ name: 'queue', filters: { state: 'waiting' }, mine: true }]
   await open('all')
   const counts = () => [openCount(), lists.state.viewCounts.saved.queue]
-  site.missing = ['s1']
-  await pass(16_000)
+  site.unavailableSessions = ['s1']
+  await advanceTime(16_000)
   expect(counts()).toEqual(Array(2).fill({ value: 1, accuracy: 'partial' }))
-  site.missing = []
-  await pass(5000)
+  site.unavailableSessions = []
+  await advanceTime(5000)
   expect(counts()).toEqual(Array(2).fill({ value: 2, accuracy: 'exact' }))
 })
 
 test('a count is stale while its requests fail', async () => {
   await open('all')
   site.faults.lostRequests = 1
-  await pass(16_000)
+  await advanceTime(16_000)
   expect(openCount()).toEqual({ value: 2, accuracy: 'stale' })
 })
 
@@ -97,38 +97,38 @@ test('a steady stream of changes does not freeze the counts', async () => {
   site.visitor('s3', 'Hello')
   for (let step = 0; step < 100; step++) {
     site.push({ inbox: { lines: [] } })
-    await pass(100)
+    await advanceTime(100)
   }
   expect(openCount()?.value).toBe(3)
 })
 
 test('a search lists the hits of the other shards, and keeps those already shown', async () => {
-  site.missing = ['s1']
+  site.unavailableSessions = ['s1']
   await open('filter:q=tent')
   expect([lists.state.isPartial, sessions()]).toEqual([true, ['s2']])
-  site.missing = []
-  await pass(3000)
+  site.unavailableSessions = []
+  await advanceTime(3000)
   expect([lists.state.isPartial, sessions()]).toEqual([false, ['s1', 's2']])
-  site.missing = ['s1']
-  await pass(5000)
+  site.unavailableSessions = ['s1']
+  await advanceTime(5000)
   expect([lists.state.isPartial, sessions()]).toEqual([true, ['s1', 's2']])
 })
 
 test('a row that is missing from a partial response is kept and retried', async () => {
   await open('mentions')
   lists.requestRows(['s1'])
-  await pass(11_000)
-  site.missing = ['s1', 's2']
+  await advanceTime(11_000)
+  site.unavailableSessions = ['s1', 's2']
   lists.requestRows(['s1', 's2'])
-  await pass(100)
+  await advanceTime(100)
   expect([lists.row('s1')?.session, lists.row('s2')]).toEqual(['s1', undefined])
-  site.missing = []
-  await pass(5000)
+  site.unavailableSessions = []
+  await advanceTime(5000)
   expect(lists.row('s2')?.name).toBe('Tent shop')
 })
 
 test('select all reports that a partial list is incomplete', async () => {
-  site.missing = ['s1']
+  site.unavailableSessions = ['s1']
   await open('all')
   const selection = new Selection(desk, lists)
   await selection.selectAll()

@@ -40,7 +40,7 @@ test('hits from the other shards are shown while one is down', async () => {
   expect(await search({ isShardDown: true })).toEqual(['partial 1 1'])
 })
 
-test('a node without partial searches is searched in full', async () => {
+test('the search is retried without allow_partial on an older node', async () => {
   expect(await search({ isOldNode: true })).toEqual(['done 1 1'])
 })
 

@@ -14,7 +14,7 @@ export interface ReplyLibrary {
 }
 
 export class Replies {
-  known: ReplyLibrary = { canned: [], macros: [], displayName: null }
+  cached: ReplyLibrary = { canned: [], macros: [], displayName: null }
   #api: SiteApi
   #loadedAt = 0
   #loading: Promise<ReplyLibrary> | null = null
@@ -24,7 +24,7 @@ export class Replies {
   }
 
   load(maxAge_ms = FRESH_MS): Promise<ReplyLibrary> {
-    if (Date.now() - this.#loadedAt < maxAge_ms) return Promise.resolve(this.known)
+    if (Date.now() - this.#loadedAt < maxAge_ms) return Promise.resolve(this.cached)
     this.#loading ??= this.#fetch().finally(() => {
       this.#loading = null
     })
@@ -38,12 +38,12 @@ export class Replies {
       this.#api.get<ProfileView>('me/profile').catch(() => null),
     ])
     if (canned && macros) this.#loadedAt = Date.now()
-    this.known = {
-      canned: canned?.canned ?? this.known.canned,
-      macros: macros?.macros ?? this.known.macros,
-      displayName: profile ? profile.name : this.known.displayName,
+    this.cached = {
+      canned: canned?.canned ?? this.cached.canned,
+      macros: macros?.macros ?? this.cached.macros,
+      displayName: profile ? profile.name : this.cached.displayName,
     }
-    return this.known
+    return this.cached
   }
 
   /** Creates or replaces a personal reply, and deletes the one that it was renamed from. Rejects with `ApiError`. */
@@ -61,11 +61,11 @@ export class Replies {
   }
 
   #without(shortcut: string) {
-    return this.known.canned.filter(each => !each.mine || each.shortcut !== shortcut)
+    return this.cached.canned.filter(each => !each.mine || each.shortcut !== shortcut)
   }
 
   #setCanned(canned: readonly CannedView[]) {
-    this.known = { ...this.known, canned }
+    this.cached = { ...this.cached, canned }
   }
 
   /** Returns false if the macro stopped before its last step. */

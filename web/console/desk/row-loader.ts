@@ -14,7 +14,7 @@ const RETRY_MS = 4000
 export class RowLoader {
   #api: SiteApi
   #onChange: () => void
-  #lines = new Map<string, { line: InboxRow | undefined; at: number }>()
+  #rows = new Map<string, { row: InboxRow | undefined; at: number }>()
   #wanted = new Set<string>()
   #visible: readonly string[] = []
   #retryTimer: ReturnType<typeof setTimeout> | undefined
@@ -26,14 +26,14 @@ export class RowLoader {
   }
 
   get(session: string): InboxRow | undefined {
-    return this.#lines.get(session)?.line
+    return this.#rows.get(session)?.row
   }
 
   /** Loads the rows of these sessions, unless they were loaded recently. */
   setVisible(sessions: readonly string[]): void {
     this.#visible = sessions
     for (const session of sessions) {
-      const known = this.#lines.get(session)
+      const known = this.#rows.get(session)
       if (!known || Date.now() - known.at > FRESH_MS) this.#wanted.add(session)
     }
     void this.#fetchNext()
@@ -66,11 +66,11 @@ export class RowLoader {
   }
 
   #cacheRows(sessions: readonly string[], lines: readonly LineView[]) {
-    const rows = new Map(lines.map(line => [line.session, rowFromView(line)]))
+    const rows = new Map(lines.map(view => [view.session, rowFromView(view)]))
     const at = Date.now()
     for (const session of sessions) {
-      const line = rows.get(session)
-      this.#lines.set(session, { line: line && reuseUnchanged(this.get(session), line), at })
+      const row = rows.get(session)
+      this.#rows.set(session, { row: row && reuseUnchanged(this.get(session), row), at })
     }
     this.#onChange()
   }

@@ -24,7 +24,7 @@ async function send(texts: readonly string[], statuses: number[]) {
   return { requests, results: frames.map(({ ack, error }) => ack?.cid ?? error?.code) }
 }
 
-it('retries a message under its key until it is acknowledged', async () => {
+it('retries a message with the same idempotency key until it is acknowledged', async () => {
   const { requests, results } = await send(['one', 'two'], [0, 201, 201])
   expect(requests).toEqual([
     ['c0', 'one'],
@@ -34,7 +34,7 @@ it('retries a message under its key until it is acknowledged', async () => {
   expect(results).toEqual(['c0', 'c1'])
 })
 
-it('reports a rejected message, and sends the next under its own key', async () => {
+it('reports a rejected message, and sends the next with its own key', async () => {
   const { requests, results } = await send(['late', 'next'], [422, 201])
   expect(requests).toEqual([
     ['c0', 'late'],

@@ -4,7 +4,7 @@ import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
 
 type Snippet = HitView['snippet']
 
-/** The server puts this where it cuts a message. */
+/** The server puts this where it truncates a message. */
 const ELLIPSIS = '…'
 
 export function plainSnippet({ by, snippet }: Pick<HitView, 'by' | 'snippet'>): Snippet {
@@ -31,6 +31,6 @@ function stripMarks(excerpt: string, isTyped: boolean): string {
   const isEndCut = excerpt.endsWith(ELLIPSIS)
   const plain = toPlainText(isEndCut ? closeOpenMarks(excerpt.slice(0, -1)) + ELLIPSIS : excerpt, isTyped)
   if (!isEndCut && !excerpt.startsWith(ELLIPSIS)) return plain
-  // A cut can separate a mark from its partner, and the parser leaves such a mark in the text.
+  // Truncation can leave a Markdown mark unpaired, and the parser keeps such a mark in the text.
   return plain.replace(/\*\*|`/g, '').replace(/\]\((?=https?:|mailto:|tel:)/, ' (')
 }

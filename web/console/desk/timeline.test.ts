@@ -7,8 +7,8 @@ const visitor = { kind: 'visitor', id: 'v1' } as const
 const fern = { kind: 'agent', id: 'a1' } as const
 const alder = { kind: 'agent', id: 'a2' } as const
 
-type Brief = Partial<SessionEvent> & { kind: string }
-const eventsOf = (...events: Brief[]): SessionEvent[] =>
+type PartialEvent = Partial<SessionEvent> & { kind: string }
+const eventsOf = (...events: PartialEvent[]): SessionEvent[] =>
   events.map((event, at) => ({ session: 's1', seq: at + 1, ts: 1000 * (at + 1), ...event }))
 
 const read = (events: SessionEvent[], more: Partial<Parameters<typeof buildTimeline>[0]> = {}) =>
@@ -18,8 +18,8 @@ const read = (events: SessionEvent[], more: Partial<Parameters<typeof buildTimel
     failed: [],
     me: 'a1',
     base: 'https://chat.example/desk/',
-    theirRead: 0,
-    theirReceived: 0,
+    visitorRead: 0,
+    visitorReceived: 0,
     ...more,
   })
 
@@ -48,7 +48,7 @@ it('applies edits, recalls and reactions to messages', () => {
       { kind: 'reaction', from: fern, of: 1, emoji: '👍' },
       { kind: 'reaction', from: visitor, of: 1, emoji: '👍' },
       { kind: 'reaction', from: fern, of: 1, emoji: '👍', on: false },
-      { kind: 'of tomorrow', from: visitor },
+      { kind: 'unknown_future_kind', from: visitor },
     ),
   ) as MessageItem[]
   expect(items.map(({ text, isEdited, isRecalled }) => [text, isEdited, isRecalled])).toEqual([
@@ -68,7 +68,7 @@ it('records the previous agent of a transfer, and skips repeats', () => {
       { kind: 'assigned', agent: 'a2' },
     ),
   ) as ActivityItem[]
-  expect(items.map(({ what, agent, before }) => [what, agent, before])).toEqual([
+  expect(items.map(({ activity, agent, previousAgent }) => [activity, agent, previousAgent])).toEqual([
     ['assigned', 'a2', null],
     ['assigned', 'a1', 'a2'],
     ['queued', 'a1', null],
@@ -79,7 +79,7 @@ it('records the previous agent of a transfer, and skips repeats', () => {
 it('shows an unsent message until its event arrives', () => {
   const events = eventsOf({ kind: 'message', from: fern, text: 'Hello', ts: 9001 })
   const entries = [unsent({ text: 'Hello' }), unsent({ text: 'And?' }, { cid: 'c2' })]
-  const items = read(events, { unsent: entries, theirRead: 1 }) as MessageItem[]
+  const items = read(events, { unsent: entries, visitorRead: 1 }) as MessageItem[]
   expect(items.map(({ text, delivery }) => [text, delivery])).toEqual([
     ['Hello', 'read'],
     ['And?', 'sending'],
@@ -88,7 +88,7 @@ it('shows an unsent message until its event arrives', () => {
 
 it("marks a reply as received once the visitor's cursor has passed it", () => {
   const events = eventsOf(...['One', 'Two'].map(text => ({ kind: 'message', from: fern, text })))
-  const items = read(events, { theirReceived: 1 }) as MessageItem[]
+  const items = read(events, { visitorReceived: 1 }) as MessageItem[]
   expect(items.map(({ isReceived }) => isReceived)).toEqual([true, false])
 })
 

@@ -57,7 +57,7 @@ export interface Reaction {
 /** An event other than a message, such as an assignment. */
 export interface ActivityItem extends Item {
   kind: 'activity'
-  what:
+  activity:
     | 'assigned'
     | 'queued'
     | 'closed'
@@ -72,7 +72,7 @@ export interface ActivityItem extends Item {
   by: 'visitor' | 'agent' | 'system'
   agent: string | null
   /** The previous agent, if the conversation was transferred without passing through the queue. */
-  before: string | null
+  previousAgent: string | null
   event: SessionEvent
   /** Set for `handoff`. */
   handoff?: Handoff
@@ -98,9 +98,9 @@ export interface TimelineInput {
   /** The node's base URL, for file URLs. */
   base: string
   /** The last event that the visitor has read. */
-  theirRead: number
+  visitorRead: number
   /** The last event that the visitor's device has received. */
-  theirReceived?: number
+  visitorReceived?: number
   link?: ChannelLink | null | undefined
 }
 
@@ -136,15 +136,15 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
       items.push(item)
     } else if (target) applyChange(target, event)
     else if (ACTIVITY_KINDS.has(event.kind)) {
-      const what = event.kind as ActivityItem['what']
+      const activity = event.kind as ActivityItem['activity']
       const agent = event.agent ?? idOf(event.by ?? event.from)
       // Reopening and a handoff already imply that the conversation is queued.
-      const isImplied = what === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
-      const isRedundant = (what === 'assigned' && agent === assignee) || isImplied
+      const isImplied = activity === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
+      const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied
       if (!isRedundant && !isIdentityAttribute(event))
-        items.push(toActivityItem(event, what, agent, what === 'assigned' ? assignee : null))
-      if (what === 'assigned') assignee = agent
-      else if (['queued', 'closed', 'snoozed'].includes(what)) assignee = null
+        items.push(toActivityItem(event, activity, agent, activity === 'assigned' ? assignee : null))
+      if (activity === 'assigned') assignee = agent
+      else if (['queued', 'closed', 'snoozed'].includes(activity)) assignee = null
     }
   }
   const waiting = [...input.failed, ...input.unsent].sort((a, b) => a.at - b.at)
@@ -152,10 +152,10 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
   return items
 }
 
-/** The visitor's cursor can pass a message that failed or waits to be resent, so it counts only for sent ones. */
+/** Read receipts apply only to sent messages, because the visitor's cursor also passes failed and queued ones. */
 function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, input: TimelineInput) {
   if (!item) return
-  const state = of <= input.theirRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
+  const state = of <= input.visitorRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
   item.outbound = delivery.state === 'sent' ? { state } : delivery
 }
 
@@ -165,7 +165,7 @@ const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
 const isIdentityAttribute = ({ kind, name = '', by, from, bot }: SessionEvent) =>
   kind === 'attribute' && !bot && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
 
-const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'activity' ? item.what : undefined)
+const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'activity' ? item.activity : undefined)
 
 function lastHandoff(items: readonly TimelineItem[]): Handoff | undefined {
   const last = findLast(currentItems(items), item => activityOf(item) === 'handoff')
@@ -186,7 +186,7 @@ function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: 
   const question = current.find(({ seq }) => seq === record.question_seq)
   const entities = new Map<string, string | undefined>()
   for (const item of current) {
-    const isDetected = item.kind === 'activity' && item.what === 'attribute' && item.by === 'system'
+    const isDetected = item.kind === 'activity' && item.activity === 'attribute' && item.by === 'system'
     if (isDetected && item.event.whose !== 'visitor') entities.set(item.event.name ?? '', item.event.value)
   }
   const handoff = {
@@ -202,7 +202,7 @@ const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id :
 
 function toMessageItem(
   event: SessionEvent,
-  { me, base, theirRead, theirReceived = 0, link }: TimelineInput,
+  { me, base, visitorRead, visitorReceived = 0, link }: TimelineInput,
 ): Mutable<MessageItem> {
   const { seq, ts, text = '', attachments = [] } = event
   const from = event.from?.kind ?? 'system'
@@ -228,23 +228,28 @@ function toMessageItem(
     isRecalled: text === '' && attachments.length === 0,
     reactions: [],
     choices: event.choices ?? [],
-    delivery: agent !== me || kind === 'note' ? null : seq <= theirRead ? 'read' : 'delivered',
-    isReceived: seq <= Math.max(theirReceived, theirRead),
+    delivery: agent !== me || kind === 'note' ? null : seq <= visitorRead ? 'read' : 'delivered',
+    isReceived: seq <= Math.max(visitorReceived, visitorRead),
     ...(isOutbound && { outbound: { state: 'queued' } }),
     failure: null,
   }
 }
 
-const toActivityItem = (event: SessionEvent, what: ActivityItem['what'], agent: string | null, before: string | null) =>
+const toActivityItem = (
+  event: SessionEvent,
+  activity: ActivityItem['activity'],
+  agent: string | null,
+  previousAgent: string | null,
+) =>
   ({
     kind: 'activity',
     key: `s${event.seq}`,
     seq: event.seq,
     at: event.ts,
-    what,
+    activity,
     by: (event.by ?? event.from)?.kind ?? 'system',
     agent,
-    before: before === agent ? null : before,
+    previousAgent: previousAgent === agent ? null : previousAgent,
     event,
   }) satisfies ActivityItem
 

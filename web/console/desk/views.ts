@@ -64,20 +64,20 @@ export const hasOrder = ({ state, rating_min, rating_max }: Filters) =>
 /** Whether the server counts the list, which it does only if closed conversations are excluded. */
 export const isCounted = ({ state }: Filters) => state !== undefined && !state.split(',').includes('closed')
 
-/** Whether a node would list this line. `now` is by the server's clock. */
-export function matchesFilters(filters: Filters, line: InboxRow, now = Date.now()): boolean {
+/** Whether a node would list this row. `now` is by the server's clock. */
+export function matchesFilters(filters: Filters, row: InboxRow, now = Date.now()): boolean {
   const { state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
   const ignoresRating = low === undefined && high === undefined
   return (
-    (state === undefined || state.split(',').includes(line.state)) &&
-    (agent === undefined || line.agent === agent) &&
-    (filters.sla === undefined || isAtRisk(line, now)) &&
-    (team === undefined || line.team === team) &&
-    (label === undefined || line.labels.includes(label)) &&
-    (channel === undefined || line.channel === channel) &&
-    (ignoresRating || (line.score !== null && line.score >= (low ?? 1) && line.score <= (high ?? 5))) &&
-    (from === undefined || line.at >= from) &&
-    (to === undefined || line.at < to)
+    (state === undefined || state.split(',').includes(row.state)) &&
+    (agent === undefined || row.agent === agent) &&
+    (filters.sla === undefined || isAtRisk(row, now)) &&
+    (team === undefined || row.team === team) &&
+    (label === undefined || row.labels.includes(label)) &&
+    (channel === undefined || row.channel === channel) &&
+    (ignoresRating || (row.score !== null && row.score >= (low ?? 1) && row.score <= (high ?? 5))) &&
+    (from === undefined || row.at >= from) &&
+    (to === undefined || row.at < to)
   )
 }
 
@@ -85,7 +85,7 @@ export const compareBy = (order: Order) => (a: InboxRow, b: InboxRow) =>
   (order === 'wait' ? byWait(a, b) : byLastActivity(a, b)) || (a.session < b.session ? -1 : 1)
 
 function byWait(a: InboxRow, b: InboxRow): number {
-  const [first, second] = [a.waitsSince, b.waitsSince]
+  const [first, second] = [a.waitingSince, b.waitingSince]
   if (first !== null && second !== null && first !== second) return first - second
   if ((first === null) !== (second === null)) return first === null ? 1 : -1
   return byLastActivity(a, b)

@@ -54,13 +54,16 @@ export function AccountDialog() {
   )
 }
 
-type SaveResult = { is: 'done' | 'bad'; text: ConsoleKey } | null
+type SaveResult = { status: 'saved' | 'failed'; text: ConsoleKey } | null
 
 /** Shows the result of saving a form, next to its button. */
 function Outcome({ result }: { result: SaveResult }) {
   const t = useWords()
   return (
-    <p class={`hint ${result?.is === 'bad' ? 'error' : ''}`} role={result?.is === 'bad' ? 'alert' : 'status'}>
+    <p
+      class={`hint ${result?.status === 'failed' ? 'error' : ''}`}
+      role={result?.status === 'failed' ? 'alert' : 'status'}
+    >
       {result && t(result.text)}
     </p>
   )
@@ -76,12 +79,12 @@ function Profile() {
   useEffect(() => {
     desk.api.get<ProfileView>('me/profile').then(setProfile, () => {})
   }, [])
-  const change = async (path: string, body: object, refused: ConsoleKey) => {
+  const change = async (path: string, body: object, errorText: ConsoleKey) => {
     try {
       setProfile(await desk.changeProfile(path, body))
-      setResult({ is: 'done', text: 'profile.saved' })
+      setResult({ status: 'saved', text: 'profile.saved' })
     } catch {
-      setResult({ is: 'bad', text: refused })
+      setResult({ status: 'failed', text: errorText })
     }
   }
   const setPicture = (picture: Blob) => change('me/picture', picture, 'profile.invalid_photo')
@@ -140,7 +143,7 @@ function Profile() {
   )
 }
 
-const NOT_ALLOWED = { on: null, off: null, blocked: 'notifications.blocked', none: 'notifications.failed' } as const
+const STATUS_ERRORS = { on: null, off: null, blocked: 'notifications.blocked', none: 'notifications.failed' } as const
 
 /** Turns push notifications on or off. A browser that does not support them gets no button. */
 function BrowserNotifications() {
@@ -154,11 +157,11 @@ function BrowserNotifications() {
   const change = async () => {
     try {
       const next = await (status === 'on' ? disableNotifications(api) : enableNotifications(api, t))
-      const text = NOT_ALLOWED[next]
+      const text = STATUS_ERRORS[next]
       setStatus(next)
-      setResult(text && { is: 'bad', text })
+      setResult(text && { status: 'failed', text })
     } catch {
-      setResult({ is: 'bad', text: 'notifications.failed' })
+      setResult({ status: 'failed', text: 'notifications.failed' })
     }
   }
   if (status === 'none') {
@@ -198,10 +201,10 @@ function Password() {
       form.reset()
       // The push subscription belonged to the login that the password change has ended.
       renewSubscription(desk.api, t).catch(() => {})
-      setResult({ is: 'done', text: 'profile.password_changed' })
+      setResult({ status: 'saved', text: 'profile.password_changed' })
     } catch (error) {
       setResult({
-        is: 'bad',
+        status: 'failed',
         text:
           (await passwordProblem(error)) ??
           PASSWORD_ERRORS[error instanceof ApiError ? error.status : 0] ??

@@ -13,8 +13,8 @@ import { Picker } from './picker.tsx'
 /** Adds labels to the open conversation, and removes them. */
 export function Labels() {
   const screen = useScreen()
-  const { chosen } = useStore(screen)
-  return chosen ? <LabelsOf session={chosen} /> : null
+  const { activeSession } = useStore(screen)
+  return activeSession ? <LabelsOf session={activeSession} /> : null
 }
 
 /** The label that the query would create, or an empty string if it exists. Labels are case-insensitive. */
@@ -51,14 +51,14 @@ function LabelsOf({ session }: { session: string }) {
       staysOpen: true,
       pick: () => set(label, !on.includes(label)),
     }))
-  const fresh = newLabel(query, known)
-  if (fresh) {
+  const labelToCreate = newLabel(query, known)
+  if (labelToCreate) {
     options.push({
       key: 'new',
-      text: t('label.new', { label: fresh }),
+      text: t('label.new', { label: labelToCreate }),
       icon: plus,
       staysOpen: true,
-      pick: () => set(fresh, true),
+      pick: () => set(labelToCreate, true),
     })
   }
   return <Picker isNarrow label={t('label.title')} icon={tag} query={query} onQuery={setQuery} groups={[{ options }]} />

@@ -60,7 +60,7 @@ export function CommandPalette() {
       pick: () => screen.openView(`saved:${name}`),
     })),
   ]
-  // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
+  // A name alone is a search. Teammates are offered only after the verb, as in "transfer Sam".
   const verb = t('action.transfer').toLowerCase()
   const recipient = searchText.toLowerCase().startsWith(verb) ? searchText.slice(verb.length).trim() : ''
   const transfers: Option[] =
@@ -82,7 +82,7 @@ export function CommandPalette() {
   const commands = [
     ...can('bulk'),
     ...can('list').filter(({ key }) => !isSelectionCommand(key)),
-    ...can('talk'),
+    ...can('conversation'),
   ].filter(({ text }) => text.toLowerCase().startsWith(searchText.toLowerCase()))
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,

@@ -9,7 +9,7 @@ import { useScreen } from '../use-screen.ts'
 import { hasSingleKeyShortcuts, setSingleKeyShortcuts } from '../use-shortcuts.ts'
 import { Modal } from './picker.tsx'
 
-const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
+const COMPOSER_SHORTCUTS: readonly (readonly [ConsoleKey, readonly string[]])[] = [
   ['shortcuts.send', ['Enter']],
   ['shortcuts.new_line', ['Shift', 'Enter']],
   ['composer.canned', ['/']],
@@ -46,11 +46,11 @@ export function ShortcutsDialog() {
             ...rowsOf('list', 'other'),
           ]}
         />
-        <ShortcutGroup title={t('shortcuts.conversation')} rows={rowsOf('talk')} />
+        <ShortcutGroup title={t('shortcuts.conversation')} rows={rowsOf('conversation')} />
         <ShortcutGroup title={t('shortcuts.go_to')} rows={rowsOf('go')} />
         <ShortcutGroup
           title={t('shortcuts.composer')}
-          rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keyLabels(keys)] as const)]}
+          rows={[...COMPOSER_SHORTCUTS, ...FORMATS.map(({ label, keys }) => [label, keyLabels(keys)] as const)]}
         />
       </div>
       <label class="single-key-toggle">

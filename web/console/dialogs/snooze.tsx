@@ -8,7 +8,7 @@ import { useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
 const HOUR_MS = 3_600_000
-const MORNING = 9
+const MORNING_HOUR = 9
 
 /** Snoozes the conversation until a chosen time, or until the visitor writes. */
 export function Snooze() {
@@ -31,8 +31,8 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
   const options = [
     option('hour', t('snooze.in_one_hour'), now + HOUR_MS),
     option('hours', t('snooze.in_hours', { n: 3 }), now + 3 * HOUR_MS),
-    option('tomorrow', t('snooze.tomorrow'), morningIn(1, now)),
-    option('monday', t('snooze.monday'), morningIn(daysToMonday(now), now)),
+    option('tomorrow', t('snooze.tomorrow'), morningAfterDays(1, now)),
+    option('monday', t('snooze.monday'), morningAfterDays(daysToMonday(now), now)),
   ]
   return (
     <Picker
@@ -66,9 +66,9 @@ export function SnoozePicker({ label, onPick }: { label: string; onPick(until: n
   )
 }
 
-export function morningIn(days: number, now: number): number {
+export function morningAfterDays(days: number, now: number): number {
   const date = new Date(now)
-  return new Date(date.getFullYear(), date.getMonth(), date.getDate() + days, MORNING).getTime()
+  return new Date(date.getFullYear(), date.getMonth(), date.getDate() + days, MORNING_HOUR).getTime()
 }
 
 export const daysToMonday = (now: number) => (8 - new Date(now).getDay()) % 7 || 7

@@ -16,10 +16,10 @@ import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 import { TransferNote } from './transfer-note.tsx'
 
-/** Transfers a conversation to a team, a colleague or the queue, with an optional note. */
+/** Transfers a conversation to a team, a teammate or the queue, with an optional note. */
 export function Transfer() {
-  const { chosen, assigning } = useStore(useScreen())
-  const session = assigning ?? chosen
+  const { activeSession, assigningSession } = useStore(useScreen())
+  const session = assigningSession ?? activeSession
   // The key discards the note if another conversation opens behind the dialog.
   return session ? <TransferPicker key={session} session={session} /> : null
 }
@@ -33,8 +33,8 @@ function TransferPicker({ session }: { session: string }) {
   return (
     <RecipientPicker
       label={t(conversation.isMine ? 'transfer.title' : 'transfer.assign_title')}
-      hasMe={!conversation.isMine}
-      hasTeams={view?.state === 'open' || view?.state === 'bot'}
+      includesMe={!conversation.isMine}
+      includesTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
     >
       <TransferNote session={session} note={note} canSummarize={isEncrypted === false} onChange={setNote} />
@@ -44,14 +44,14 @@ function TransferPicker({ session }: { session: string }) {
 
 interface RecipientPickerProps {
   label: string
-  hasMe: boolean
+  includesMe: boolean
   /** Also offers the teams and the queue. The server accepts them only for a conversation that an agent or bot has. */
-  hasTeams: boolean
+  includesTeams: boolean
   onPick(to: Recipient): void
   children?: ComponentChildren
 }
 
-export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: RecipientPickerProps) {
+export function RecipientPicker({ label, includesMe, includesTeams, onPick, children }: RecipientPickerProps) {
   const t = useWords()
   const screen = useScreen()
   const { site, people, me } = useDesk()
@@ -72,7 +72,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
     avatar: <AgentAvatar agent={agent} size={20} />,
     pick: () => onPick({ agent, ...(canForce && { force: true }) }),
   })
-  const colleagues: Option[] = (site?.seats ?? [])
+  const teammates: Option[] = (site?.seats ?? [])
     .filter(({ agent }) => agent !== me.agent)
     .sort((a, b) => Number(isFree(b)) - Number(isFree(a)))
     .map(seat => ({
@@ -80,7 +80,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       hint: describeCapacity(seat, t),
       isDisabled: canForce ? isOffline(seat) : !isFree(seat),
     }))
-  if (hasMe) colleagues.unshift(person(me.agent, t('action.assign_to_me')))
+  if (includesMe) teammates.unshift(person(me.agent, t('action.assign_to_me')))
   const queue: Option = { key: 'queue', text: t('transfer.return_to_queue'), icon: clock, pick: () => onPick({}) }
   const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
@@ -91,9 +91,9 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: t('transfer.teams'), options: hasTeams ? matching(teams) : [] },
-        { title: t('transfer.teammates'), options: matching(colleagues) },
-        { options: hasTeams ? matching([queue]) : [] },
+        { title: t('transfer.teams'), options: includesTeams ? matching(teams) : [] },
+        { title: t('transfer.teammates'), options: matching(teammates) },
+        { options: includesTeams ? matching([queue]) : [] },
       ]}
     >
       {children}

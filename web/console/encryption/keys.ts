@@ -18,7 +18,7 @@ export async function unlockDevice(store: Store, agent: string, site: EndToEndVi
   if (own && own.signingKey !== site.signing_key) return { status: 'changed', keyring: none }
   const listed = site.devices.find(device => device.agent === agent && device.public_key === own?.public_key)
   if (!own || !listed) return { status: 'unregistered', keyring: none }
-  // A node could offer an earlier approval, so that notes use a key that a removed device has.
+  // Prevent a rollback: with an older approval, a node could make notes use a key that a removed device still has.
   const highestKey = ['highest-site-key', own.public_key]
   const highest = (await store.get<number>(highestKey)) ?? 0
   const number = listed.approval?.number ?? 0

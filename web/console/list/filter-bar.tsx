@@ -34,7 +34,7 @@ export function FilterBar() {
       ))}
       <span class="spacer" />
       {!known && !filters.sla && me.role !== 'viewer' && (
-        <button type="button" class="btn ghost small" onClick={() => screen.open('view')}>
+        <button type="button" class="btn ghost small" onClick={() => screen.open('saveView')}>
           {t('view.save')}
         </button>
       )}

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
 import { type DisplayedEntry, keepOrder } from './keep-order.ts'
 
-const entries = (...sessions: string[]): DisplayedEntry[] => sessions.map(session => ({ session, line: undefined }))
+const entries = (...sessions: string[]): DisplayedEntry[] => sessions.map(session => ({ session, row: undefined }))
 const shown = (rows: readonly DisplayedEntry[]) =>
-  rows.map(({ session, isGone }) => session + (isGone ? '!' : '')).join(' ')
+  rows.map(({ session, isRemoved }) => session + (isRemoved ? '!' : '')).join(' ')
 
 it('removed rows stay in place under the pointer, and new rows come last', () => {
   const first = keepOrder(entries('a', 'b', 'c'), entries('new', 'c', 'a'))

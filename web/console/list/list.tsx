@@ -29,21 +29,21 @@ export function ConversationList() {
   const screen = useScreen()
   const hasSiteKeys = useStore(screen.desk.encryption).status !== 'none'
   const { view, order, saved } = useStore(screen.lists)
-  const { chosen } = useStore(screen)
-  const { offers, site, hasMissed, me, mine } = useDesk()
+  const { activeSession } = useStore(screen)
+  const { offers, site, hasMissedOffer, me, mine } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const isFull = site && seat && mine.length >= seat.capacity
   const title = titleOf(view, t, site?.teams ?? [])
   const filters = filtersOf(view, saved)
   const canOrder = view === 'mine' || (filters !== null && !isSearch(filters) && hasOrder(filters))
   return (
-    <section class="list" role={isPhone() && !chosen ? 'main' : undefined} aria-label={title}>
+    <section class="list" role={isPhone() && !activeSession ? 'main' : undefined} aria-label={title}>
       <header class="bar">
         <button
           type="button"
           class="icon-button sidebar-toggle"
           aria-label={t('inbox.show_views')}
-          onClick={() => screen.showCover('side')}
+          onClick={() => screen.showOverlay('side')}
         >
           <Icon path={menu} />
         </button>
@@ -96,7 +96,7 @@ export function ConversationList() {
       <PasswordLinkNotice />
       {hasSiteKeys && <DeviceNotice />}
       <InstallHint />
-      {hasMissed && (
+      {hasMissedOffer && (
         <p class="banner warn" role="status">
           <span class="spacer">{t('seat.missed')}</span>
           <button type="button" class="btn small" onClick={() => void screen.desk.setSeat('online')}>

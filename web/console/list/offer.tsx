@@ -15,18 +15,18 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
   const t = useWords()
   const screen = useScreen()
   const conversation = screen.desk.conversation(offer.session)
-  // Subscribing renders the offer again when the conversation has loaded.
+  // Subscribe, so that the offer re-renders when the conversation has loaded.
   useStore(conversation)
   const now = useNow(1000)
   const left_ms = Math.max(0, offer.until - screen.desk.api.skewMs - now)
   const total_ms = useRef(Math.max(left_ms, 1))
   const left = Math.ceil(left_ms / 1000)
-  const { row: line } = conversation
-  const name = visitorName(line, offer.session, t)
+  const { row } = conversation
+  const name = visitorName(row, offer.session, t)
   return (
     <section class="offer" aria-label={t('offer.title', { name })}>
       <p class="sr-only" role="alert">
-        {line && t('offer.announcement', { name })}
+        {row && t('offer.announcement', { name })}
       </p>
       <p class="sr-only" role="status">
         {left <= LAST_SECONDS && left > 0 && t('offer.seconds_left', { n: LAST_SECONDS })}
@@ -52,7 +52,7 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
           <p class="truncate">
             {[
               screen.lists.teamOf(offer.session),
-              line?.waitsSince && t('inbox.waiting_for', { time: formatWait(line.waitsSince, now, t) }),
+              row?.waitingSince && t('inbox.waiting_for', { time: formatWait(row.waitingSince, now, t) }),
               moreCount > 0 && t('offer.more_queued', { n: moreCount }),
             ]
               .filter(Boolean)
@@ -60,9 +60,9 @@ export function Offer({ offer, moreCount }: { offer: OfferData; moreCount: numbe
           </p>
         </div>
       </div>
-      {line?.lastQuestion && (
+      {row?.lastQuestion && (
         <p class="offer-preview" dir="auto">
-          {line.lastQuestion.slice(0, PREVIEW_CHARS_MAX)}
+          {row.lastQuestion.slice(0, PREVIEW_CHARS_MAX)}
         </p>
       )}
       <div class="offer-actions">

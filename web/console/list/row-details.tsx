@@ -8,13 +8,13 @@ import { useDesk } from '../use-screen.ts'
 const LABELS_SHOWN_MAX = 2
 
 /** The third line of a row in a shared list: the assignee, the team and the labels. */
-export function RowDetails({ line }: { line: InboxRow }) {
+export function RowDetails({ row }: { row: InboxRow }) {
   const t = useWords()
   const { people, site } = useDesk()
-  const { state, labels } = line
+  const { state, labels } = row
   const agent =
-    state === 'waiting' ? t('inbox.unassigned') : state === 'bot' ? t('inbox.bot') : personName(people, line.agent)
-  const team = site?.teams.find(({ team }) => team === line.team)?.name
+    state === 'waiting' ? t('inbox.unassigned') : state === 'bot' ? t('inbox.bot') : personName(people, row.agent)
+  const team = site?.teams.find(({ team }) => team === row.team)?.name
   const owner = [state === 'closed' && t('state.closed'), agent, team].filter(Boolean).join(' · ')
   return (
     <span class="row-details">

@@ -25,8 +25,8 @@ const HIT_LEAD_CHARS_MAX = 12
 
 interface RowProps {
   entry: DisplayedEntry
-  isChosen: boolean
-  isDone: boolean
+  isActive: boolean
+  isResolved: boolean
   isOnline: boolean
   /** Shows the rating's comment instead of the last message. */
   isRating: boolean
@@ -41,33 +41,33 @@ interface RowProps {
 }
 
 export const Row = memo((props: RowProps) => {
-  const { entry, isChosen, isDone, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
+  const { entry, isActive, isResolved, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
   const t = useWords()
   const { people, me, hasSla } = useDesk()
-  const { session, line, online, hit, isGone } = entry
-  const hasDraft = useHasDraft(session) && !isChosen
-  const name = visitorName(line, session, t)
-  const since = line?.waitsSince ?? null
-  const isWaiting = !isDone && !isGone && !online
-  const status = line && isWaiting ? slaStatus(line, now) : null
-  // A snoozed conversation shows when it returns, until its target is at risk.
-  const sla = status === null || (status === 'on_track' && line?.state === 'snoozed') ? null : line?.sla
+  const { session, row, online, hit, isRemoved } = entry
+  const hasDraft = useHasDraft(session) && !isActive
+  const name = visitorName(row, session, t)
+  const since = row?.waitingSince ?? null
+  const isWaiting = !isResolved && !isRemoved && !online
+  const status = row && isWaiting ? slaStatus(row, now) : null
+  // A snoozed row shows when the snooze ends, unless its response target is at risk.
+  const sla = status === null || (status === 'on_track' && row?.state === 'snoozed') ? null : row?.sla
   const isLate = sla ? status !== 'on_track' : isWaiting && !hasSla && since !== null && now - since >= LATE_MS
-  const isNew = Boolean(line?.unread) && !isDone && !isGone
+  const isNew = Boolean(row?.unread) && !isResolved && !isRemoved
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles the keys
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
       id={`row-${session}`}
-      class={`row ${isChosen ? 'active' : ''} ${isNew ? 'new' : ''} ${isDone ? 'done' : ''} ${isGone ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
+      class={`row ${isActive ? 'active' : ''} ${isNew ? 'new' : ''} ${isResolved ? 'done' : ''} ${isRemoved ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
       role="option"
-      aria-selected={isChosen}
+      aria-selected={isActive}
       aria-checked={isCheckable ? isChecked : undefined}
       aria-setsize={count}
       aria-posinset={at}
       onClick={event => onPress(entry, isCheckable, event)}
     >
-      <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={props.isOnline} />
+      <Avatar name={row?.name ?? session.slice(0, 2)} id={row?.visitor ?? session} isOnline={props.isOnline} />
       {isCheckable && (
         <span class="check" title={t('bulk.select')} aria-hidden="true">
           <span>{isChecked && <Icon path={check} size={14} />}</span>
@@ -80,7 +80,7 @@ export const Row = memo((props: RowProps) => {
         class={`row-time ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
         title={sla ? t(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, t, now) }) : undefined}
       >
-        {sla ? formatSla(sla.due_ms, now, t) : timeOf(entry, since, isDone, now, t)}
+        {sla ? formatSla(sla.due_ms, now, t) : timeOf(entry, since, isResolved, now, t)}
       </span>
       <span class="row-preview truncate" dir="auto">
         {hit ? (
@@ -95,20 +95,20 @@ export const Row = memo((props: RowProps) => {
       </span>
       <span class="row-badges">
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
-        {line && <ChannelBadge channel={line.channel} />}
-        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && (
+        {row && <ChannelBadge channel={row.channel} />}
+        {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
           <span class="tag">{t('inbox.visitor_left')}</span>
         )}
         {hasDraft && <span class="draft-mark">{t('inbox.draft')}</span>}
-        {isNew && line && (
+        {isNew && row && (
           <span class="count">
-            <span aria-hidden="true">{line.unread}</span>
-            <span class="sr-only">{t('inbox.unread', { n: line.unread })}</span>
+            <span aria-hidden="true">{row.unread}</span>
+            <span class="sr-only">{t('inbox.unread', { n: row.unread })}</span>
           </span>
         )}
-        {(isDone || isRating) && line?.score && <span class="muted">{t('inbox.rated', { n: line.score })}</span>}
+        {(isResolved || isRating) && row?.score && <span class="muted">{t('inbox.rated', { n: row.score })}</span>}
       </span>
-      {hasDetails && line && <RowDetails line={line} />}
+      {hasDetails && row && <RowDetails row={row} />}
     </div>
   )
 })
@@ -124,24 +124,19 @@ function Snippet({ parts }: { parts: NonNullable<ListEntry['hit']>['snippet'] })
 }
 
 function timeOf(
-  { line, online }: ListEntry,
+  { row, online }: ListEntry,
   since: number | null,
-  isDone: boolean,
+  isResolved: boolean,
   now: number,
   t: ConsoleTranslator,
 ): string {
-  if (line?.state === 'snoozed' && line.snoozedUntil) return formatFutureTime(line.snoozedUntil, t, now)
+  if (row?.state === 'snoozed' && row.snoozedUntil) return formatFutureTime(row.snoozedUntil, t, now)
   if (online) return formatTimestamp(online.since_ms, now, t)
-  if (since !== null && !isDone) return now - since < 60_000 ? t('now') : formatWait(since, now, t)
-  return line?.at ? formatTimestamp(line.at, now, t) : ''
+  if (since !== null && !isResolved) return now - since < 60_000 ? t('now') : formatWait(since, now, t)
+  return row?.at ? formatTimestamp(row.at, now, t) : ''
 }
 
-function previewText(
-  { line, mention }: ListEntry,
-  people: readonly Person[],
-  me: string,
-  t: ConsoleTranslator,
-): string {
+function previewText({ row, mention }: ListEntry, people: readonly Person[], me: string, t: ConsoleTranslator): string {
   const note = mention?.note
   if (note?.from?.kind === 'agent') {
     return t('inbox.preview_other', {
@@ -149,20 +144,20 @@ function previewText(
       text: toPlainText((note.text ?? '').slice(0, PREVIEW_CHARS_MAX), true),
     })
   }
-  if (!line) return ''
-  const text = line.text.slice(0, PREVIEW_CHARS_MAX)
+  if (!row) return ''
+  const text = row.text.slice(0, PREVIEW_CHARS_MAX)
   // Lists do not distinguish bots from other system authors.
-  if (line.by === 'system') return toPlainText(closeOpenMarks(text))
-  if (line.by !== 'agent') return text
+  if (row.by === 'system') return toPlainText(closeOpenMarks(text))
+  if (row.by !== 'agent') return text
   const plain = toPlainText(text, true)
-  if (line.author === me) return t('inbox.preview_own', { text: plain })
-  return t('inbox.preview_other', { name: personName(people, line.author), text: plain })
+  if (row.author === me) return t('inbox.preview_own', { text: plain })
+  return t('inbox.preview_other', { name: personName(people, row.author), text: plain })
 }
 
 /** Returns the rated agent's name and the visitor's comment. */
-function commentOf({ line }: ListEntry, people: readonly Person[], t: ConsoleTranslator): string {
-  const comment = line?.comment ? `“${line.comment.slice(0, PREVIEW_CHARS_MAX)}”` : t('inbox.no_comment')
-  return [personName(people, line?.agent ?? null), comment].filter(Boolean).join(' · ')
+function commentOf({ row }: ListEntry, people: readonly Person[], t: ConsoleTranslator): string {
+  const comment = row?.comment ? `“${row.comment.slice(0, PREVIEW_CHARS_MAX)}”` : t('inbox.no_comment')
+  return [personName(people, row?.agent ?? null), comment].filter(Boolean).join(' · ')
 }
 
 function pageOf({ online }: ListEntry): string {
@@ -177,7 +172,7 @@ export function UndoRow({ undo }: { undo: Undo }) {
   return (
     <div class="undo">
       <span class="truncate" role="status">
-        {t(`action.${undo.what}`)}
+        {t(`action.${undo.outcome}`)}
         {undo.name && <span class="muted"> · {undo.name}</span>}
       </span>
       <button type="button" class="btn small" onClick={() => screen.undo()}>

@@ -13,36 +13,36 @@ import { useVirtualList } from './use-virtual-list.ts'
 
 const TICK_MS = 5000
 
-type RowItem = { kind: 'entry'; entry: DisplayedEntry; isDone: boolean } | { kind: 'title' | 'undo' | 'shape' }
+type RowItem = { kind: 'entry'; entry: DisplayedEntry; isResolved: boolean } | { kind: 'title' | 'undo' | 'skeleton' }
 
 interface RowSource {
   entries: readonly DisplayedEntry[]
   /** The number of entries, including those that are not loaded yet. */
   total: number
-  done: readonly DisplayedEntry[]
+  resolved: readonly DisplayedEntry[]
   /** The index of the undo row, or -1 if there is none. */
-  undoAt: number
+  undoIndex: number
 }
 
 /** Computes rows on demand by index, because a list can have 10,000. */
-function rowsOf({ entries, total, done, undoAt }: RowSource) {
-  const open = total + (undoAt >= 0 ? 1 : 0)
-  const isAfter = (at: number) => undoAt >= 0 && at >= undoAt
+function rowsOf({ entries, total, resolved, undoIndex }: RowSource) {
+  const open = total + (undoIndex >= 0 ? 1 : 0)
+  const isAfter = (at: number) => undoIndex >= 0 && at >= undoIndex
   return {
-    undoAt,
-    count: open + (done.length > 0 ? done.length + 1 : 0),
+    undoIndex,
+    count: open + (resolved.length > 0 ? resolved.length + 1 : 0),
     at(at: number): RowItem {
-      if (at === undoAt) return { kind: 'undo' }
+      if (at === undoIndex) return { kind: 'undo' }
       if (at === open) return { kind: 'title' }
-      const isDone = at > open
-      const entry = isDone ? done[at - open - 1] : entries[isAfter(at) ? at - 1 : at]
-      return entry ? { kind: 'entry', entry, isDone } : { kind: 'shape' }
+      const isResolved = at > open
+      const entry = isResolved ? resolved[at - open - 1] : entries[isAfter(at) ? at - 1 : at]
+      return entry ? { kind: 'entry', entry, isResolved } : { kind: 'skeleton' }
     },
     find(session: string | null): number {
       const at = entries.findIndex(entry => entry.session === session)
       if (at >= 0) return isAfter(at) ? at + 1 : at
-      const doneAt = done.findIndex(entry => entry.session === session)
-      return doneAt < 0 ? -1 : open + 1 + doneAt
+      const resolvedIndex = resolved.findIndex(entry => entry.session === session)
+      return resolvedIndex < 0 ? -1 : open + 1 + resolvedIndex
     },
   }
 }
@@ -52,7 +52,7 @@ export function Rows({ title }: { title: string }) {
   const t = useWords()
   const screen = useScreen()
   const lists = useStore(screen.lists)
-  const { chosen, undo: undoable } = useStore(screen)
+  const { activeSession, undo: undoable } = useStore(screen)
   const undo = undoable?.view === lists.view ? undoable : null
   const { sessions: checked } = useStore(screen.selection)
   const filters = filtersOf(lists.view, lists.saved)
@@ -65,20 +65,21 @@ export function Rows({ title }: { title: string }) {
     () => (isHovered ? keepOrder(before.current, lists.entries) : lists.entries),
     [isHovered, lists.entries],
   )
-  const undoAt = useRef(0)
-  const left = undo ? before.current.findIndex(({ session }) => session === undo.session) : -1
-  if (left >= 0) undoAt.current = left
+  const undoIndex = useRef(0)
+  const undoneIndex = undo ? before.current.findIndex(({ session }) => session === undo.session) : -1
+  if (undoneIndex >= 0) undoIndex.current = undoneIndex
   useEffect(() => {
     before.current = entries
   }, [entries])
   const onPress = useCallback(
     (entry: DisplayedEntry, isCheckable: boolean, event: MouseEvent) => {
       const { selection, state } = screen
-      const isOnBox = (event.target as Element).closest('.check') !== null
-      const isTapping = isPhone() && screen.hasSelection
+      const isOnCheckbox = (event.target as Element).closest('.check') !== null
+      const isTouchSelecting = isPhone() && screen.hasSelection
       if (isCheckable && event.shiftKey)
-        selection.extendTo(entry.session, selection.anchor ?? state.chosen, before.current)
-      else if (isCheckable && (isOnBox || isTapping || event.ctrlKey || event.metaKey)) selection.toggle(entry.session)
+        selection.extendTo(entry.session, selection.anchor ?? state.activeSession, before.current)
+      else if (isCheckable && (isOnCheckbox || isTouchSelecting || event.ctrlKey || event.metaKey))
+        selection.toggle(entry.session)
       // On a phone the keyboard would cover the conversation.
       else if (isPhone()) screen.select(entry.session, seqOf(entry))
       else screen.selectAndFocus(entry.session, seqOf(entry))
@@ -87,31 +88,36 @@ export function Rows({ title }: { title: string }) {
   )
   // A resolved conversation leaves the list immediately, without waiting for the server.
   const open = undo ? entries.filter(({ session }) => session !== undo.session) : entries
-  const done = lists.done.filter(
+  const resolved = lists.resolved.filter(
     ({ session }) => session !== undo?.session && !open.some(each => each.session === session),
   )
   const total = Math.max(open.length, lists.total - (entries.length - open.length))
-  const rows = rowsOf({ entries: open, total, done, undoAt: undo ? Math.min(undoAt.current, open.length) : -1 })
+  const rows = rowsOf({
+    entries: open,
+    total,
+    resolved,
+    undoIndex: undo ? Math.min(undoIndex.current, open.length) : -1,
+  })
 
-  const shown = rows.find(chosen)
-  const { list, probe, rowHeight, first, end, onScroll } = useVirtualList(rows.count, shown)
+  const activeIndex = rows.find(activeSession)
+  const { list, probe, rowHeight, first, end, onScroll } = useVirtualList(rows.count, activeIndex)
   const rendered = Array.from({ length: Math.max(0, end - first) }, (_, at) => ({
     row: rows.at(first + at),
     at: first + at,
   }))
   useEffect(() => screen.lists.setVisibleRange(first, end), [first, end, lists.entries])
   // The open conversation's row is always rendered, so that screen readers can find the selected option.
-  if (shown >= 0 && shown < first) rendered.unshift({ row: rows.at(shown), at: shown })
-  if (shown >= end) rendered.push({ row: rows.at(shown), at: shown })
+  if (activeIndex >= 0 && activeIndex < first) rendered.unshift({ row: rows.at(activeIndex), at: activeIndex })
+  if (activeIndex >= end) rendered.push({ row: rows.at(activeIndex), at: activeIndex })
   const online = useOnline(
     rendered.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online ? [row.entry.session] : [])),
   )
 
-  const hasNone = lists.entries.length === 0 && !undo
+  const isEmpty = lists.entries.length === 0 && !undo
   return (
     <>
-      {hasNone && lists.isLoaded && !lists.isPartial && !lists.hasFailed && <EmptyState />}
-      {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
+      {isEmpty && lists.isLoaded && !lists.isPartial && !lists.hasFailed && <EmptyState />}
+      {isEmpty && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
         <p class="banner" role="status">
           {t('empty.load_failed')}
@@ -131,7 +137,7 @@ export function Rows({ title }: { title: string }) {
               class="options"
               role="listbox"
               aria-label={title}
-              aria-activedescendant={shown >= 0 ? `row-${chosen}` : undefined}
+              aria-activedescendant={activeIndex >= 0 ? `row-${activeSession}` : undefined}
               tabIndex={0}
             >
               {rendered.map(({ row, at }) => (
@@ -146,12 +152,12 @@ export function Rows({ title }: { title: string }) {
                   {row.kind === 'entry' && (
                     <Row
                       entry={row.entry}
-                      isChosen={row.entry.session === chosen}
-                      isDone={row.isDone}
+                      isActive={row.entry.session === activeSession}
+                      isResolved={row.isResolved}
                       isOnline={Boolean(row.entry.online) || online.has(row.entry.session)}
                       isRating={isRating}
                       hasDetails={hasDetails}
-                      isCheckable={screen.selection.isAvailable && !row.isDone && !row.entry.isGone}
+                      isCheckable={screen.selection.isAvailable && !row.isResolved && !row.entry.isRemoved}
                       isChecked={checked.size > 0 ? checked.has(row.entry.session) : undefined}
                       onPress={onPress}
                       at={at + 1}
@@ -159,7 +165,7 @@ export function Rows({ title }: { title: string }) {
                       now={now}
                     />
                   )}
-                  {row.kind === 'shape' && <RowSkeleton />}
+                  {row.kind === 'skeleton' && <RowSkeleton />}
                   {row.kind === 'title' && (
                     <p class="day" role="presentation">
                       {t('inbox.resolved_today')}
@@ -172,7 +178,7 @@ export function Rows({ title }: { title: string }) {
               <div
                 class="row-slot"
                 style={{
-                  top: `${rows.undoAt * rowHeight}px`,
+                  top: `${rows.undoIndex * rowHeight}px`,
                   height: `${rowHeight}px`,
                 }}
               >

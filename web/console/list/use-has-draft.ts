@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { useScreen } from '../use-screen.ts'
 
-/** Whether the agent has unsent text in a conversation. Renders again only when that changes, not on every key. */
+/** Whether the agent has unsent text in a conversation. Re-renders only when that changes, not on every keystroke. */
 export function useHasDraft(session: string): boolean {
   const { drafts } = useScreen().desk
   const read = () => Boolean(drafts.get(session).reply.trim() || drafts.get(session).note.trim())

@@ -3,7 +3,7 @@ import type { OnlineView } from '../../api/types.ts'
 import { useScreen } from '../use-screen.ts'
 
 const POLL_MS = 10_000
-/** Scrolling changes the rows many times a second. */
+/** Debounces the request, because scrolling changes the rows many times a second. */
 const SETTLE_MS = 300
 /** The limit of the API. */
 const SESSIONS_MAX = 100

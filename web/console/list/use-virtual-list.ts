@@ -14,8 +14,8 @@ export interface VirtualList {
   onScroll(): void
 }
 
-/** Returns the range of the `count` rows to render. It scrolls to the row `shown` whenever that changes. */
-export function useVirtualList(count: number, shown: number): VirtualList {
+/** Returns the range of the `count` rows to render. It scrolls to the row `activeIndex` whenever that changes. */
+export function useVirtualList(count: number, activeIndex: number): VirtualList {
   const list = useRef<HTMLDivElement>(null)
   const probe = useRef<HTMLDivElement>(null)
   const [rowHeight, setRowHeight] = useState(60)
@@ -27,8 +27,10 @@ export function useVirtualList(count: number, shown: number): VirtualList {
     const first = Math.max(0, Math.floor(element.scrollTop / rowHeight) - OVERSCAN)
     const end = Math.ceil((element.scrollTop + element.clientHeight) / rowHeight) + OVERSCAN
     // The range changes in steps of a few rows, so that scrolling does not render for every pixel.
-    setRange(was =>
-      Math.abs(was.first - first) < OVERSCAN / 2 && Math.abs(was.end - end) < OVERSCAN / 2 ? was : { first, end },
+    setRange(previous =>
+      Math.abs(previous.first - first) < OVERSCAN / 2 && Math.abs(previous.end - end) < OVERSCAN / 2
+        ? previous
+        : { first, end },
     )
   }
   useLayoutEffect(() => {
@@ -48,11 +50,11 @@ export function useVirtualList(count: number, shown: number): VirtualList {
   }, [rowHeight])
   useLayoutEffect(() => {
     const element = list.current
-    if (!element || shown < 0) return
-    const top = shown * rowHeight
+    if (!element || activeIndex < 0) return
+    const top = activeIndex * rowHeight
     if (top < element.scrollTop) element.scrollTop = top
     else if (top + rowHeight > element.scrollTop + element.clientHeight)
       element.scrollTop = top + rowHeight - element.clientHeight
-  }, [shown, rowHeight])
+  }, [activeIndex, rowHeight])
   return { list, probe, rowHeight, first: range.first, end: Math.min(range.end, count), onScroll: updateRange }
 }

@@ -2,11 +2,11 @@ import { expect, it } from 'vitest'
 import type { InboxRow } from '../desk/inbox-row.ts'
 import { AlertTracker } from './alerts.ts'
 
-const row = (session: string, at: number, by = 'visitor') => ({ session, line: { at, by } as InboxRow })
+const row = (session: string, at: number, by = 'visitor') => ({ session, row: { at, by } as InboxRow })
 
 function track() {
   const tracker = new AlertTracker()
-  const empty = { isSeated: true, offers: [], mine: [], mentions: [] }
+  const empty = { isSeatLoaded: true, offers: [], mine: [], mentions: [] }
   return (state: Partial<Parameters<AlertTracker['update']>[0]>) =>
     tracker.update({ ...empty, ...state }).map(({ kind, session }) => `${kind} ${session}`)
 }
@@ -14,15 +14,15 @@ function track() {
 it('the initial state causes no alerts, except for offers', () => {
   const update = track()
   const old = { mentions: [{ session: 'm', seq: 3 }], offers: [{ session: 'o', offer: 1, until: 0 }] }
-  expect(update({ isSeated: false })).toEqual([])
-  expect(update({ ...old, mine: [{ session: 'a', line: undefined }] })).toEqual(['offer o'])
+  expect(update({ isSeatLoaded: false })).toEqual([])
+  expect(update({ ...old, mine: [{ session: 'a', row: undefined }] })).toEqual(['offer o'])
   expect(update({ ...old, mine: [row('a', 1)] })).toEqual([])
 })
 
 it('an assignment, a visitor message and a mention alert once each', () => {
   const update = track()
   update({})
-  expect(update({ mine: [{ session: 'a', line: undefined }] })).toEqual([])
+  expect(update({ mine: [{ session: 'a', row: undefined }] })).toEqual([])
   expect(update({ mine: [row('a', 1)] })).toEqual(['assigned a'])
   expect(update({ mine: [row('a', 2, 'agent')] })).toEqual([])
   const next = { mine: [row('a', 3)], mentions: [{ session: 'b', seq: 3 }] }

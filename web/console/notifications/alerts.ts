@@ -8,7 +8,7 @@ export interface Alert {
   session: string
 }
 
-type Snapshot = Pick<DeskState, 'isSeated' | 'offers' | 'mine' | 'mentions'>
+type Snapshot = Pick<DeskState, 'isSeatLoaded' | 'offers' | 'mine' | 'mentions'>
 
 export class AlertTracker {
   #before: Snapshot | null = null
@@ -18,7 +18,7 @@ export class AlertTracker {
 
   /** Returns alerts for the changes since the last call. The first snapshot produces alerts only for offers. */
   update(state: Snapshot): Alert[] {
-    if (!state.isSeated) return []
+    if (!state.isSeatLoaded) return []
     const before = this.#before ?? { ...state, offers: [] }
     this.#before = state
     const alerts: Alert[] = []
@@ -29,13 +29,13 @@ export class AlertTracker {
       const isKnown = before.mentions.some(each => each.session === session && each.seq === seq)
       if (!isKnown) alerts.push({ kind: 'mention', session })
     }
-    const rows = new Map(before.mine.map(({ session, line }) => [session, line]))
-    for (const { session, line } of state.mine) {
+    const rows = new Map(before.mine.map(({ session, row }) => [session, row]))
+    for (const { session, row } of state.mine) {
       if (!rows.has(session)) this.#arriving.add(session)
-      if (!line) continue
+      if (!row) continue
       const previous = rows.get(session)
       if (this.#arriving.delete(session)) alerts.push({ kind: 'assigned', session })
-      else if (previous && line.by === 'visitor' && line.at > previous.at) alerts.push({ kind: 'message', session })
+      else if (previous && row.by === 'visitor' && row.at > previous.at) alerts.push({ kind: 'message', session })
     }
     return alerts
   }

@@ -34,7 +34,7 @@ export const currentBrowser = (): Browser => ({
 
 type PushView = SiteResponse<'PushView'>
 
-/** The worker's URL carries its texts, so it uses the language of the page that registered it last. */
+/** The worker gets its translated texts from its URL, so it uses the language of the page that registered it last. */
 function workerUrl(address: string, t: ConsoleTranslator): string {
   const url = new URL('notices.js', address)
   url.search = new URLSearchParams({

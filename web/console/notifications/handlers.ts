@@ -55,7 +55,7 @@ export function registerHandlers(worker: WorkerScope): void {
     return all.filter(({ url }) => url.startsWith(worker.registration.scope))
   }
 
-  // Every push is shown, even over a focused console: Safari ends a subscription after three silent ones.
+  // Every push is shown, even while the console has the focus: Safari unsubscribes after three silent pushes.
   const show = async ({ kind, session, name, text }: PushPayload) => {
     const visitor = sanitizeName(name ?? '') || t('visitor', 'id', session.slice(0, 4).toUpperCase())
     const title = kind === 'message' ? visitor : t(kind, 'name', visitor)

@@ -2,11 +2,11 @@
 import { readPreference, writePreference } from '../preferences.ts'
 
 const SOUND = 'everdesk.console.sound'
-/** A burst of events rings once. */
+/** A burst of events plays only one chime. */
 const CHIME_GAP_MS = 1000
 
 let audio: AudioContext | undefined
-let rangAt = 0
+let lastChimeAt = 0
 
 export const hasSound = () => readPreference(SOUND) !== 'off'
 
@@ -27,10 +27,10 @@ export async function unlockAudio(): Promise<AudioContext> {
 /** Plays two soft tones. */
 export async function playChime(): Promise<void> {
   const now = Date.now()
-  if (now - rangAt < CHIME_GAP_MS) return
-  rangAt = now
+  if (now - lastChimeAt < CHIME_GAP_MS) return
+  lastChimeAt = now
   const context = await unlockAudio()
-  // The browser can hold audio back until the next click, when this chime would be stale.
+  // The browser can delay audio until the next click. By then, this chime is stale.
   if (Date.now() - now > CHIME_GAP_MS) return
   for (const [at, pitch] of [
     [0, 660],

@@ -9,8 +9,8 @@ export function useBrowserNotifications(screen: Screen): void {
   const t = useWords()
   useEffect(() => {
     // Viewers have no conversations. If the renewal fails, the next page load retries it.
-    const stop = screen.desk.subscribe(({ isSeated, me }) => {
-      if (!isSeated) return
+    const stop = screen.desk.subscribe(({ isSeatLoaded, me }) => {
+      if (!isSeatLoaded) return
       stop()
       if (me.role !== 'viewer') renewSubscription(screen.desk.api, t).catch(() => {})
     })

@@ -19,9 +19,9 @@ import './sidebar.css'
 export function Sidebar() {
   const t = useWords()
   const screen = useScreen()
-  const { site, mine, mentions, me, isSeated, hasSla } = useDesk()
+  const { site, mine, mentions, me, isSeatLoaded, hasSla } = useDesk()
   const { saved, viewCounts } = useStore(screen.lists)
-  const isViewer = me.role === 'viewer' && isSeated
+  const isViewer = me.role === 'viewer' && isSeatLoaded
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const countOf = (team: string) =>
     siteCount(viewCounts, ({ teams }) => {
@@ -41,11 +41,16 @@ export function Sidebar() {
           {t('inbox.mine')}
         </NavItem>
       )}
-      <NavItem view="waiting" icon={clock} count={siteCount(viewCounts, ({ waiting }) => waiting, site?.queued)} isHot>
+      <NavItem
+        view="waiting"
+        icon={clock}
+        count={siteCount(viewCounts, ({ waiting }) => waiting, site?.queued)}
+        isUrgent
+      >
         {t('inbox.waiting')}
       </NavItem>
       {hasSla && (
-        <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isHot>
+        <NavItem view="risk" icon={warn} count={siteCount(viewCounts, ({ sla }) => sla?.at_risk)} isUrgent>
           {t('inbox.risk')}
         </NavItem>
       )}
@@ -87,7 +92,7 @@ export function Sidebar() {
       <NavItem view="customers" icon={person} count={null}>
         {t('inbox.customers')}
       </NavItem>
-      <NavItem view="visitors" icon={globe} count={viewCounts.onSite}>
+      <NavItem view="visitors" icon={globe} count={viewCounts.onlineVisitors}>
         {t('inbox.visitors')}
       </NavItem>
       {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
@@ -101,17 +106,17 @@ interface NavItemProps {
   /** Null if the count is unknown or the item has none. */
   count: Count | null
   /** Highlights the count, because visitors are waiting. */
-  isHot?: boolean
+  isUrgent?: boolean
   isNew?: boolean
   children: ComponentChildren
 }
 
-function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
+function NavItem({ view, icon, count, isUrgent, isNew, children }: NavItemProps) {
   const screen = useScreen()
   const current = useStore(screen.lists).view
   const isOn = (useStore(screen).page?.name ?? current) === view
   const open = () => (isPage(view) ? screen.openPage(view) : screen.openView(view))
-  const kind = isNew ? 'count' : isHot && count?.value ? 'numeric urgent' : 'numeric'
+  const kind = isNew ? 'count' : isUrgent && count?.value ? 'numeric urgent' : 'numeric'
   return (
     <button type="button" class={`nav-item ${isOn ? 'active' : ''}`} aria-current={isOn} onClick={open}>
       <Icon path={icon} size={16} />
@@ -124,14 +129,14 @@ function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
 }
 
 /** Up to this capacity, the meter has one segment for each conversation. */
-const MARKS_MAX = 12
+const SEGMENTS_MAX = 12
 
 function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
   const t = useWords()
   return (
     <div class="capacity">
       <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.capacity', { n: open, all: capacity })}</span>
-      {capacity <= MARKS_MAX && (
+      {capacity <= SEGMENTS_MAX && (
         <span class="capacity-slots" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (
             <i key={at} class={at < open ? 'active' : ''} />

@@ -66,7 +66,7 @@ export function StatusMenu() {
               {t(hasSound() ? 'seat.mute' : 'seat.unmute')}
             </MenuItem>
           )}
-          <MenuItem icon={person} onPick={() => screen.open('you')}>
+          <MenuItem icon={person} onPick={() => screen.open('account')}>
             {t('profile.title')}
           </MenuItem>
           <MenuItem icon={theme} onPick={toggleTheme}>
@@ -77,7 +77,7 @@ export function StatusMenu() {
               <span lang={language}>{name}</span>
             </MenuItem>
           ))}
-          <MenuItem icon={keys} onPick={() => screen.open('keys')}>
+          <MenuItem icon={keys} onPick={() => screen.open('shortcuts')}>
             {t('shortcuts.show_all')}
           </MenuItem>
           {isSupervisor(me.role) && (

@@ -21,27 +21,27 @@ export function Tabs() {
   const { view: listView, viewCounts } = useStore(screen.lists)
   const view = useStore(screen).page ? null : listView
   const { mine, site } = useDesk()
-  const unread = mine.filter(({ line }) => line && line.unread > 0).length
+  const unread = mine.filter(({ row }) => row && row.unread > 0).length
   const counts: Partial<Record<ViewId, Count | null>> = {
     mine: { value: unread, accuracy: 'exact' },
     waiting: siteCount(viewCounts, ({ waiting }) => waiting, site?.queued),
   }
   return (
     <nav class="tabs" aria-label={t('inbox.list')}>
-      {TABS.map(([place, name, icon]) => (
+      {TABS.map(([tabView, name, icon]) => (
         <button
           type="button"
-          key={place}
-          class={view === place ? 'active' : ''}
-          aria-current={view === place}
-          onClick={() => screen.openView(place)}
+          key={tabView}
+          class={view === tabView ? 'active' : ''}
+          aria-current={view === tabView}
+          onClick={() => screen.openView(tabView)}
         >
           <Icon path={icon} />
           <span class="truncate">{t(name)}</span>
-          {counts[place] && <CountBadge count={counts[place]} class="count" />}
+          {counts[tabView] && <CountBadge count={counts[tabView]} class="count" />}
         </button>
       ))}
-      <button type="button" onClick={() => screen.showCover('side')}>
+      <button type="button" onClick={() => screen.showOverlay('side')}>
         <Icon path={more} />
         <span class="truncate">{t('more')}</span>
       </button>

@@ -21,7 +21,7 @@ async function show(state: string): Promise<Page> {
 const notice = (page: Page, hasText: string) => page.getByRole('status').filter({ hasText })
 const endOutage = (page: Page) =>
   page.evaluate(() => {
-    site.missing = []
+    site.unavailableSessions = []
   })
 
 it('the inbox warns of an outage, hides its empty state and recovers', async () => {

@@ -13,7 +13,7 @@ import { Lists } from '../desk/lists.ts'
 import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Workspace } from '../workspace.tsx'
-import { harmful } from './harmful.ts'
+import { malicious } from './malicious.ts'
 import { type State, states } from './states.ts'
 
 const query = new URLSearchParams(location.search)
@@ -47,7 +47,7 @@ async function show(state: State) {
   void desk.start()
   render(<Workspace screen={screen} />, document.body)
   await pause(200)
-  while (!desk.state.isSeated || desk.state.mine.some(({ line }) => !line)) await pause(20)
+  while (!desk.state.isSeatLoaded || desk.state.mine.some(({ row }) => !row)) await pause(20)
   await state.act?.(screen, site)
   await pause(150)
   // Dialogs are loaded on demand.
@@ -55,7 +55,7 @@ async function show(state: State) {
   document.body.dataset.ready = ''
 }
 
-const chosen = { ...states, ...harmful }[name]
+const chosen = { ...states, ...malicious }[name]
 if (name === 'login') {
   render(<App nodes={[node]} locale={locale} />, document.body)
   void pause(200).then(() => {

@@ -8,7 +8,7 @@ import {
   Screens,
   WIDE_VARIANTS,
 } from '../../e2e/screens.ts'
-import { harmful } from './harmful.ts'
+import { malicious } from './malicious.ts'
 import { states } from './states.ts'
 
 let screens: Screens
@@ -19,7 +19,7 @@ afterAll(() => screens?.stop())
 
 const WIDE = { viewport: { width: 1440, height: 900 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
-/** `many` is skipped, because it is slow and differs only in its content. */
+/** `long-list` is skipped, because it is slow and differs only in its content. */
 const names = ['login', ...Object.keys(states).filter(name => name !== 'long-list')]
 
 it.each(WIDE_VARIANTS)('no screen has an axe violation (%s, %s)', async (theme, locale) => {
@@ -33,5 +33,5 @@ it('screens fit the narrowest phone, without axe violations', async () => {
 
 it.each([WIDE, NARROW])('malicious text is escaped and breaks no layout (%o)', async size => {
   const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
-  expect(await screens.checkStates(Object.keys(harmful), size, check)).toEqual({})
+  expect(await screens.checkStates(Object.keys(malicious), size, check)).toEqual({})
 })

@@ -84,7 +84,7 @@ export const online = (session: string, more: Partial<OnlineView> = {}): OnlineV
 })
 
 /** Fills the site with the conversations of a typical morning. */
-function morning(site: FakeSite) {
+function fillTypicalSite(site: FakeSite) {
   people(site)
   const wren = site.add(
     'wren',
@@ -164,7 +164,7 @@ function morning(site: FakeSite) {
 }
 
 function offered(site: FakeSite) {
-  morning(site)
+  fillTypicalSite(site)
   site.add('qing', { name: '青团' }).team = 't1'
   site.visitor('qing', '你好，上周买的背包拉链坏了，可以换新的吗？订单号 10-2391', minutes(1))
   site.offer('qing', 30_000)
@@ -179,7 +179,7 @@ const supervised =
 
 /** One conversation that a bot has, and one that it has handed off. */
 function withBots(site: FakeSite) {
-  morning(site)
+  fillTypicalSite(site)
   const answer =
     'You can return anything within **30 days**:\n\n1. Open [your orders](https://shop.example/orders).\n2. Print the label.'
   for (const [session, name] of [
@@ -215,7 +215,7 @@ function withBots(site: FakeSite) {
 }
 
 function withEntries(site: FakeSite) {
-  morning(site)
+  fillTypicalSite(site)
   site.entries = [
     {
       entry: 'Spare parts',
@@ -238,7 +238,7 @@ async function type(text: string, into = '.composer textarea') {
   await pause(100)
 }
 
-async function until(selector: string): Promise<HTMLElement> {
+async function waitForElement(selector: string): Promise<HTMLElement> {
   for (;;) {
     const element = document.querySelector<HTMLElement>(selector)
     if (element) return element
@@ -247,7 +247,7 @@ async function until(selector: string): Promise<HTMLElement> {
 }
 
 const onWren = (more?: (screen: Screen, site: FakeSite) => unknown): State => ({
-  site: morning,
+  site: fillTypicalSite,
   async act(screen, site) {
     screen.select('wren')
     await pause(100)
@@ -258,13 +258,13 @@ const onWren = (more?: (screen: Screen, site: FakeSite) => unknown): State => ({
 /** Starts an assist call with `start`, and sends `events` in response. */
 const assisted = (start: (screen: Screen) => unknown, ...events: object[]): State => ({
   ...onWren(async (screen, site) => {
-    await until('.assist-menu')
+    await waitForElement('.assist-menu')
     await start(screen)
     while (events.length > 0 && !site.assist.isOpen) await pause(20)
     site.assist.send(...events)
   }),
   site(site) {
-    morning(site)
+    fillTypicalSite(site)
     site.assist.isOn = true
   },
 })
@@ -273,22 +273,22 @@ const DRAFT = { text: 'Thanks for the photo! We will send you a new pole today, 
 const SUMMARY = { text: 'A tent pole from order 10-2418 arrived cracked. Wren has sent a photo and wants a new pole.' }
 
 async function translateMessage() {
-  ;(await until('.message.they:last-child .message-menu > button')).click()
-  ;(await until('.menu [role=menuitem]:last-child')).click()
+  ;(await waitForElement('.message.they:last-child .message-menu > button')).click()
+  ;(await waitForElement('.menu [role=menuitem]:last-child')).click()
 }
 
 const withDialog = (dialog: Parameters<Screen['open']>[0]) => onWren(screen => screen.open(dialog))
 const list = (view: Parameters<Screen['openView']>[0]): State => ({
-  site: morning,
+  site: fillTypicalSite,
   act: screen => screen.openView(view),
 })
 
 /** A supervisor has checked the whole list of open conversations. */
 const checked = (more: (screen: Screen, site: FakeSite) => unknown): State => ({
-  site: supervised(morning),
+  site: supervised(fillTypicalSite),
   async act(screen, site) {
     screen.openView('all')
-    await until('.row-details')
+    await waitForElement('.row-details')
     await screen.selection.selectAll()
     await more(screen, site)
   },
@@ -332,14 +332,14 @@ export const states: Record<string, State> = {
   transfer: withDialog('transfer'),
   snooze: withDialog('snooze'),
   labels: withDialog('labels'),
-  shortcuts: withDialog('keys'),
+  shortcuts: withDialog('shortcuts'),
   attributes: onWren(async () => {
     await pause(100)
     document.querySelector<HTMLElement>('.visitor-panel h3 button')?.click()
   }),
   profile: {
     site(site) {
-      morning(site)
+      fillTypicalSite(site)
       site.profiles = [{ agent: 'a1', name: 'Fern', picture: null }]
       const at = Date.now() - minutes(60 * 30)
       site.logins = [
@@ -361,7 +361,7 @@ export const states: Record<string, State> = {
       ]
     },
     async act(screen) {
-      screen.open('you')
+      screen.open('account')
       await pause(100)
     },
   },
@@ -375,39 +375,39 @@ export const states: Record<string, State> = {
   saved: list('saved:Rated_1_or_2'),
   filter: list('filter:state=open&team=t1'),
   'filter-dialog': {
-    site: morning,
+    site: fillTypicalSite,
     async act(screen) {
       screen.openView('filter:state=open')
       screen.open('filter')
     },
   },
   'save-view': {
-    site: supervised(morning),
+    site: supervised(fillTypicalSite),
     act(screen) {
       screen.openView('filter:state=waiting&label=vip')
-      screen.open('view')
+      screen.open('saveView')
     },
   },
-  bulk: checked(() => until('.bulk')),
+  bulk: checked(() => waitForElement('.bulk')),
   'bulk-resolve': checked(screen => screen.open('bulkResolve')),
   'bulk-label': checked(screen => screen.open('bulkLabel')),
   'bulk-failed': checked(screen => {
     screen.runBulk({ kind: 'snooze', until: Date.now() + minutes(60) })
-    return until('.bulk-failures')
+    return waitForElement('.bulk-failures')
   }),
   outage: {
     site(site) {
-      morning(site)
-      site.missing = ['wait0', 'wait1']
+      fillTypicalSite(site)
+      site.unavailableSessions = ['wait0', 'wait1']
     },
     act: screen => screen.openView('all'),
   },
   'search-results': list('filter:q=tracking'),
-  queued: { site: morning, act: screen => screen.select('wait0') },
-  closed: { site: morning, act: screen => screen.select('juni') },
+  queued: { site: fillTypicalSite, act: screen => screen.select('wait0') },
+  closed: { site: fillTypicalSite, act: screen => screen.select('juni') },
   'assigned-to-teammate': {
     site(site) {
-      supervised(morning)(site)
+      supervised(fillTypicalSite)(site)
       site.visitor('4f2d', 'Great. And who pays the customs?', minutes(4))
       site.assign('4f2d', 'a5', minutes(3))
     },
@@ -432,15 +432,15 @@ export const states: Record<string, State> = {
       site.push({ typing: { session: 'ivy', from: { kind: 'system' }, bot: BOT, on: true, draft, offset: 0 } })
     },
   },
-  suggested: { ...onWren(() => until('.suggested-replies')), site: withEntries },
+  suggested: { ...onWren(() => waitForElement('.suggested-replies')), site: withEntries },
   'suggested-inserted': {
-    ...onWren(async () => (await until('.suggested-replies .option')).click()),
+    ...onWren(async () => (await waitForElement('.suggested-replies .option')).click()),
     site: withEntries,
   },
   assist: assisted(() => {}),
   'assist-menu': assisted(async () => {
     await type('new pole goes out today')
-    ;(await until('.assist-menu > button')).click()
+    ;(await waitForElement('.assist-menu > button')).click()
   }),
   'assist-streaming': assisted(draftReply, DRAFT),
   'assist-done': assisted(draftReply, DRAFT, { done: true, sources: ['Spare parts', 'Warranty'] }),
@@ -452,7 +452,7 @@ export const states: Record<string, State> = {
   handoff: { site: supervised(withBots, 'admin'), act: screen => screen.select('rowan') },
   viewer: {
     site(site) {
-      morning(site)
+      fillTypicalSite(site)
       site.people = site.people.map(each => ({ ...each, role: 'viewer' }))
     },
     act: screen => screen.select('bota'),
@@ -465,12 +465,12 @@ export const states: Record<string, State> = {
     },
   },
   offline: onWren(async (_, site) => {
-    site.cut(true)
+    site.disconnect(true)
     await pause(3400)
   }),
   missed: {
     site(site) {
-      morning(site)
+      fillTypicalSite(site)
       site.visitor('qing', 'Hello?', minutes(1))
       site.offer('qing', 250)
     },
@@ -479,9 +479,9 @@ export const states: Record<string, State> = {
       site.updateSeat({ state: 'away', offers: [] })
     },
   },
-  'not-found': { site: morning, act: screen => screen.select('nobody') },
-  sidebar: onWren(screen => screen.showCover('side')),
-  visitor: onWren(screen => screen.showCover('visitor')),
+  'not-found': { site: fillTypicalSite, act: screen => screen.select('nobody') },
+  sidebar: onWren(screen => screen.showOverlay('side')),
+  visitor: onWren(screen => screen.showOverlay('visitor')),
   'long-list': {
     site(site) {
       people(site)

@@ -9,7 +9,7 @@ import { ConversationRows } from './conversation-rows.tsx'
 import { useLiveList } from './use-live-list.ts'
 import { useTeamWords } from './words.ts'
 
-/** Every agent's status and load. One agent at a time can be expanded, so that one more list is polled at most. */
+/** Every agent's status and load. Only one agent can be expanded at a time, which limits polling. */
 export function AgentList({ agents, revision }: { agents: readonly Agent[]; revision: number }) {
   const t = useTeamWords()
   const [query, setQuery] = useState('')

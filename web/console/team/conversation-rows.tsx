@@ -17,7 +17,7 @@ export interface RowActions {
 
 export const RowActionsContext = createContext<RowActions | null>(null)
 
-/** The current time on the server, whose clock the waits and deadlines come from. */
+/** The current time by the server's clock, which waiting times and deadlines are based on. */
 export const useServerNow = () => useNow(TICK_MS) + useScreen().desk.api.skewMs
 
 /** The first conversations of a list, with a link to all of them in the inbox. */

@@ -23,7 +23,7 @@ export class FakeAssist {
     if (this.isOpen) this.#stream?.enqueue(new TextEncoder().encode(text))
   }
 
-  breakOff(): void {
+  interrupt(): void {
     this.isOpen = false
     this.#stream?.close()
   }

@@ -6,40 +6,40 @@ import { type InboxRow, rowFromConversation } from '../desk/inbox-row.ts'
 import { compareBy, filtersOf, isCounted, matchesFilters, type Order } from '../desk/views.ts'
 import type { FakeSession } from './fake-site.ts'
 
-type StoredRow = { line: InboxRow; view: LineView }
+type StoredRow = { row: InboxRow; view: LineView }
 
 /** Rows are cached for each state of a session, because there may be 10,000. */
-const lines = new WeakMap<object, StoredRow>()
+const cache = new WeakMap<object, StoredRow>()
 
-function toStoredRow({ view, events, team: ofTeam }: FakeSession): StoredRow {
-  const team = ofTeam ?? null
-  const known = lines.get(view)
+function toStoredRow({ view, events, team: sessionTeam }: FakeSession): StoredRow {
+  const team = sessionTeam ?? null
+  const known = cache.get(view)
   if (known) return known
-  const line = { ...rowFromConversation(view, events.slice(-20)), team }
+  const row = { ...rowFromConversation(view, events.slice(-20)), team }
   const wire: LineView = {
     session: view.session,
     visitor: view.visitor,
     state: view.state,
     conversation: view.conversation,
-    agent: line.agent,
+    agent: row.agent,
     team,
     labels: view.labels,
     channel: view.channel,
-    name: line.name,
-    email: line.email,
+    name: row.name,
+    email: row.email,
     identified: view.identified,
-    text: line.text.slice(0, 160),
-    by: line.by,
-    author: line.author,
-    at_ms: line.at,
-    waits_since_ms: line.waitsSince,
-    unread: line.unread,
-    score: line.score,
-    comment: line.comment,
-    snoozed_until_ms: line.snoozedUntil,
+    text: row.text.slice(0, 160),
+    by: row.by,
+    author: row.author,
+    at_ms: row.at,
+    waits_since_ms: row.waitingSince,
+    unread: row.unread,
+    score: row.score,
+    comment: row.comment,
+    snoozed_until_ms: row.snoozedUntil,
   }
-  const stored = { line, view: wire }
-  lines.set(view, stored)
+  const stored = { row, view: wire }
+  cache.set(view, stored)
   return stored
 }
 
@@ -61,8 +61,8 @@ function listOf(sessions: readonly FakeSession[], query: URLSearchParams): Store
   const found = sessions
     .filter(({ events }) => events.length > 0)
     .map(toStoredRow)
-    .filter(({ line }) => matchesFilters(filters, line) && `${line.name} ${line.email}`.toLowerCase().includes(who))
-    .sort((a, b) => compare(a.line, b.line))
+    .filter(({ row }) => matchesFilters(filters, row) && `${row.name} ${row.email}`.toLowerCase().includes(who))
+    .sort((a, b) => compare(a.row, b.row))
   last = { key, views: sessions.map(({ view }) => view), found }
   return found
 }
@@ -72,13 +72,13 @@ export function inboxPage(sessions: Iterable<FakeSession>, query: URLSearchParam
   const found = listOf([...sessions], query)
   // A cursor is a position in the sort order and not an offset, because the rows before it may change.
   const after = JSON.parse(query.get('after') ?? 'null')
-  const from = after ? found.findIndex(({ line }) => compare(line, after) > 0) : 0
+  const from = after ? found.findIndex(({ row }) => compare(row, after) > 0) : 0
   const rest = from < 0 ? [] : found.slice(from)
   const page = rest.slice(0, Number(query.get('limit') ?? 50))
-  const { waitsSince, at, session } = page.at(-1)?.line ?? {}
+  const { waitingSince, at, session } = page.at(-1)?.row ?? {}
   return {
     lines: page.map(({ view }) => view),
-    next: page.length < rest.length ? JSON.stringify({ waitsSince, at, session }) : null,
+    next: page.length < rest.length ? JSON.stringify({ waitingSince, at, session }) : null,
     total: isCounted({ state: query.get('state') ?? undefined }) ? found.length : null,
     partial: false,
   }

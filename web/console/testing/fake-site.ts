@@ -65,7 +65,7 @@ export class FakeSite {
   /** False simulates an older node, which has neither the inbox routes nor the inbox frames. */
   hasInbox = true
   /** The sessions of a shard that has no leader. */
-  missing: readonly string[] = []
+  unavailableSessions: readonly string[] = []
   /** The server's clock. */
   now = () => Date.now()
   #random: () => number
@@ -243,7 +243,7 @@ export class FakeSite {
   }
 
   /** Closes every connection. With `isDown`, reconnecting fails too. */
-  cut(isDown = false): void {
+  disconnect(isDown = false): void {
     this.isDown = isDown
     for (const socket of [...this.#sockets]) {
       this.#sockets.delete(socket)
@@ -273,15 +273,15 @@ export class FakeSite {
 
   #respond(method: string, path: string, query: URLSearchParams, body: Record<string, unknown>): FakeResponse {
     const ok = (json: unknown): FakeResponse => ({ status: 200, body: json })
-    const [first = '', session = '', what = ''] = path.split('/')
+    const [first = '', session = '', action = ''] = path.split('/')
     if (first === 'conversations' && session)
-      return this.#respondForSession(method, session, what, query, body as unknown as SendBody & Offer)
+      return this.#respondForSession(method, session, action, query, body as unknown as SendBody & Offer)
     if (path === 'me/seat' && method === 'PUT') this.updateSeat({ state: body.state as Seat['state'] })
     if (first === 'me' && session === 'mentions') this.updateSeat({ mentions: [] })
     if (first === 'views' && session) return this.#changeView(method, decodeURIComponent(session), body)
-    const partial = this.missing.length > 0
+    const partial = this.unavailableSessions.length > 0
     if (path === 'search' && partial && !query.has('allow_partial')) return { status: 503 }
-    const available = [...this.sessions.values()].filter(({ view }) => !this.missing.includes(view.session))
+    const available = [...this.sessions.values()].filter(({ view }) => !this.unavailableSessions.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
     const routes: Record<string, () => unknown> = {
@@ -291,7 +291,7 @@ export class FakeSite {
       'me/profile': () => this.#profile(method === 'PUT' ? (body as { name: string }) : {}),
       'me/password': () => {
         this.push({ error: { code: 'unauthorized', message: 'the token is not valid' } })
-        this.cut()
+        this.disconnect()
         return { agent: 'a1', token: 'at_2' }
       },
       'me/sign-in': () => ({
@@ -323,7 +323,9 @@ export class FakeSite {
         'inbox/counts': () => ({ ...inboxCounts(available), partial }),
         'inbox/lines': () => {
           const requested = query.get('sessions')?.split(',') ?? []
-          const stored = requested.filter(id => !this.missing.includes(id)).flatMap(id => this.sessions.get(id) ?? [])
+          const stored = requested
+            .filter(id => !this.unavailableSessions.includes(id))
+            .flatMap(id => this.sessions.get(id) ?? [])
           return { lines: stored.map(lineView), partial }
         },
       }),
@@ -357,7 +359,7 @@ export class FakeSite {
   #search(query: URLSearchParams) {
     const [q, state] = [query.get('q')?.toLowerCase() ?? '', query.get('state')]
     return [...this.sessions.values()]
-      .filter(({ view }) => !this.missing.includes(view.session))
+      .filter(({ view }) => !this.unavailableSessions.includes(view.session))
       .filter(({ view }) => !state || state.split(',').includes(view.state))
       .flatMap(({ view, events }) =>
         events
@@ -379,39 +381,39 @@ export class FakeSite {
   #respondForSession(
     method: string,
     session: string,
-    what: string,
+    action: string,
     query: URLSearchParams,
     body: SendBody & Offer,
   ): FakeResponse {
     const stored = this.sessions.get(session)
     if (!stored) return { status: 404 }
     const from = { kind: 'agent', id: 'a1' } as const
-    if (what === 'events' && method === 'GET') {
+    if (action === 'events' && method === 'GET') {
       const [after, before, limit] = ['after', 'before', 'limit'].map(name => Number(query.get(name) ?? 0))
       const events = stored.events.filter(({ seq }) => seq > (after ?? 0) && (!before || seq < before))
       const page = after ? events.slice(0, limit || 50) : events.slice(-(limit || 50))
       return { status: 200, body: { events: page, head: stored.events.length } }
     }
-    if (what === 'events') {
+    if (action === 'events') {
       if (body.text !== undefined && stored.view.agent !== 'a1') return { status: 422 }
       const { seq, ts } = this.append(session, { from, ...eventOf(body) })
       return { status: 200, body: { seq, ts, dup: false } }
     }
-    if (what === 'accept' || what === 'take') {
+    if (action === 'accept' || action === 'take') {
       if (stored.view.state !== 'waiting') return { status: 409 }
       this.updateSeat({ offers: this.seat.offers.filter(offer => offer.session !== session) })
       this.assign(session)
     }
-    if (what === 'suggestions') return { status: 200, body: { suggestions: this.entries } }
-    if (what === 'takeover') {
+    if (action === 'suggestions') return { status: 200, body: { suggestions: this.entries } }
+    if (action === 'takeover') {
       if (stored.view.state !== 'bot') return { status: 409 }
       this.handOff(session, { handoff: 'taken_over' })
       this.assign(session)
       return { status: 204 }
     }
-    if (what === 'decline') this.updateSeat({ offers: this.seat.offers.filter(({ offer }) => offer !== body.offer) })
-    if (what === 'close' && stored.view.state !== 'closed') this.append(session, { kind: 'closed', by: from })
-    if (what === 'transfer') {
+    if (action === 'decline') this.updateSeat({ offers: this.seat.offers.filter(({ offer }) => offer !== body.offer) })
+    if (action === 'close' && stored.view.state !== 'closed') this.append(session, { kind: 'closed', by: from })
+    if (action === 'transfer') {
       const { agent } = body as { agent?: string }
       this.append(session, agent ? { kind: 'assigned', agent } : { kind: 'queued', by: from })
     }

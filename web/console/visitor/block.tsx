@@ -29,7 +29,7 @@ export function BlockedTag({ until }: { until: BlockEnd }) {
 export function BlockButton({ session, name, until }: { session: string; name: string; until: BlockEnd }) {
   const t = useVisitorWords()
   const { desk } = useScreen()
-  const [isAsking, setAsking] = useState(false)
+  const [isConfirming, setConfirming] = useState(false)
   const { run, problem } = useAction()
   const write = async (method: 'PUT' | 'DELETE', body?: object) => {
     await desk.api.write(method, `conversations/${session}/block`, body)
@@ -40,18 +40,18 @@ export function BlockButton({ session, name, until }: { session: string; name: s
       <button
         type="button"
         class="btn small"
-        onClick={() => (isBlocked(until) ? void run(() => write('DELETE')) : setAsking(true))}
+        onClick={() => (isBlocked(until) ? void run(() => write('DELETE')) : setConfirming(true))}
       >
         {t(isBlocked(until) ? 'block.unblock' : 'block.submit')}
       </button>
       <ProblemAlert problem={problem} />
-      {isAsking && (
+      {isConfirming && (
         <FormDialog
           title={t('block.confirm', { name })}
           action={t('block.submit')}
           isDanger
           onSubmit={data => write('PUT', { for_s: Number(data.get('days')) * DAY_S || null })}
-          onClose={() => setAsking(false)}
+          onClose={() => setConfirming(false)}
         >
           <p>{t('block.warning')}</p>
           <label class="field">

@@ -10,7 +10,7 @@ import { type FormField, inLanguage, useFormFields } from './form-fields.ts'
 import { useVisitorWords, type VisitorKey } from './words.ts'
 
 /** These fields are shown separately in the panel. */
-const KNOWN = new Set(['name', 'email', 'phone', 'user', 'language', 'country', 'channel'])
+const BUILT_IN_FIELDS = new Set(['name', 'email', 'phone', 'user', 'language', 'country', 'channel'])
 const FACT_TITLES = new Map<string, VisitorKey>([
   ['company', 'form.company'],
   ['timezone', 'contact.time_zone'],
@@ -72,12 +72,12 @@ function rowsOf(
 ): (readonly [string, string])[] {
   const fact = (name: string) => view.facts.find(each => each.name === name)?.value
   const region = online?.country ?? fact('country')
-  const place = [online?.city, region && languageName('region', region, t)].filter(Boolean).join(', ')
+  const place = [online?.city, region && displayName('region', region, t)].filter(Boolean).join(', ')
   const device = [online?.browser, online?.system].filter(Boolean).join(' · ')
   const language = fact('language')
   const own = (['visitor', 'conversation'] as const).flatMap(whose =>
     Object.entries(view.attributes[whose])
-      .filter(([name]) => !KNOWN.has(name))
+      .filter(([name]) => !BUILT_IN_FIELDS.has(name))
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
         const shown =
@@ -86,7 +86,7 @@ function rowsOf(
       }),
   )
   const reported = view.facts
-    .filter(({ name }) => !KNOWN.has(name))
+    .filter(({ name }) => !BUILT_IN_FIELDS.has(name))
     .map(({ name, value }) => {
       const field = fields.find(each => each.name === name)
       const option = field?.options?.find(each => each.value === value)
@@ -99,7 +99,7 @@ function rowsOf(
     [t('contact.user_id'), sanitizeName(view.attributes.visitor.user ?? '')],
     [t('visitor.location'), place],
     [t('visitor.device'), device],
-    [t('visitor.language'), language ? languageName('language', language, t) : ''],
+    [t('visitor.language'), language ? displayName('language', language, t) : ''],
     [t('visitor.channel'), view.channel === 'web' ? '' : channelName(view.channel, t)],
     ...own,
     ...reported,
@@ -108,7 +108,7 @@ function rowsOf(
 }
 
 /** Returns the name of a language or region in the agent's language, such as "English" for `en`. */
-function languageName(type: 'region' | 'language', code: string, t: ConsoleTranslator): string {
+function displayName(type: 'region' | 'language', code: string, t: ConsoleTranslator): string {
   try {
     return new Intl.DisplayNames(t.locale, { type }).of(code) ?? code
   } catch {

@@ -21,7 +21,7 @@ export const useIsSupervisor = () => isSupervisor(useDesk().me.role)
 interface Props {
   view: ProfileView
   isOnline: boolean
-  /** Shown beside the name, after the status tags, and before the block button. */
+  /** `corner` is shown beside the name, `tags` after the status tags, and `actions` before the block button. */
   corner?: ComponentChildren
   tags?: ComponentChildren
   actions: ComponentChildren

@@ -8,7 +8,7 @@ export interface Problem {
   detail?: string
 }
 
-/** A mistake in a form that the page finds without asking a node. */
+/** A validation error that is detected in the browser, before any request. */
 export class InputError extends Error {
   readonly text: VisitorKey
   constructor(text: VisitorKey) {

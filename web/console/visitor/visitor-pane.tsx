@@ -19,12 +19,12 @@ import { useVisitorWords } from './words.ts'
 export function VisitorPane({ session }: { session: string }) {
   const t = useVisitorWords()
   const screen = useScreen()
-  const { hasVisitor } = useStore(screen)
+  const { showsVisitorPane } = useStore(screen)
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
   const { view } = state
   const online = usePresence(session)
-  if (!view || !hasVisitor) return null
+  if (!view || !showsVisitorPane) return null
   const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
@@ -37,7 +37,7 @@ export function VisitorPane({ session }: { session: string }) {
             type="button"
             class="icon-button small close-panel"
             aria-label={t('close')}
-            onClick={() => screen.showCover(null)}
+            onClick={() => screen.showOverlay(null)}
           >
             <Icon path={close} size={16} />
           </button>

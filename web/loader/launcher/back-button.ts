@@ -9,7 +9,7 @@ export function closeOnBack(close: () => void, signal: AbortSignal) {
   return (isCovering: boolean, isByVisitor: boolean) => {
     if (isCovering === wasCovering) return
     wasCovering = isCovering
-    // The page's router keeps its own data in the state.
+    // Keep the existing state, because the page's router stores its own data there.
     if (isCovering && !hasEntry()) history.pushState({ ...history.state, everdesk: true }, '')
     // A page that closes the chat may be about to navigate, and going back would cancel that.
     else if (!isCovering && isByVisitor && hasEntry()) history.back()

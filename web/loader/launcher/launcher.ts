@@ -55,7 +55,7 @@ export const mount: Mount = (stage, frame, show) => {
     fit(isSmall, isOpen)
     setCovering(isOpen && isSmall, cause === 'visitor')
     if (isOpen && !wasOpen && cause !== 'restored') frame.focus()
-    // A page that closes the chat may have put the focus elsewhere.
+    // A page that closes the chat may already have moved the focus elsewhere.
     if (!isOpen && wasOpen && hadFocus) button.focus()
     wasOpen = isOpen
   }

@@ -1,4 +1,4 @@
-// The styles of the bubble and the panel's frame. They are in a shadow root, so the host page's styles stay apart.
+// The styles of the bubble and the panel's frame. They are in a shadow root, which isolates them from the host page.
 
 const BUBBLE = 'M4.6 3.8h10.8a2 2 0 0 1 2 2v6.6a2 2 0 0 1-2 2h-4.9L6.6 17.2v-2.8h-2a2 2 0 0 1-2-2V5.8a2 2 0 0 1 2-2Z'
 const DOWN = 'm4 7.6 1.4-1.4L10 10.8l4.6-4.6L16 7.6l-6 6Z'

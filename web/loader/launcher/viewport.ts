@@ -19,11 +19,11 @@ export function fitToViewport({ style }: HTMLElement, signal: AbortSignal) {
     const isPinched = scale > fitted.scale + 0.01 && Math.abs(screenWidth - fitted.screenWidth) < TOLERANCE
     if (isOpen && isPinched) return
     fitted = { scale, screenWidth }
-    const isMisfit = scale < 0.99 || (scale < 1.01 && innerWidth - width > TOLERANCE)
-    const follows = isSmall && (isOpen || isMisfit)
-    style.width = follows ? `${screenWidth}px` : ''
-    style.height = follows ? `${height * scale}px` : ''
-    style.transform = follows ? `translate(${offsetLeft}px,${offsetTop}px) scale(${1 / scale})` : ''
+    const isLayoutTooLarge = scale < 0.99 || (scale < 1.01 && innerWidth - width > TOLERANCE)
+    const followsViewport = isSmall && (isOpen || isLayoutTooLarge)
+    style.width = followsViewport ? `${screenWidth}px` : ''
+    style.height = followsViewport ? `${height * scale}px` : ''
+    style.transform = followsViewport ? `translate(${offsetLeft}px,${offsetTop}px) scale(${1 / scale})` : ''
   }
 
   for (const event of ['resize', 'scroll']) viewport?.addEventListener(event, fit, { signal })

@@ -30,7 +30,7 @@ export type Keyring = ReadonlyMap<number, RawKeyPair>
 
 export const loadDevice = (store: Store, agent: string) => store.get<OwnDevice>(['device-key', agent])
 
-/** Returns this browser's key, after generating one if it has none for this signing key. */
+/** Returns this browser's key for the signing key, and generates one if there is none. */
 export function ensureDevice(store: Store, agent: string, signingKey: string): Promise<OwnDevice> {
   return withLock('device-key', async () => {
     const stored = await loadDevice(store, agent)

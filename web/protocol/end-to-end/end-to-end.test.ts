@@ -62,7 +62,7 @@ test('a device ignores an approval from another signing key', async () => {
   expect((await openKeyring(device, await createApproval(other, key, device), [key])).size).toBe(0)
 })
 
-test('a visitor rejects an older site key, and a stored key of another fingerprint', async () => {
+test('a visitor rejects an older site key, and a stored key with a different fingerprint', async () => {
   const options = { nodes: ['/'], site: 'demo', store: memoryStore() }
   publish(second)
   await new VisitorKeys(options).encrypt('s', [], ENTRY)
@@ -98,13 +98,13 @@ test("a node cannot add content, and a sender cannot choose a file's URL or type
   expect(choices).toBeUndefined()
 })
 
-test('a shortened file does not decrypt', async () => {
+test('a truncated file does not decrypt', async () => {
   const { upload, key } = await encryptFile(new Blob(['content']))
   expect(await (await decryptFile(upload, key)).text()).toBe('content')
   await expect(decryptFile(upload.slice(0, -1), key)).rejects.toThrow()
 })
 
-test('repeats and edits of an encrypted message are hidden', async () => {
+test('replays and edits of an encrypted message are hidden', async () => {
   const encrypted = await envelope({ text: 'Pay' })
   const events = [event(1, 'message', { encrypted }), event(2, 'message', { encrypted }), event(3, 'edited', { of: 1 })]
   expect(hideForgeries(events).map(({ kind }) => kind)).toEqual(['message', 'hidden', 'hidden'])
@@ -144,7 +144,7 @@ async function gatedOutbox(options: Pick<SendGateOptions, 'isEncrypted' | 'encry
   return { outbox, sent }
 }
 
-test('sends wait in order for the key, stay encrypted, and repeat the same bytes', async () => {
+test('sends wait in order for the key, stay encrypted, and retry with the same bytes', async () => {
   const encrypted = { key: 1, data: 'sealed' }
   const encrypt = vi.fn().mockRejectedValueOnce(new ApiError(0)).mockResolvedValueOnce({ encrypted })
   const isEncrypted = vi.fn().mockReturnValueOnce(undefined).mockReturnValueOnce(true).mockReturnValue(false)

@@ -38,7 +38,7 @@ export function decryptFrame(frame: ServerFrame, decrypt: Decrypt): Promise<Serv
   return decryptAll(history.events, decrypt).then(events => ({ id, history: { ...history, events } }))
 }
 
-/** Hides what only a dishonest node would send: a repeat of an encrypted message, or an edit of one. */
+/** Hides events that only a malicious node would send: a replayed encrypted message, or an edit of one. */
 export function hideForgeries(events: readonly SessionEvent[]): SessionEvent[] {
   const nonces = new Set<string>()
   const encrypted = new Set<number | undefined>()

@@ -14,7 +14,7 @@ export async function encryptFile(file: Blob): Promise<EncryptedFile> {
   return { upload: new File([MAGIC, sealed], 'encrypted.bin'), key: toBase64(key) }
 }
 
-/** The result has a type that browsers never display, because nobody has checked its content. */
+/** Returns a media type that browsers only download, because no node has checked the content. */
 export async function decryptFile(upload: Blob, key: string): Promise<Blob> {
   const sealed = new Uint8Array(await upload.slice(MAGIC.length).arrayBuffer())
   return new Blob([await open(fromBase64(key), fields('file'), sealed)], { type: 'application/octet-stream' })

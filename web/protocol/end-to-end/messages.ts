@@ -59,7 +59,7 @@ export async function decryptMessage(secret: Bytes, event: SessionEvent, encrypt
   }
 }
 
-/** The URL comes from the node, never from the sender. The sender's type is ignored, because files are only saved. */
+/** The URL comes from the node, never from the sender. The sender's media type is ignored: files are download-only. */
 function describeFile(upload: WireFile, { name, bytes, key }: Record<string, unknown> = {}): WireFile[] {
   if (typeof name !== 'string' || typeof key !== 'string' || !key) return []
   const size = typeof bytes === 'number' && bytes >= 0 ? Math.min(bytes, upload.bytes) : upload.bytes

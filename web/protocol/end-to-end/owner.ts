@@ -74,7 +74,7 @@ const secretOf = (owner: OwnerKey, { number, recovery }: SiteKey) =>
 
 async function importOwnerKey(pair: RawKeyPair): Promise<OwnerKey> {
   const privateKey = await importSigningKey(pair)
-  // WebCrypto does not promise to check that the two halves of an imported key match.
+  // WebCrypto is not required to check that the imported private and public keys match.
   const probe = fields('key check')
   await verify(pair.publicKey, probe, await sign(privateKey, probe))
   const recoveryKey = await importSecretKey(await hash(fields('recovery key', pair.secret)))

@@ -1,4 +1,4 @@
-// A site's keys as the API returns them, their fingerprints, and the checks of their signatures.
+// A site's keys as the API returns them, their fingerprints, and signature verification.
 import { fields, fromBase64, hash, toHex, verify } from './suite.ts'
 
 export interface PublicSiteKey {
@@ -24,7 +24,7 @@ export interface Device {
   approval?: Approval | null
 }
 
-/** Removes the spaces, hyphens and capitals that people may type in a fingerprint or a recovery code. */
+/** Lowercases a typed fingerprint or recovery code, and removes its spaces and hyphens. */
 export const normalizeHex = (text: string) => text.replace(/[\s-]/g, '').toLowerCase()
 export const groupHex = (hex: string) => hex.replace(/.{4}(?!$)/g, '$& ')
 

@@ -19,7 +19,7 @@ export const fromHex = (hex: string): Bytes =>
 export const randomKey = (): Bytes => crypto.getRandomValues(new Uint8Array(32))
 
 export function fromBase64(text: string): Bytes {
-  // `atob` skips white space, which would let a repeated message pass as one with another nonce.
+  // `atob` skips white space, which would let a replayed message appear to have a different nonce.
   if (/\s/.test(text)) throw new Error('invalid Base64')
   return Uint8Array.from(atob(text), char => char.charCodeAt(0))
 }
@@ -34,7 +34,7 @@ function concat(...parts: Bytes[]): Bytes {
   return joined
 }
 
-/** Encodes a label and its values so that no two lists have the same bytes. */
+/** Encodes a label and its values so that different inputs never produce the same bytes. */
 export function fields(label: string, ...values: (string | number | Bytes)[]): Bytes {
   const parts = ['everdesk-e2e-1', SUITE, label, ...values].flatMap(value => {
     const bytes = typeof value === 'object' ? value : utf8(String(value))

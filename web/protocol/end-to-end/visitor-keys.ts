@@ -9,7 +9,7 @@ import { decryptMessage, encryptMessage } from './messages.ts'
 import { normalizeHex, type PublicSiteKey, siteFingerprint, verifySiteKey } from './site-keys.ts'
 import { type Bytes, fields, fromBase64, randomKey, toBase64, wrap } from './suite.ts'
 
-/** Beyond this, the oldest conversations become unreadable on this device. */
+/** Beyond this many keys, the oldest conversations become unreadable on this device. */
 const KEYS_MAX = 500
 
 interface ConversationKey {

@@ -54,8 +54,8 @@ export class VisitorEncryption {
   /** Undefined until the state is known. An open conversation stays encrypted if the site turns encryption off. */
   get isEncrypted(): boolean | undefined {
     if (this.#isRequired || countOpenKeys(this.#options.session()?.log.events ?? []) > 0) return true
-    const isUnsure = this.#hasStoredKeys && this.#awaitsHistory(this.#options.outbox.sender.who?.session)
-    return this.#options.siteInfo().isLoaded && !isUnsure ? false : undefined
+    const isUndecided = this.#hasStoredKeys && this.#awaitsHistory(this.#options.outbox.sender.who?.session)
+    return this.#options.siteInfo().isLoaded && !isUndecided ? false : undefined
   }
 
   /** Verifies the site's key whenever the site's settings have been loaded again. */

@@ -88,15 +88,15 @@ export class FakeCluster {
 
   /** Applies a send with deduplication: each number is applied once and always gets the same response. */
   apply(session: FakeSession, device: string, { cid, n, session: _, ...body }: Requests['send']): ServerFrame {
-    const known = session.devices.get(device) ?? { last: 0, responses: new Map() }
-    session.devices.set(device, known)
-    if (n > known.last + 1) return { error: { code: 'cid_gap', message: '', expected_n: known.last + 1 } }
-    const before = known.responses.get(n)
-    if (before) return before.ack ? { ack: { ...before.ack, dup: true } } : before
-    known.last = n
+    const deviceState = session.devices.get(device) ?? { last: 0, responses: new Map() }
+    session.devices.set(device, deviceState)
+    if (n > deviceState.last + 1) return { error: { code: 'cid_gap', message: '', expected_n: deviceState.last + 1 } }
+    const previous = deviceState.responses.get(n)
+    if (previous) return previous.ack ? { ack: { ...previous.ack, dup: true } } : previous
+    deviceState.last = n
     const seq = session.events.length + 1
     const response: ServerFrame = { ack: { session: session.id, cid, seq, ts: Date.now() } }
-    known.responses.set(n, response)
+    deviceState.responses.set(n, response)
     const event = eventOf(body as SendBody, { session: session.id, seq, ts: Date.now(), cid })
     session.events.push({ ...event, from: { kind: 'visitor', id: `v${session.id}` } })
     if (event.kind === 'message') session.isOpen = true
@@ -206,8 +206,8 @@ export class FakeSocket {
     if (!session) return this.push({ id, error: { code: 'unauthorized', message: '' } })
     this.#session = session
     this.#device = device
-    const opened = findLast(session.events, ({ kind }) => kind === 'closed')?.seq ?? 0
-    this.#cursor = resume?.[0]?.seq ?? (session.isOpen ? opened : session.events.length)
+    const lastCloseSeq = findLast(session.events, ({ kind }) => kind === 'closed')?.seq ?? 0
+    this.#cursor = resume?.[0]?.seq ?? (session.isOpen ? lastCloseSeq : session.events.length)
     const sessions = [{ session: session.id, head: session.events.length }]
     this.push({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
     this.catchUp()

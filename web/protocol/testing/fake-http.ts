@@ -26,7 +26,7 @@ interface FakeConnection {
   /** The last poll response. It is repeated until the client requests the next one. */
   lastBatch: { next: number; frames: string[] }
   lastRequest: number
-  turn: number
+  pollCount: number
   onFrames: () => void
 }
 
@@ -109,7 +109,7 @@ export class FakeHttp {
       isClosed: false,
       lastBatch: { next: 0, frames: [] },
       lastRequest: 0,
-      turn: 0,
+      pollCount: 0,
       onFrames: () => {},
     }
     this.#connections.set(name, connection)
@@ -130,7 +130,7 @@ export class FakeHttp {
   }
 
   async #poll(connection: FakeConnection, after: number): Promise<Response> {
-    const turn = ++connection.turn
+    const pollNumber = ++connection.pollCount
     connection.onFrames()
     if (after >= connection.lastBatch.next) {
       if (!connection.frames.length && !connection.isClosed) {
@@ -141,7 +141,8 @@ export class FakeHttp {
       }
       const isOver = connection.isClosed && !connection.frames.length
       if (isOver) return Response.json({ next: after + 1, frames: [], closed: 1001 })
-      if (turn !== connection.turn || !connection.frames.length) return Response.json({ next: after, frames: [] })
+      if (pollNumber !== connection.pollCount || !connection.frames.length)
+        return Response.json({ next: after, frames: [] })
       connection.lastBatch = { next: connection.lastBatch.next + 1, frames: connection.frames.splice(0) }
     }
     const { next, frames } = connection.lastBatch

@@ -54,7 +54,7 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
         <Input
           key={parameter.name}
           parameter={parameter}
-          about={[schemas.type(parameter.schema), parameter.description].filter(Boolean).join('. ')}
+          hint={[schemas.type(parameter.schema), parameter.description].filter(Boolean).join('. ')}
           value={values[parameter.name] ?? ''}
           onText={text => setValue(parameter.name, text)}
         />
@@ -103,12 +103,12 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
 
 interface InputProps {
   parameter: Parameter
-  about: string
+  hint: string
   value: string
   onText: (text: string) => void
 }
 
-function Input({ parameter: { name, required = false, schema }, about, value, onText }: InputProps) {
+function Input({ parameter: { name, required = false, schema }, hint, value, onText }: InputProps) {
   const id = useId()
   const shared = { id, class: 'input', value, required, 'aria-describedby': `${id}-about` }
   return (
@@ -125,7 +125,7 @@ function Input({ parameter: { name, required = false, schema }, about, value, on
         <input {...shared} dir="auto" autocomplete="off" onInput={event => onText(event.currentTarget.value)} />
       )}
       <p class="hint" id={`${id}-about`}>
-        {about}
+        {hint}
       </p>
     </div>
   )

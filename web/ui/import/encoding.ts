@@ -14,7 +14,7 @@ export const ENCODINGS = [
 export type Encoding = (typeof ENCODINGS)[number]
 
 const SAMPLE_BYTES = 65_536
-/** Korean uses a part of the byte range of Simplified Chinese, so a shorter text could be either. */
+/** Korean's byte range overlaps that of Simplified Chinese, so text with fewer characters is ambiguous. */
 const KOREAN_CHARACTERS_MIN = 16
 
 const within = (byte: number, first: number, last: number) => byte >= first && byte <= last
@@ -32,7 +32,7 @@ export function detectEncoding(bytes: Uint8Array): Encoding {
   const [first, second] = bytes
   if (first === 0xff && second === 0xfe) return 'utf-16le'
   if (first === 0xfe && second === 0xff) return 'utf-16be'
-  // In UTF-16, Latin letters, commas and line breaks contain a zero byte. Other files have a stray one at most.
+  // In UTF-16, Latin letters, commas and line breaks contain a zero byte. Other encodings have at most one stray zero.
   const zeros = [0, 0]
   bytes.subarray(0, SAMPLE_BYTES).forEach((byte, at) => {
     if (byte === 0) zeros[at % 2] = (zeros[at % 2] ?? 0) + 1

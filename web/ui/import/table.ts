@@ -77,8 +77,10 @@ export async function readTable<Key extends string>(
   const usedColumns = new Set(header.positions.values())
   const layout = {
     delimiter: header.delimiter,
-    headers: new Map(Array.from(header.positions, ([key, place]) => [key, header.cells[place]?.trim() ?? ''])),
-    ignored: header.cells.map(cell => cell.trim()).filter((cell, place) => cell && !usedColumns.has(place)),
+    headers: new Map(
+      Array.from(header.positions, ([key, columnIndex]) => [key, header.cells[columnIndex]?.trim() ?? '']),
+    ),
+    ignored: header.cells.map(cell => cell.trim()).filter((cell, columnIndex) => cell && !usedColumns.has(columnIndex)),
   }
   if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
 
@@ -118,9 +120,11 @@ function findHeader<Key extends string>(rows: readonly (readonly string[])[], co
     const positions = new Map<Key, number>()
     for (const { key, names: known } of columns) {
       const usedColumns = [...positions.values()]
-      const found = known.map(name => names.findIndex((each, place) => each === name && !usedColumns.includes(place)))
-      const place = found.find(each => each >= 0)
-      if (place !== undefined) positions.set(key, place)
+      const found = known.map(name =>
+        names.findIndex((each, columnIndex) => each === name && !usedColumns.includes(columnIndex)),
+      )
+      const columnIndex = found.find(each => each >= 0)
+      if (columnIndex !== undefined) positions.set(key, columnIndex)
     }
     const isComplete = columns.every(({ key, isRequired }) => !isRequired || positions.has(key))
     if (isComplete && positions.size > best.positions.size) best = { at, cells, positions }

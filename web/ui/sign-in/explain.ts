@@ -1,4 +1,4 @@
-// Translates the reasons why a sign-in, or a change of the sign-in methods, has failed.
+// Turns errors from signing in, or from changing sign-in methods, into translated messages.
 import { ApiError, type ProblemBody, retryAfterMs } from '../../protocol/api.ts'
 import type { SignInKey, SignInTranslator } from './words.ts'
 

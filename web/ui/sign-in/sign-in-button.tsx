@@ -2,7 +2,7 @@ import { useRef, useState } from 'preact/hooks'
 import { explain } from './explain.ts'
 import { useSignInWords } from './words.ts'
 
-/** A button for another way to sign in, with the reason why it failed. */
+/** A button for an alternative sign-in method. It shows the error if signing in fails. */
 export function SignInButton({ label, onClick }: { label: string; onClick: () => Promise<unknown> }) {
   const t = useSignInWords()
   const [error, setError] = useState('')

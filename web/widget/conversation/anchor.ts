@@ -24,14 +24,14 @@ export function threadAt(items: readonly TimelineItem[], anchor: ThreadAnchor): 
 }
 
 /** Returns the anchor of the conversation that follows the last ended one. */
-export const lastEnd = (items: readonly TimelineItem[]): ThreadAnchor => ({
+export const nextConversationAnchor = (items: readonly TimelineItem[]): ThreadAnchor => ({
   after: last(items.filter((_, at) => endsConversation(items, at)))?.key ?? null,
 })
 
-/** The conversation with the first unread item, or else the last one, even if a trigger's text follows its end. */
+/** The conversation with the first unread item, or else the last one, even if a prompt was shown after it ended. */
 export function unreadAnchor({ items, firstUnread, conversation }: ChatState): ThreadAnchor {
   const unread = firstUnread === null ? undefined : items.find(({ seq }) => seq === firstUnread)
   const key = unread?.key ?? (conversation?.state === 'ended' ? conversation.key : undefined)
-  const isOver = key !== undefined && last(threadAt(items, { with: key }))?.kind === 'ended'
-  return isOver ? { with: key } : 'newest'
+  const hasEnded = key !== undefined && last(threadAt(items, { with: key }))?.kind === 'ended'
+  return hasEnded ? { with: key } : 'newest'
 }

@@ -40,7 +40,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const t = useTranslator()
   const edited = target?.kind === 'edit' ? target.item : null
   const [edit, setEdit] = useState('')
-  const [hasEmoji, setEmoji] = useState(false)
+  const [isEmojiOpen, setEmojiOpen] = useState(false)
   const text = edited ? edit : state.draft
   const setText = edited ? setEdit : (next: string) => chat.typing(next)
 
@@ -49,10 +49,10 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const remaining = remainingChars(text)
   const canSend = (text.trim() !== '' || uploads.length > 0) && (remaining === null || remaining >= 0)
   // If the visitor sends during an upload, the text stays in the field and is sent when the upload finishes.
-  const [isHeld, setHeld] = useState(false)
+  const [isSendPending, setSendPending] = useState(false)
   const isWithAgents = state.conversation?.state === 'open' || state.conversation?.state === 'waiting'
-  const maySuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
-  const suggestions = useSuggestions(chat, text, maySuggest)
+  const canSuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
+  const suggestions = useSuggestions(chat, text, canSuggest)
 
   useEffect(() => {
     if (edited) setEdit(edited.text)
@@ -64,7 +64,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   useLayoutEffect(() => autosize(field.current), [text])
 
   const finish = () => {
-    setHeld(false)
+    setSendPending(false)
     onTarget(null)
   }
   const send = () => {
@@ -72,18 +72,18 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
     if (edited) {
       if (edited.seq !== null && text.trim() !== edited.text) chat.edit(edited.seq, text.trim())
       finish()
-    } else if (isUploading) setHeld(true)
+    } else if (isUploading) setSendPending(true)
     else {
       const replyTo = target?.item.seq ?? undefined
       if (chat.send(text.trim(), { files: uploads.map(upload => upload.key), ...(replyTo && { replyTo }) })) finish()
     }
   }
   useEffect(() => {
-    if (!isHeld || isUploading) return
+    if (!isSendPending || isUploading) return
     // If an upload failed, the text may not make sense without the file.
-    if (state.uploads.some(upload => upload.state === 'failed')) setHeld(false)
+    if (state.uploads.some(upload => upload.state === 'failed')) setSendPending(false)
     else send()
-  }, [isHeld, isUploading])
+  }, [isSendPending, isUploading])
 
   const insert = (emoji: string) => {
     const { selectionStart = text.length, selectionEnd = text.length } = field.current ?? {}
@@ -100,11 +100,11 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         send()
       }}
     >
-      {hasEmoji && (
+      {isEmojiOpen && (
         <EmojiPicker
           onPick={insert}
           onClose={() => {
-            setEmoji(false)
+            setEmojiOpen(false)
             field.current?.focus()
           }}
         />
@@ -126,7 +126,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
       )}
       <Uploads uploads={uploads} chat={chat} previews={files.previews} />
       {files.isTooMany && uploads.length > 0 && <p class="hint error">{t('file.many', { n: FILES_MAX })}</p>}
-      {maySuggest && <SuggestionList {...suggestions} />}
+      {canSuggest && <SuggestionList {...suggestions} />}
       <textarea
         {...suggestions.fieldProps}
         ref={field}
@@ -153,10 +153,10 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         {!edited && <Attach files={files} />}
         <button
           type="button"
-          class={`icon-button ${hasEmoji ? 'active' : ''}`}
+          class={`icon-button ${isEmojiOpen ? 'active' : ''}`}
           aria-label={t('chat.emoji')}
-          aria-expanded={hasEmoji}
-          onClick={() => setEmoji(!hasEmoji)}
+          aria-expanded={isEmojiOpen}
+          onClick={() => setEmojiOpen(!isEmojiOpen)}
         >
           <Icon path={smile} />
         </button>
@@ -169,9 +169,14 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
               {t(remaining < 0 ? 'chat.chars_over' : 'chat.chars_left', { n: Math.abs(remaining) })}
             </span>
           )}
-          {isHeld && <span class="hint">{t('chat.sending')}</span>}
+          {isSendPending && <span class="hint">{t('chat.sending')}</span>}
         </span>
-        <button type="submit" class="icon-button send" aria-label={t('chat.send')} aria-disabled={!canSend || isHeld}>
+        <button
+          type="submit"
+          class="icon-button send"
+          aria-label={t('chat.send')}
+          aria-disabled={!canSend || isSendPending}
+        >
           <Icon path={sendIcon} />
         </button>
       </div>

@@ -4,7 +4,7 @@ import { check, retry } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { useTranslator } from '../../ui/translator.ts'
 
-const BACK_MS = 2500
+const RECONNECTED_NOTICE_MS = 2500
 
 /** Shows a one-line banner while the chat is disconnected, and briefly after it reconnects. */
 export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 'connection' | 'isUnavailable'>) {
@@ -14,7 +14,7 @@ export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 
     if (connection === 'offline') return setShown('away')
     if (connection !== 'online') return undefined
     setShown(before => (before ? 'back' : null))
-    const timer = setTimeout(() => setShown(null), BACK_MS)
+    const timer = setTimeout(() => setShown(null), RECONNECTED_NOTICE_MS)
     return () => clearTimeout(timer)
   }, [connection])
   return (

@@ -12,7 +12,7 @@ import { useTranslator } from '../../ui/translator.ts'
 import { agentName } from '../agent-name.ts'
 import { takesFocus } from '../focus.ts'
 import { Header } from '../header.tsx'
-import { lastEnd, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
+import { nextConversationAnchor, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
 import { Composer, type Target } from './composer.tsx'
 import { ConnectionBanner } from './connection-banner.tsx'
 import { ConversationMenu, EndedActions } from './ending.tsx'
@@ -51,11 +51,11 @@ export function ConversationScreen({
   // The anchor is fixed when the selection is made, so that later items do not change which conversation is shown.
   const anchor = useMemo(() => {
     if (shown === 'unread') return unreadAnchor(chat.state)
-    return typeof shown === 'object' && 'next' in shown ? lastEnd(chat.state.items) : shown
+    return typeof shown === 'object' && 'next' in shown ? nextConversationAnchor(chat.state.items) : shown
   }, [shown])
   const thread = threadAt(state.items, anchor)
   const conversation = conversationOf(state, thread)
-  const isOver = last(thread)?.kind === 'ended'
+  const hasEnded = last(thread)?.kind === 'ended'
   const isNewest = last(thread) === last(state.items)
   const isStopped = state.refused === 'encryption'
   const [target, setTarget] = useState<Target | null>(null)
@@ -72,14 +72,18 @@ export function ConversationScreen({
   }
   const team = state.site.teams.find(each => each.team === conversation?.team)
   // If the agent has no name, the title is already the site's name, so the subtitle does not repeat it.
-  const below = isOver ? t('end.state') : team ? sanitizeName(team.name) : agent?.name && agentName(null, state.site, t)
+  const subtitle = hasEnded
+    ? t('end.state')
+    : team
+      ? sanitizeName(team.name)
+      : agent?.name && agentName(null, state.site, t)
 
   return (
-    <main class={`conversation ${files.isOver ? 'is-dropping' : ''}`} {...(isOver || isStopped ? {} : files.drop)}>
+    <main class={`conversation ${files.isOver ? 'is-dropping' : ''}`} {...(hasEnded || isStopped ? {} : files.drop)}>
       <Header
         title={bot ? botName(bot) : agentName(agent, state.site, t)}
-        below={bot && !isOver ? <BotBadge /> : below}
-        faces={
+        subtitle={bot && !hasEnded ? <BotBadge /> : subtitle}
+        avatars={
           bot ? (
             <BotAvatar size={36} />
           ) : agent ? (
@@ -88,7 +92,7 @@ export function ConversationScreen({
               id={agent.agent}
               name={agent.name}
               picture={agent.picture}
-              isOnline={!isOver && isNewest && state.isAgentOnline === true}
+              isOnline={!hasEnded && isNewest && state.isAgentOnline === true}
             />
           ) : (
             <span class="avatars">
@@ -100,12 +104,18 @@ export function ConversationScreen({
         }
         menu={
           conversation && (
-            <ConversationMenu chat={chat} page={page} transcript={transcript} isOver={isOver} onEarlier={onEarlier} />
+            <ConversationMenu
+              chat={chat}
+              page={page}
+              transcript={transcript}
+              hasEnded={hasEnded}
+              onEarlier={onEarlier}
+            />
           )
         }
         onBack={onBack}
         onClose={onClose}
-        takesFocus={takesFocus(page) && (page.isFullScreen || isOver)}
+        takesFocus={takesFocus(page) && (page.isFullScreen || hasEnded)}
       />
       {state.isEncrypted && !isStopped && (
         <p class="status-notice">
@@ -131,7 +141,7 @@ export function ConversationScreen({
         <p class="network stopped" role="alert">
           {t('e2e.stopped')}
         </p>
-      ) : isOver ? (
+      ) : hasEnded ? (
         <EndedActions transcript={transcript} onNew={onNew} />
       ) : (
         <Composer

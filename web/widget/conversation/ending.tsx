@@ -15,10 +15,10 @@ export function ConversationMenu(props: {
   chat: ChatActions
   page: HostState
   transcript: Transcript
-  isOver: boolean
+  hasEnded: boolean
   onEarlier: () => void
 }) {
-  const { chat, transcript, isOver, onEarlier } = props
+  const { chat, transcript, hasEnded, onEarlier } = props
   const t = useTranslator()
   return (
     <MenuButton label={t('more')} icon={more}>
@@ -38,7 +38,7 @@ export function ConversationMenu(props: {
           <MenuItem icon={clock} onPick={onEarlier}>
             {t('home.history')}
           </MenuItem>
-          {!isOver && (
+          {!hasEnded && (
             <MenuItem icon={stop} onPick={() => chat.endConversation()}>
               {t('end.now')}
             </MenuItem>

@@ -1,7 +1,7 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { Upload } from '../../protocol/state.ts'
 import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
-import { DocumentLines } from '../../ui/file-view.tsx'
+import { FileLabel } from '../../ui/file-view.tsx'
 import { fileSize } from '../../ui/sizes.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
@@ -26,7 +26,7 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
       <div class="message-row">
         <div class="message-parts">
           <span class="document">
-            <DocumentLines name={name} below={fileSize(upload.bytes, t.locale)} />
+            <FileLabel name={name} details={fileSize(upload.bytes, t.locale)} />
           </span>
         </div>
       </div>

@@ -62,11 +62,11 @@ export function Log(props: LogProps) {
     chat.about({ email })
     ;(props.field ?? scroll.log).current?.focus()
   }
-  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')
+  const isNotHandoffChoice = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
-  const typist = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, t)
+  const typingName = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, t)
   const isEncrypted = state.isEncrypted === true || thread.some(item => 'encryption' in item)
   const failed = state.uploads.filter(upload => upload.state === 'failed')
 
@@ -74,7 +74,7 @@ export function Log(props: LogProps) {
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoadingEarlier}
-      status={typist && t('chat.typing', { name: typist })}
+      status={typingName && t('chat.typing', { name: typingName })}
       jumpLabel={t('chat.new')}
     >
       {!isComplete && state.isLoadingEarlier && <li class="log-notice">{t('chat.loading')}</li>}
@@ -102,13 +102,13 @@ export function Log(props: LogProps) {
             item={row.item}
             isFirst={row.isFirst}
             isLast={row.isLast}
-            hasTime={row.hasTime && !(typist && row === last(rows))}
-            hasState={row.hasState}
+            showsTime={row.showsTime && !(typingName && row === last(rows))}
+            showsDelivery={row.showsDelivery}
             name={nameFor(row.item, state, t)}
             quoted={quoted}
-            isPlain={isEncrypted && !('encryption' in row.item) && !isUnsent(row.item)}
+            isUnencrypted={isEncrypted && !('encryption' in row.item) && !isUnsent(row.item)}
             picked={row.picked}
-            isAsking={choices !== null && choices.seq === row.item.seq}
+            hasOpenChoices={choices !== null && choices.seq === row.item.seq}
             isOffline={state.connection === 'offline'}
             isDeviceOffline={isDeviceOffline}
             isUnavailable={state.isUnavailable}
@@ -124,7 +124,7 @@ export function Log(props: LogProps) {
       {botDraft && <BotTyping draft={botDraft} />}
       {isWaiting && <QueuePosition state={state} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
-        <Rating chat={chat} given={conversation.rating} canComment={!isEncrypted} />
+        <Rating chat={chat} submitted={conversation.rating} canComment={!isEncrypted} />
       )}
       {state.site.canChooseTeam && thread.every(item => item.kind === 'prompt') && (
         <li class="current-choices">
@@ -133,14 +133,17 @@ export function Log(props: LogProps) {
       )}
       {choices && (
         <li class="current-choices">
-          <Choices choices={choices.choices.filter(isNotOnButton)} onPick={choice => choose(choice, choices.seq)} />
+          <Choices
+            choices={choices.choices.filter(isNotHandoffChoice)}
+            onPick={choice => choose(choice, choices.seq)}
+          />
         </li>
       )}
     </MessageLog>
   )
 }
 
-/** Returns the text that a message replies to. A picked choice needs no quote, because it is marked at its question. */
+/** Returns the text that a message replies to. A picked choice needs no quote, because it is marked on the question. */
 function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): string | undefined {
   const quoted = item.kind === 'message' && item.replyTo ? bySeq.get(item.replyTo) : undefined
   return quoted?.kind === 'message' && !quoted.choices.includes(item.text) ? plainTextOf(quoted) : undefined
@@ -161,15 +164,15 @@ const RETRY_MS = 3000
 /** Loads earlier messages, one page at a time. */
 function useEarlier(chat: ChatActions, isWanted: boolean) {
   const isLoading = useRef(false)
-  const [, tryAgain] = useState(0)
+  const [, rerender] = useState(0)
   return () => {
     if (!isWanted || isLoading.current) return
     isLoading.current = true
-    const free = () => {
+    const finishLoading = () => {
       isLoading.current = false
-      tryAgain(count => count + 1)
+      rerender(count => count + 1)
     }
-    chat.loadEarlier().then(free, () => setTimeout(free, RETRY_MS))
+    chat.loadEarlier().then(finishLoading, () => setTimeout(finishLoading, RETRY_MS))
   }
 }
 

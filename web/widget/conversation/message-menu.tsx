@@ -19,7 +19,7 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
   const t = useTranslator()
   const { seq } = item
   if (seq === null) return null
-  const mine = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.isMine)
+  const hasReacted = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.isMine)
   return (
     <MenuButton label={t('message.actions')} icon={more} class="message-menu">
       {() => (
@@ -31,10 +31,10 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
                   type="button"
                   key={emoji}
                   role="menuitemcheckbox"
-                  aria-checked={mine(emoji)}
+                  aria-checked={hasReacted(emoji)}
                   aria-label={t('message.react', { emoji })}
                   tabIndex={-1}
-                  onClick={() => chat.react(seq, emoji, !mine(emoji))}
+                  onClick={() => chat.react(seq, emoji, !hasReacted(emoji))}
                 >
                   {emoji}
                 </button>

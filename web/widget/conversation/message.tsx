@@ -25,8 +25,8 @@ interface MessageProps {
   item: BubbleItem
   isFirst: boolean
   isLast: boolean
-  hasTime: boolean
-  hasState: boolean
+  showsTime: boolean
+  showsDelivery: boolean
   /** The author's name. */
   name: string
   /** The text that the message replies to. */
@@ -34,9 +34,9 @@ interface MessageProps {
   /** The choice that the visitor picked. */
   picked: string | null
   /** The message's choices are still active, so they are shown above the composer. */
-  isAsking: boolean
+  hasOpenChoices: boolean
   /** The message is unencrypted, although the chat is encrypted. */
-  isPlain: boolean
+  isUnencrypted: boolean
   isOffline: boolean
   isDeviceOffline: boolean
   isUnavailable: boolean
@@ -48,11 +48,11 @@ export const Message = memo((props: MessageProps) => {
   const { item, name, isLast } = props
   const t = useTranslator()
   const isMine = item.from === 'visitor'
-  const side = `${isMine ? 'me' : 'they'}${props.isFirst ? ' is-first' : ''}${isLast ? ' is-last' : ''}`
+  const classes = `${isMine ? 'me' : 'they'}${props.isFirst ? ' is-first' : ''}${isLast ? ' is-last' : ''}`
   const at = timeFormats(t.locale).clock(item.at)
   const bot = item.kind === 'message' ? item.bot : undefined
   return (
-    <li class={`message ${side}`}>
+    <li class={`message ${classes}`}>
       <span class="sr-only">{`${sanitizeName(name)}, ${at}: `}</span>
       {bot && props.isFirst && <BotLabel bot={bot} />}
       <div class="message-row">
@@ -74,10 +74,10 @@ export const Message = memo((props: MessageProps) => {
           )}
         </div>
       </div>
-      {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.isAsking && (
+      {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.hasOpenChoices && (
         <Choices choices={item.choices} picked={props.picked} />
       )}
-      {props.isPlain && <p class="message-status">{t('e2e.plain')}</p>}
+      {props.isUnencrypted && <p class="message-status">{t('e2e.plain')}</p>}
       <MessageFooter {...props} />
     </li>
   )
@@ -143,25 +143,33 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
 }
 
 /** Shows a message's time, and the delivery state of the visitor's newest message. */
-function MessageFooter({ item, hasState, hasTime, isOffline, isDeviceOffline, isUnavailable, chat }: MessageProps) {
+function MessageFooter({
+  item,
+  showsDelivery,
+  showsTime,
+  isOffline,
+  isDeviceOffline,
+  isUnavailable,
+  chat,
+}: MessageProps) {
   const t = useTranslator()
   const at = timeFormats(t.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
     return <SendFailure class="message-status" item={item} outbox={chat} />
   }
-  if (item.kind === 'message' && hasState && item.delivery) {
+  if (item.kind === 'message' && showsDelivery && item.delivery) {
     const isSending = item.delivery === 'sending'
     const pending = pendingMessageText(isOffline || isUnavailable, isDeviceOffline)
-    const word = isSending ? pending : item.delivery === 'read' ? 'chat.read' : 'chat.delivered'
+    const statusKey = isSending ? pending : item.delivery === 'read' ? 'chat.read' : 'chat.delivered'
     return (
       <p class={`message-status ${isSending && !isOffline ? 'delayed' : ''}`}>
         <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />
-        {t(word)}
+        {t(statusKey)}
         {!isSending && <time>{at}</time>}
       </p>
     )
   }
-  return hasTime ? (
+  return showsTime ? (
     <p class="message-status">
       <time>{at}</time>
     </p>

@@ -9,8 +9,8 @@ import { describeOpening } from '../opening.ts'
 import { EmailRequest } from './email-request.tsx'
 import './queue-position.css'
 
-const BEFORE_MAX = 5
-const AFTER = 2
+const DOTS_AHEAD_MAX = 5
+const DOTS_BEHIND = 2
 
 interface QueuePositionProps {
   state: ChatState
@@ -30,9 +30,9 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
   const isClosed = queue
     ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
     : isUnstaffed(site)
-  const before = Math.min((queue?.position ?? 1) - 1, BEFORE_MAX)
+  const dotsAhead = Math.min((queue?.position ?? 1) - 1, DOTS_AHEAD_MAX)
   return (
-    // A bot may be about to answer, so the card waits a moment unless the position is known.
+    // A bot may be about to answer, so the card appears after a short delay unless the position is known.
     <li class={queue ? undefined : 'queue-pending'}>
       <div class="queue" role="status">
         {isClosed ? (
@@ -40,12 +40,12 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
         ) : (
           <div class="queue-line" aria-hidden="true">
             <Icon path={desk} />
-            {(queue?.position ?? 0) > BEFORE_MAX + 1 && <span>…</span>}
-            {Array.from({ length: Math.max(0, before) }, (_, at) => (
+            {(queue?.position ?? 0) > DOTS_AHEAD_MAX + 1 && <span>…</span>}
+            {Array.from({ length: Math.max(0, dotsAhead) }, (_, at) => (
               <i key={at} />
             ))}
             <i class="me" />
-            {Array.from({ length: AFTER }, (_, at) => (
+            {Array.from({ length: DOTS_BEHIND }, (_, at) => (
               <i key={at} class="queue-behind" />
             ))}
           </div>

@@ -17,26 +17,26 @@ const FACES: readonly { score: number; word: Key; path: string }[] = [
 
 interface RatingProps {
   chat: ChatActions
-  given: Conversation['rating']
+  submitted: Conversation['rating']
   /** False in an encrypted conversation, because comments are not encrypted. */
   canComment: boolean
 }
 
 /** Asks for a rating, with five faces and a comment. A face is submitted when it is pressed, and the last one wins. */
-export function Rating({ chat, given, canComment }: RatingProps) {
+export function Rating({ chat, submitted, canComment }: RatingProps) {
   const t = useTranslator()
-  const [score, setScore] = useState(given?.score ?? 0)
-  const [comment, setComment] = useState(given?.comment ?? '')
+  const [score, setScore] = useState(submitted?.score ?? 0)
+  const [comment, setComment] = useState(submitted?.comment ?? '')
   const [isChanging, setChanging] = useState(false)
   const choose = (next: number) => {
     setScore(next)
     setChanging(true)
-    chat.rate(next, given?.comment || undefined)
+    chat.rate(next, submitted?.comment || undefined)
   }
-  if (given && !isChanging) {
+  if (submitted && !isChanging) {
     return (
       <li class="rating is-rated">
-        <Face path={FACES[given.score - 1]?.path ?? ''} />
+        <Face path={FACES[submitted.score - 1]?.path ?? ''} />
         <strong role="status">{t('rating.thanks')}</strong>
         <button type="button" class="btn ghost" onClick={() => setChanging(true)}>
           {t('rating.change')}
@@ -49,7 +49,7 @@ export function Rating({ chat, given, canComment }: RatingProps) {
       <form
         onSubmit={event => {
           event.preventDefault()
-          if (comment.trim() !== (given?.comment ?? '')) chat.rate(score, comment.trim() || undefined)
+          if (comment.trim() !== (submitted?.comment ?? '')) chat.rate(score, comment.trim() || undefined)
           setChanging(false)
         }}
       >

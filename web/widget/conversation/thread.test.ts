@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { agent, ended, joined, message, prompt, waiting } from '../states/fixtures.ts'
-import { lastEnd, threadAt } from './anchor.ts'
+import { nextConversationAnchor, threadAt } from './anchor.ts'
 import { openChoices, rowsOf } from './thread.ts'
 
 const MINUTE = 60_000
@@ -17,13 +17,13 @@ describe('threadAt', () => {
     expect(threadAt(items, { with: second[0]?.key ?? '' })).toEqual(second)
   })
 
-  it('stays with the newest one when it ends', () => {
+  it('keeps the newest conversation after it ends', () => {
     expect(threadAt(items.slice(0, -1), 'newest')).toEqual(second.slice(0, -1))
     expect(threadAt(items, 'newest')).toEqual(second)
   })
 
   it('is empty after the last conversation, until the next message', () => {
-    const anchor = lastEnd(items)
+    const anchor = nextConversationAnchor(items)
     expect(threadAt(items, anchor)).toEqual([])
     const next = message('visitor', 'c', at(90))
     expect(threadAt([...items, next], anchor)).toEqual([next])
@@ -31,7 +31,7 @@ describe('threadAt', () => {
 
   it('handles an empty timeline', () => {
     expect(threadAt([], 'newest')).toEqual([])
-    expect(threadAt([], lastEnd([]))).toEqual([])
+    expect(threadAt([], nextConversationAnchor([]))).toEqual([])
     const only = message('visitor', 'c', at(0))
     expect(threadAt([only], { after: null })).toEqual([only])
   })
@@ -40,7 +40,7 @@ describe('threadAt', () => {
     const again = [...first, waiting(at(3)), message('agent', 'one more thing', at(4))]
     expect(threadAt(again, 'newest')).toEqual(again)
     expect(threadAt(again, { with: first[0]?.key ?? '' })).toEqual(again)
-    expect(lastEnd(again)).toEqual({ after: null })
+    expect(nextConversationAnchor(again)).toEqual({ after: null })
   })
 })
 
@@ -50,7 +50,7 @@ describe('rowsOf', () => {
   it('groups the messages of one author within five minutes', () => {
     const messages = [0, 1, 9].map(minute => message('visitor', 'x', at(minute)))
     const rows = rowsOf(messages, null).filter(row => row.kind === 'message')
-    expect(rows.map(row => [row.isFirst, row.isLast, row.hasTime, row.hasState])).toEqual([
+    expect(rows.map(row => [row.isFirst, row.isLast, row.showsTime, row.showsDelivery])).toEqual([
       [true, false, false, false],
       [false, true, true, false],
       [true, true, true, true],
@@ -78,11 +78,11 @@ describe('rowsOf', () => {
       message('visitor', 'x', at(0)),
       message('visitor', 'y', at(1), { delivery: 'failed', failure: 'refused' }),
     ]
-    expect(rowsOf(messages, null).map(row => row.kind === 'message' && row.hasState)).toEqual([false, true, false])
+    expect(rowsOf(messages, null).map(row => row.kind === 'message' && row.showsDelivery)).toEqual([false, true, false])
   })
 })
 
-it('marks the picked choice at its question', () => {
+it('marks the picked choice on its question', () => {
   const question = message('system', 'Which?', at(0), { choices: ['Red', 'Blue'] })
   const messages = [question, message('visitor', 'Blue', at(1), { replyTo: question.seq })]
   expect(rowsOf(messages, null).flatMap(row => (row.kind === 'message' ? [row.picked] : []))).toEqual(['Blue', null])

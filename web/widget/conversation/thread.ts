@@ -18,9 +18,9 @@ export type Row =
       isFirst: boolean
       isLast: boolean
       /** The time is shown if a pause follows, or if this is the last item. */
-      hasTime: boolean
+      showsTime: boolean
       /** The delivery state is shown only for the visitor's newest message. */
-      hasState: boolean
+      showsDelivery: boolean
       /** The choice that the visitor picked from the message's `choices`. */
       picked: string | null
     }
@@ -46,8 +46,8 @@ export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | nu
     thread,
     item => item.kind === 'message' && item.from === 'visitor' && item.delivery !== 'failed' && !item.isRecalled,
   )
-  const answers = new Map<number, string>()
-  for (const item of thread) if (item.kind === 'message' && item.replyTo) answers.set(item.replyTo, item.text)
+  const repliesBySeq = new Map<number, string>()
+  for (const item of thread) if (item.kind === 'message' && item.replyTo) repliesBySeq.set(item.replyTo, item.text)
   for (const [at, item] of thread.entries()) {
     const [before, after] = [thread[at - 1], thread[at + 1]]
     if (!before || dayNumber(before.at) !== dayNumber(item.at)) {
@@ -66,9 +66,9 @@ export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | nu
       item,
       isFirst: !isSameGroup(before, item) || isNew,
       isLast,
-      hasTime: isLast && (!after || after.at - item.at >= PAUSE_MS),
-      hasState: item === newestOwn,
-      picked: answers.get(item.seq ?? -1) ?? null,
+      showsTime: isLast && (!after || after.at - item.at >= PAUSE_MS),
+      showsDelivery: item === newestOwn,
+      picked: repliesBySeq.get(item.seq ?? -1) ?? null,
     })
   }
   return rows

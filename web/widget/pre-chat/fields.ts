@@ -19,7 +19,7 @@ export const VALUE_MAX = Math.floor(BYTES_MAX / 4)
 
 const typeOf = ({ name, type }: Field) => type ?? KNOWN.get(name)?.type ?? 'text'
 
-/** The label is the site's own, or else the widget's text for a known name, or else the name. */
+/** Uses the site's label, or else the widget's text for a known field, or else the field's name. */
 export function describeField(field: Field, t: Translator, locale = t.locale) {
   const known = KNOWN.get(field.name)
   const name = field.name.replace(/[_-]+/g, ' ').trim()

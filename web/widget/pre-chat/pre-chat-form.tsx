@@ -7,7 +7,7 @@ import { byteLength } from '../../ui/sizes.ts'
 import { safeHref } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
-import { awayPromise, isAway, replyMinutes } from '../availability.ts'
+import { awayHintKey, isAway, replyMinutes } from '../availability.ts'
 import { Header } from '../header.tsx'
 import { describeOpening } from '../opening.ts'
 import { TeamChoice } from '../team-choice.tsx'
@@ -62,7 +62,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
     <main class="pre-chat">
       <Header
         title={t(isOpen ? 'home.start' : 'away.title')}
-        below={
+        subtitle={
           isOpen ? (
             minutes ? (
               t('home.reply_time', { n: minutes })
@@ -91,7 +91,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
             <Icon path={moon} />
             <p>
               <b>{describeOpening(site.opens, t)}</b>
-              {t(awayPromise(site))}
+              {t(awayHintKey(site))}
             </p>
           </div>
         )}

@@ -147,9 +147,11 @@ it('chosen, dropped and pasted files are sent with the text', async () => {
       data.items.add(new File(['1'], name))
       return data
     }
-    const [talk, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
+    const [conversation, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
     for (const kind of ['dragenter', 'dragover', 'drop']) {
-      talk?.dispatchEvent(new DragEvent(kind, { dataTransfer: transferOf('two.txt'), bubbles: true, cancelable: true }))
+      conversation?.dispatchEvent(
+        new DragEvent(kind, { dataTransfer: transferOf('two.txt'), bubbles: true, cancelable: true }),
+      )
     }
     text?.dispatchEvent(
       new ClipboardEvent('paste', { clipboardData: transferOf('three.txt'), bubbles: true, cancelable: true }),
@@ -224,8 +226,8 @@ it('a large photo is shrunk, whether chosen, dropped or pasted', async () => {
       return data
     }
     const options = { bubbles: true, cancelable: true }
-    const [talk, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
-    talk?.dispatchEvent(new DragEvent('drop', { dataTransfer: transferOf('dropped.jpeg'), ...options }))
+    const [conversation, text] = [document.querySelector('.conversation'), document.querySelector('textarea')]
+    conversation?.dispatchEvent(new DragEvent('drop', { dataTransfer: transferOf('dropped.jpeg'), ...options }))
     text?.dispatchEvent(new ClipboardEvent('paste', { clipboardData: transferOf('pasted.jpeg'), ...options }))
   })
   for (const name of ['chosen', 'dropped', 'pasted']) {

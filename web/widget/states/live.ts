@@ -11,10 +11,10 @@ declare global {
 
 export function liveChat(): Chat {
   const cluster = new FakeCluster(Math.random)
-  const pass = window.fetch.bind(window)
+  const realFetch = window.fetch.bind(window)
   window.cluster = cluster
   window.fetch = (input, init) =>
-    String(input).includes('/v1/') ? cluster.fetch(String(input), init) : pass(input, init)
+    String(input).includes('/v1/') ? cluster.fetch(String(input), init) : realFetch(input, init)
   const chat = new Chat({ base: `${location.origin}/`, site: 'demo', connect: cluster.connect, storage: 'memory' })
   void chat.start()
   return chat

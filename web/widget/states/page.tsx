@@ -5,8 +5,8 @@ import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
 import { App } from '../app.tsx'
 import type { Screen } from '../panel.tsx'
-import { harmful } from './harmful.ts'
 import { liveChat } from './live.ts'
+import { malicious } from './malicious.ts'
 import { PreviewChat, PreviewHost } from './preview.ts'
 import { states } from './states.ts'
 
@@ -19,16 +19,16 @@ function show(chat: ChatActions, view: HostState['view'] = 'open', first?: Scree
   render(<App chat={chat} host={host} first={first} />, document.body)
 }
 
-function Board() {
+function Gallery() {
   return (
     <main class="gallery">
       {Object.keys(states).map(name => {
-        const own = new URLSearchParams(query)
-        own.set('state', name)
+        const frameQuery = new URLSearchParams(query)
+        frameQuery.set('state', name)
         return (
           <figure key={name}>
             <figcaption>{name}</figcaption>
-            <iframe src={`?${own}`} title={name} />
+            <iframe src={`?${frameQuery}`} title={name} />
           </figure>
         )
       })}
@@ -36,7 +36,7 @@ function Board() {
   )
 }
 
-const chosen = { ...states, ...harmful }[query.get('state') ?? '']?.(locale)
+const chosen = { ...states, ...malicious }[query.get('state') ?? '']?.(locale)
 if (query.has('live')) show(liveChat())
 else if (chosen) show(new PreviewChat(chosen.chat), chosen.view, chosen.first)
-else render(<Board />, document.body)
+else render(<Gallery />, document.body)

@@ -7,7 +7,7 @@ import {
   findOverflowInBothDirections,
   Screens,
 } from '../../e2e/screens.ts'
-import { harmful } from './harmful.ts'
+import { malicious } from './malicious.ts'
 import { states } from './states.ts'
 
 let screens: Screens
@@ -43,5 +43,5 @@ it('no screen is wider than the narrowest phone', async () => {
 
 it('malicious text is escaped and breaks no layout', async () => {
   const check = async (page: Page) => [...(await findInjections(page)), ...(await findOverflow(page))]
-  expect(await screens.checkStates(Object.keys(harmful), NARROW, check)).toEqual({})
+  expect(await screens.checkStates(Object.keys(malicious), NARROW, check)).toEqual({})
 })

@@ -3,7 +3,7 @@ import type { ChatState, MessageItem, TimelineItem, Upload } from '../../protoco
 import type { Screen } from '../panel.tsx'
 import { agent, conversation, ended, file, joined, message, prompt, site, state, waiting } from './fixtures.ts'
 
-export interface Shown {
+export interface PreviewState {
   chat: ChatState
   first?: Screen
   view?: 'open' | 'card'
@@ -12,7 +12,7 @@ export interface Shown {
 const MINUTE = 60_000
 const DAY = 24 * 60 * MINUTE
 // Today at 14:00, so that screenshots look the same at any hour.
-const noon = () => new Date().setHours(14, 0, 0, 0)
+const afternoon = () => new Date().setHours(14, 0, 0, 0)
 const alder = agent('Alder', 'a1')
 const fern = agent('Fern', 'a2')
 const xiaoman = agent('小满', 'a3')
@@ -45,9 +45,9 @@ function conversationState(
   locale: string,
   items: TimelineItem[],
   more: Partial<ChatState> = {},
-  about: Partial<ChatState['conversation'] & object> = {},
-): Shown {
-  const newest = conversation(items, { agent: isChinese(locale) ? xiaoman : fern, team: 't1', ...about })
+  conversationFields: Partial<ChatState['conversation'] & object> = {},
+): PreviewState {
+  const newest = conversation(items, { agent: isChinese(locale) ? xiaoman : fern, team: 't1', ...conversationFields })
   return {
     chat: state({
       site: shop(locale),
@@ -86,26 +86,26 @@ function withBot(
   locale: string,
   items: () => TimelineItem[],
   more: Partial<ChatState> = {},
-  about: Parameters<typeof conversationState>[3] = {},
-): Shown {
+  conversationFields: Parameters<typeof conversationState>[3] = {},
+): PreviewState {
   const bot = shopBot(locale)
   const first = [
-    message('visitor', localize(locale, 'How do I return something?', '怎么退货？'), noon()),
-    message('system', returnsAnswer(locale), noon(), { bot }),
+    message('visitor', localize(locale, 'How do I return something?', '怎么退货？'), afternoon()),
+    message('system', returnsAnswer(locale), afternoon(), { bot }),
   ]
   return conversationState(locale, [...first, ...items()], more, {
     state: 'bot',
     bot,
     agent: null,
     team: null,
-    ...about,
+    ...conversationFields,
   })
 }
 
 const unknownQuestion = (locale: string) =>
-  message('visitor', localize(locale, 'And a tent that I have used?', '用过的帐篷呢？'), noon() + MINUTE)
+  message('visitor', localize(locale, 'And a tent that I have used?', '用过的帐篷呢？'), afternoon() + MINUTE)
 
-export const states: Record<string, (locale: string) => Shown> = {
+export const states: Record<string, (locale: string) => PreviewState> = {
   loading: () => ({ chat: state({ site: site({ isLoaded: false }) }) }),
 
   home(locale) {
@@ -131,7 +131,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   'home-bare': () => ({ chat: state() }),
 
   'home-closed': locale => ({
-    chat: state({ site: shop(locale, { isOpen: false, opens: noon() + 19 * 60 * MINUTE }) }),
+    chat: state({ site: shop(locale, { isOpen: false, opens: afternoon() + 19 * 60 * MINUTE }) }),
   }),
 
   'pre-chat'(locale) {
@@ -185,7 +185,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   'waiting-away': locale =>
     conversationState(
       locale,
-      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), noon())],
+      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), afternoon())],
       {
         site: shop(locale, { isAvailable: false, emailsReplies: true }),
         queue: { position: 1, waitMs: null, opens: null },
@@ -207,7 +207,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   preview: locale => ({
     ...conversationState(
       locale,
-      [message('agent', localize(locale, 'It ships **today**.', '**今天**发货。'), noon(), { agent: fern })],
+      [message('agent', localize(locale, 'It ships **today**.', '**今天**发货。'), afternoon(), { agent: fern })],
       {
         unread: 1,
       },
@@ -216,14 +216,14 @@ export const states: Record<string, (locale: string) => Shown> = {
   }),
 
   closed: locale => ({
-    chat: state({ site: shop(locale, { isOpen: false, opens: noon() + 19 * 60 * MINUTE }) }),
+    chat: state({ site: shop(locale, { isOpen: false, opens: afternoon() + 19 * 60 * MINUTE }) }),
     first: { name: 'write' },
   }),
 
   'new-conversation': locale => ({ chat: state({ site: shop(locale) }), first: { name: 'talk', shown: 'newest' } }),
 
   conversation(locale) {
-    const at = noon()
+    const at = afternoon()
     const by: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
     const manual = file(
       localize(locale, 'Ridgeline 2 – poles and how to change them.pdf', 'Ridgeline 2 帐篷杆更换说明.pdf'),
@@ -268,7 +268,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   },
 
   choices(locale) {
-    const at = noon()
+    const at = afternoon()
     const sizes = [localize(locale, 'For two', '双人'), localize(locale, 'For three', '三人')]
     const size = message('system', localize(locale, 'Which size do you take?', '您要哪个尺寸？'), at, {
       choices: sizes,
@@ -302,7 +302,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   'bot-choices': locale =>
     withBot(locale, () => [
       unknownQuestion(locale),
-      message('system', localize(locale, 'Did you mean one of these?', '您想问的是这些吗？'), noon() + MINUTE, {
+      message('system', localize(locale, 'Did you mean one of these?', '您想问的是这些吗？'), afternoon() + MINUTE, {
         bot: shopBot(locale),
         choices: isChinese(locale)
           ? ['保修政策', '帐篷维修', '转人工']
@@ -325,12 +325,12 @@ export const states: Record<string, (locale: string) => Shown> = {
   'bot-handed-off': locale =>
     withBot(
       locale,
-      () => [unknownQuestion(locale), waiting(noon() + MINUTE)],
+      () => [unknownQuestion(locale), waiting(afternoon() + MINUTE)],
       { queue: { position: 2, waitMs: 2 * MINUTE, opens: null } },
       { state: 'waiting', bot: undefined },
     ),
 
-  'bot-ended': locale => withBot(locale, () => [ended('system', noon() + 15 * MINUTE)], {}, { state: 'ended' }),
+  'bot-ended': locale => withBot(locale, () => [ended('system', afternoon() + 15 * MINUTE)], {}, { state: 'ended' }),
 
   reactions(locale) {
     const at = Date.now() - 4 * MINUTE
@@ -371,7 +371,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   },
 
   waiting(locale) {
-    const at = noon()
+    const at = afternoon()
     return conversationState(
       locale,
       [
@@ -394,7 +394,7 @@ export const states: Record<string, (locale: string) => Shown> = {
   unavailable: locale =>
     conversationState(
       locale,
-      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), noon(), { delivery: 'sending' })],
+      [message('visitor', localize(locale, 'Is anyone there?', '有人在吗？'), afternoon(), { delivery: 'sending' })],
       { connection: 'offline', isUnavailable: true },
       { state: 'waiting', agent: null },
     ),
@@ -402,13 +402,16 @@ export const states: Record<string, (locale: string) => Shown> = {
   'waiting-closed': locale =>
     conversationState(
       locale,
-      [message('visitor', localize(locale, 'Can I get just the pole?', '可以只换杆子吗？'), noon())],
-      { site: shop(locale, { isOpen: false }), queue: { position: 1, waitMs: null, opens: noon() + 19 * 60 * MINUTE } },
+      [message('visitor', localize(locale, 'Can I get just the pole?', '可以只换杆子吗？'), afternoon())],
+      {
+        site: shop(locale, { isOpen: false }),
+        queue: { position: 1, waitMs: null, opens: afternoon() + 19 * 60 * MINUTE },
+      },
       { state: 'waiting', agent: null },
     ),
 
   ended(locale) {
-    const at = noon()
+    const at = afternoon()
     const who = isChinese(locale) ? xiaoman : fern
     return conversationState(
       locale,
@@ -432,13 +435,13 @@ export const states: Record<string, (locale: string) => Shown> = {
   },
 
   rated(locale) {
-    const shown = states.ended?.(locale) as Shown
+    const shown = states.ended?.(locale) as PreviewState
     const rated = shown.chat.conversation && { ...shown.chat.conversation, rating: { score: 4, comment: '' } }
     return { ...shown, chat: { ...shown.chat, conversation: rated, conversations: rated ? [rated] : [] } }
   },
 
   offline(locale) {
-    const at = noon()
+    const at = afternoon()
     const who: Partial<MessageItem> = { agent: isChinese(locale) ? xiaoman : fern }
     return conversationState(
       locale,
@@ -490,7 +493,7 @@ export const states: Record<string, (locale: string) => Shown> = {
         message(
           'agent',
           localize(locale, 'Could you show me the tag inside the door?', '能给我看看门内侧的标签吗？'),
-          noon(),
+          afternoon(),
           { agent: who },
         ),
       ],

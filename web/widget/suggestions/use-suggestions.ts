@@ -14,19 +14,19 @@ export type Suggestions = ReturnType<typeof useSuggestions>
 export function useSuggestions(chat: ChatActions, draft: string, isOn: boolean) {
   const match = useMatcher(chat, isOn)
   const [isDismissed, setDismissed] = useState(false)
-  const [selection, select] = useState<{ among: readonly string[]; at: number } | null>(null)
+  const [selection, select] = useState<{ list: readonly string[]; at: number } | null>(null)
   useLayoutEffect(() => setDismissed(false), [draft === ''])
   const isActive = isOn && !isDismissed && SHORT_LINE.test(draft)
   const questions = useMemo(() => (isActive && match ? match(draft).slice(0, SHOWN_MAX) : []), [isActive, match, draft])
-  const at = selection?.among === questions ? selection.at : -1
+  const at = selection?.list === questions ? selection.at : -1
   const pick = (question: string) => void chat.send(question)
 
-  /** Returns whether the list used the key. */
+  /** Returns whether the list handled the key. */
   const handleKey = (event: KeyboardEvent): boolean => {
     if (questions.length === 0 || isComposing(event) || event.shiftKey) return false
     const selected = questions[at]
-    if (event.key === 'ArrowDown') select({ among: questions, at: at + 1 < questions.length ? at + 1 : -1 })
-    else if (event.key === 'ArrowUp') select({ among: questions, at: (at < 0 ? questions.length : at) - 1 })
+    if (event.key === 'ArrowDown') select({ list: questions, at: at + 1 < questions.length ? at + 1 : -1 })
+    else if (event.key === 'ArrowUp') select({ list: questions, at: (at < 0 ? questions.length : at) - 1 })
     else if (event.key === 'Escape') setDismissed(true)
     else if (selected && isSendKey(event)) pick(selected)
     else return false

@@ -17,7 +17,7 @@ export interface Customer {
   chat: Chat
 }
 
-export class SingleNode {
+export class TestSite {
   cluster!: Cluster
   proxy!: TestProxy
   browser!: Browser
@@ -52,7 +52,7 @@ export class SingleNode {
     }
   }
 
-  /** Calls the site's API as the owner. Like a client, it repeats a read that gets 503 during a change of leader. */
+  /** Calls the site's API as the owner. Like a client, it retries a read that gets 503 during a leader change. */
   async api<T>(method: string, path: string, body?: unknown): Promise<T> {
     const send = () =>
       fetch(`${this.base}v1/${path}`, {

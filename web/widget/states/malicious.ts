@@ -1,9 +1,9 @@
-// States with malicious text in every place that shows user content: `harmful talk 0`, `harmful home 3` and so on.
-import { TEXTS } from '../../ui/testing/harmful-texts.ts'
+// States with malicious text in every place that shows user content: `malicious talk 0`, `malicious home 3` and so on.
+import { TEXTS } from '../../ui/testing/malicious-texts.ts'
 import { agent, conversation, ended, file, joined, message, prompt, site, state } from './fixtures.ts'
-import type { Shown } from './states.ts'
+import type { PreviewState } from './states.ts'
 
-function statesOf(text: string): Record<string, Shown> {
+function statesOf(text: string): Record<string, PreviewState> {
   const now = Date.now()
   const author = { agent: text, name: text, picture: 'javascript:window.harmed=1' }
   const shop = site({
@@ -34,7 +34,7 @@ function statesOf(text: string): Record<string, Shown> {
     message('agent', text, now, { agent: author, choices: [text, 'short'] }),
   ]
   const open = conversation(items, { agent: author })
-  const over = [...items, ended('agent', now, author)]
+  const endedItems = [...items, ended('agent', now, author)]
   const upload = {
     key: 'u',
     name: text,
@@ -44,7 +44,7 @@ function statesOf(text: string): Record<string, Shown> {
     failure: null,
     file: null,
   } as const
-  const talk = state({
+  const ongoing = state({
     site: shop,
     items,
     conversation: open,
@@ -64,7 +64,7 @@ function statesOf(text: string): Record<string, Shown> {
       first: { name: 'home' },
     },
     write: { chat: state({ site: shop, draft: text }), first: { name: 'write' } },
-    talk: { chat: talk, first: { name: 'talk', shown: 'newest' } },
+    talk: { chat: ongoing, first: { name: 'talk', shown: 'newest' } },
     bot: {
       chat: state({
         site: shop,
@@ -76,10 +76,10 @@ function statesOf(text: string): Record<string, Shown> {
       first: { name: 'talk', shown: 'newest' },
     },
     ended: {
-      chat: { ...talk, items: over, conversation: closed, conversations: [closed], canRate: true },
+      chat: { ...ongoing, items: endedItems, conversation: closed, conversations: [closed], canRate: true },
       first: { name: 'talk', shown: 'newest' },
     },
-    earlier: { chat: talk, first: { name: 'earlier' } },
+    earlier: { chat: ongoing, first: { name: 'earlier' } },
     card: {
       chat: state({ site: shop, card: { key: 'c', kind: 'invitation', text, name: text, agent: author } }),
       view: 'card',
@@ -87,8 +87,8 @@ function statesOf(text: string): Record<string, Shown> {
   }
 }
 
-export const harmful: Record<string, () => Shown> = Object.fromEntries(
+export const malicious: Record<string, () => PreviewState> = Object.fromEntries(
   TEXTS.flatMap((text, at) =>
-    Object.keys(statesOf('')).map(name => [`harmful ${name} ${at}`, () => statesOf(text)[name] as Shown]),
+    Object.keys(statesOf('')).map(name => [`malicious ${name} ${at}`, () => statesOf(text)[name] as PreviewState]),
   ),
 )

@@ -1,5 +1,5 @@
-// States with malicious text in every place that shows user content: `harmful 0`, `harmful 1` and so on.
-import { TEXTS } from '../../ui/testing/harmful-texts.ts'
+// States with malicious text in every place that shows user content: `malicious 0`, `malicious 1` and so on.
+import { TEXTS } from '../../ui/testing/malicious-texts.ts'
 import type { FakeSite } from '../testing/fake-site.ts'
 import { online, type State } from './states.ts'
 
@@ -41,9 +41,9 @@ function fill(site: FakeSite, text: string) {
   site.offer('s2')
 }
 
-export const harmful: Record<string, State> = Object.fromEntries(
+export const malicious: Record<string, State> = Object.fromEntries(
   TEXTS.map((text, at) => [
-    `harmful ${at}`,
+    `malicious ${at}`,
     {
       site: site => fill(site, text),
       act(screen, site) {
